@@ -32,6 +32,9 @@ internal sealed class GossipMachine
 
     public ShardId Shard { get; set; }
 
+    /// <summary>True if the node names no shard, as while it loads its data.</summary>
+    public bool IsLoading { get; set; }
+
     public IReadOnlyList<SlotRange> Slots { get; set; } = [new SlotRange(0, 99, 1)];
 
     public TimeSpan KeepDeadFor { get; set; } = TimeSpan.FromMinutes(15);
@@ -93,7 +96,7 @@ internal sealed class GossipMachine
         ApiAddress = Address.Replace(":9001", ":8001", StringComparison.Ordinal),
         RaftAddress = Address.Replace(":9001", ":7001", StringComparison.Ordinal),
         ClusterAddress = Address,
-        Shard = Shard.IsNone ? new ShardId(Node.Value) : Shard,
+        Shard = IsLoading ? default : Shard.IsNone ? new ShardId(Node.Value) : Shard,
         Role = NodeRole.Follower,
         Term = 1,
         Slots = Slots,

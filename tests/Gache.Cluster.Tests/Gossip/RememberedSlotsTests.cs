@@ -30,4 +30,24 @@ public sealed class RememberedSlotsTests
         world.Run(TimeSpan.FromSeconds(10)); // ClusterTimes.LongestLookAround
         Assert.Equal((first.Shard, 7ul), new SlotMap(recovers.Gossip.Recall()).OwnerOf(50));
     }
+
+    /// <summary>P9: the only member of the other shard starts. First it loads its snapshot, which is from before it got slot 50.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_recovery_remembers_the_slots_of_a_lone_member_that_has_not_applied_its_log(bool isLoading)
+    {
+        var world = new GossipWorld();
+        GossipMachine recovers = world.Add(), lone = world.Add(recovers);
+        (recovers.Slots, lone.Shard, lone.Slots) = ([], new ShardId(9), [new SlotRange(0, 99, 7)]);
+        foreach (GossipMachine node in world.Machines) node.Start();
+        world.RunUntil(() => recovers.Sees(world.Machines), TimeSpan.FromSeconds(30));
+        world.Run(TimeSpan.FromSeconds(10));
+
+        lone.Kill();
+        (lone.IsLoading, lone.Slots) = (isLoading, isLoading ? [] : [new SlotRange(0, 9, 7)]);
+        lone.Start();
+        world.Run(TimeSpan.FromSeconds(10));
+        Assert.Equal((lone.Shard, 7ul), new SlotMap(recovers.Gossip.Recall()).OwnerOf(50));
+    }
 }

@@ -123,7 +123,7 @@ internal sealed class PeerBook
             NodeRecord record = node.Record!;
             isChanged |= !peers.TryGetValue(node.Id, out SavedPeer? known) || known.ClusterAddress != record.ClusterAddress;
             NodeRecord? ofShard = record.IsFoundingShard || record.Slots.Count > 0 ? record : null;
-            if (record.Slots.Count == 0 && !led.Contains(record.Shard) && known?.Record is { } last && last.Shard == record.Shard) ofShard = last; // it has just started, and does not know its slots yet
+            if (known?.Record is { } last && !led.Contains(last.Shard) && IsBehind(record, last)) ofShard = last;
             haveSlotsMoved |= !HaveSameSlots(known?.Record, ofShard);
             peers[node.Id] = new SavedPeer(node.Id, record.ClusterAddress, utcNow, ofShard);
         }
@@ -147,15 +147,8 @@ internal sealed class PeerBook
         present.UnionWith(known.Nodes.Where(node => !isLeaderNeeded || node is { IsAlive: true, Record.Role: NodeRole.Leader }).Select(node => node.Record.Shard));
         SavedPeer[] silent = [.. peers.Values.Where(peer => peer.Record is { } record && record.Cluster == known.Cluster && !present.Contains(record.Shard))];
         if (silent.Length == 0) return [];
-        var epochs = new ulong[Slot.Count]; // a slot that has moved on has a higher one
-        foreach (SlotRange range in known.Nodes.SelectMany(node => node.Record.Slots))
-        {
-            for (int slot = range.First; slot <= range.Last; slot++) epochs[slot] = Math.Max(epochs[slot], range.Epoch);
-        }
-
-        return [.. silent
-            .Where(peer => peer.Record!.Slots.Any(range => epochs.AsSpan(range.First, range.Last - range.First + 1).ContainsAnyExceptInRange(range.Epoch, ulong.MaxValue)))
-            .Select(peer => new NodeView(peer.Record!, null, false, peer.SeenAt))];
+        ulong[] epochs = EpochsOf(known.Nodes.SelectMany(node => node.Record.Slots)); // a slot that has moved on has a higher one
+        return [.. silent.Where(peer => HasLaterSlot(peer.Record!, epochs)).Select(peer => new NodeView(peer.Record!, null, false, peer.SeenAt))];
     }
 
     /// <summary>Returns the founding shards that this node has met.</summary>
@@ -174,6 +167,28 @@ internal sealed class PeerBook
             else if (replaced.Contains(record.Shard) && record.Slots.Count > 0) peers[peer.Node] = peer with { Record = record.IsFoundingShard ? record with { Slots = [] } : null };
         }
     }
+
+    /// <summary>
+    /// Returns true if a node tells less than it told before. A node that starts names no shard while it loads its data. Then it names the slots of
+    /// its snapshot until it has applied its log.
+    /// </summary>
+    private static bool IsBehind(NodeRecord record, NodeRecord last) => record.Shard.IsNone
+        || (record.Shard == last.Shard && (record.Slots.Count == 0 || (!record.Slots.SequenceEqual(last.Slots) && HasLaterSlot(last, EpochsOf(record.Slots)))));
+
+    /// <summary>Returns the highest epoch of each slot in these ranges, or 0.</summary>
+    private static ulong[] EpochsOf(IEnumerable<SlotRange> ranges)
+    {
+        var epochs = new ulong[Slot.Count];
+        foreach (SlotRange range in ranges)
+        {
+            for (int slot = range.First; slot <= range.Last; slot++) epochs[slot] = Math.Max(epochs[slot], range.Epoch);
+        }
+
+        return epochs;
+    }
+
+    private static bool HasLaterSlot(NodeRecord record, ulong[] epochs) =>
+        record.Slots.Any(range => epochs.AsSpan(range.First, range.Last - range.First + 1).ContainsAnyExceptInRange(range.Epoch, ulong.MaxValue));
 
     private static bool HaveSameSlots(NodeRecord? one, NodeRecord? other) =>
         ReferenceEquals(one, other) || (one is not null && other is not null && one.Shard == other.Shard && one.IsFoundingShard == other.IsFoundingShard && one.Slots.SequenceEqual(other.Slots));
