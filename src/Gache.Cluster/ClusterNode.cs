@@ -113,8 +113,14 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     /// <summary>The number of slots that this node has moved to other shards since it started.</summary>
     public long SlotsMoved => source.Moved;
 
-    /// <summary>True once this node has compared the slots of its shard with those of others. A leader serves nothing before, because its folder may be an old copy. Nor does a lone member, which is about to lead.</summary>
+    /// <summary>True once this node has compared the slots of its shard with those of others. Its folder may be an old copy, so it serves only stale reads before.</summary>
     public bool HasCompared => hasCompared;
+
+    /// <summary>
+    /// True while no request may reach the replica, because this node has not compared its slots and would carry the request out. A member without a
+    /// leader counts, too: it keeps requests until the election ends, and it may win.
+    /// </summary>
+    public bool IsComparing => !hasCompared && options.Status() is { Role: ReplicaRole.Leader } or { Members.Count: 1 } or { MayServe: true, IsLeaderHeard: false };
 
     /// <inheritdoc cref="ContestedSlots.Outdated"/>
     public SlotSet? Outdated => contested.Outdated;
@@ -159,12 +165,13 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
 
     /// <summary>Returns where a request for a slot belongs.</summary>
     /// <param name="slot">0 to 16,383.</param>
-    public SlotRoute RouteOf(int slot)
+    /// <param name="isStaleRead">True if any member may answer, with old data.</param>
+    public SlotRoute RouteOf(int slot, bool isStaleRead = false)
     {
         ReplicaStatus status = options.Status();
         bool isMember = status.Role != ReplicaRole.Outside && status.AppliedIndex >= OwnRecord.FoundingEntries;
         bool mayLack = awaitsOthers; // read this before the map
-        SlotPhase? phase = IsOutdated(slot) ? SlotPhase.None : isMember && (hasCompared || (status.Role != ReplicaRole.Leader && status.Members.Count != 1)) ? options.Replica()?.SlotPhaseOf(slot) : null;
+        SlotPhase? phase = IsOutdated(slot) ? SlotPhase.None : isMember && (isStaleRead || !IsComparing) ? options.Replica()?.SlotPhaseOf(slot) : null;
         return SlotRouting.Decide(slot, status, phase, map, former, mayLack);
     }
 

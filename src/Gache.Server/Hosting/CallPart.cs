@@ -75,7 +75,7 @@ internal sealed class CallPart : IAsyncDisposable
     {
         var budget = new ByteBudget(BodyLimits.MaxForwardedAnswers, () => server?.HeldBytes ?? 0);
         var forward = new ForwardHandler(host.Answer, budget);
-        var many = new ManyHandler(() => host.Dispatcher.Shard, budget, () => host.Dispatcher.Router.Cluster?.Outdated, () => host.Dispatcher.Router.Cluster is { HasCompared: false });
+        var many = new ManyHandler(() => host.Dispatcher.Shard, budget, () => host.Dispatcher.Router.Cluster?.Outdated, () => host.Dispatcher.Router.Cluster is { IsComparing: true });
         return new NodeCalls(new Dictionary<CallKind, ICallHandler>
         {
             [CallKind.Forward] = forward,

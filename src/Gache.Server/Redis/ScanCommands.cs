@@ -85,6 +85,7 @@ internal static class ScanCommands
     /// </summary>
     private static async Task<(ScanPosition Next, string? Error)> ResumeAsync(RedisSession session, byte[] pattern, int slot, ulong number, List<ReadOnlyMemory<byte>> found)
     {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // a lone member returns pages at once, and other clients need this thread
         var begin = new ScanPosition(slot, default);
         ScanPosition at = begin;
         string? error = null;
@@ -102,6 +103,7 @@ internal static class ScanCommands
     private static async Task ListAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         byte[] pattern = args.Span(1).ToArray();
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // a lone member returns pages at once, and other clients need this thread
         var found = new List<ReadOnlyMemory<byte>>();
         long bytes = 0, latest = Environment.TickCount64 + (long)(session.Server.Settings.RedisPatience.TotalMilliseconds * 7 / 8); // soon the client is told to repeat the command
         for (ScanPosition at = ScanPosition.Start; !at.IsEnd;)
@@ -148,7 +150,7 @@ internal static class ScanCommands
         while (true)
         {
             string? leader = RequestRouter.OtherLeaderOf(own);
-            bool isComparing = own.Status.Role == ReplicaRole.Leader && server.Router.Cluster is { HasCompared: false };
+            bool isComparing = server.Router.Cluster is { IsComparing: true };
             (ScanPage? page, Refusal? refusal) = isComparing ? (null, ManyHandler.Comparing) : await server.Work.ScanAsync(permit, own, leader is null ? null : server.Router.NodeAt(leader), query).ConfigureAwait(false);
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return (from, RedisErrors.Of(Refused.OfEnded(permit)));
             if (page is not null)

@@ -428,7 +428,7 @@ internal sealed class StepRun : IDisposable
         {
             if (step.IsDone) continue;
             isRead ??= step.IsRead;
-            if (step.IsRead != isRead || server.Router.Find(step.Slot).Kind != RouteKind.Here) return null;
+            if (step.IsRead != isRead || server.Router.Find(step.Slot, isStaleRead: !isLeader).Kind != RouteKind.Here) return null;
         }
 
         return isLeader ? ReadLevel.Linearizable : ReadLevel.Stale;

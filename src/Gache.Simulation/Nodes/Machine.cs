@@ -292,7 +292,7 @@ internal sealed class Machine : IEndpoint
         if (Run?.Replica is not Replica replica) return new ReadAnswer(NotYet);
         ulong committedBefore = Shard.LastCommitted;
         byte[] keyBytes = Encoding.UTF8.GetBytes(key);
-        if (Elsewhere(Slot.Of(keyBytes), isTried: false) is { } away) return new ReadAnswer(away);
+        if (Elsewhere(Slot.Of(keyBytes), isTried: false, level == ReadLevel.Stale) is { } away) return new ReadAnswer(away);
         ReadAnswer answer = terms is not null ? await replica.ReadAsync(keyBytes, terms, gone).ConfigureAwait(false)
             : ++reads % 2 == 0 ? await replica.ReadAsync(keyBytes, level).ConfigureAwait(false)
             : await ReadTwiceAsync(replica, keyBytes, level).ConfigureAwait(false);
@@ -341,11 +341,12 @@ internal sealed class Machine : IEndpoint
     /// <summary>Returns where a node sends a request for a slot of another shard: to the owner's leader, or "try again". The server does the same.</summary>
     /// <param name="slot">The slot.</param>
     /// <param name="isTried">True if the replica has already refused the request.</param>
+    /// <param name="isStaleRead">True if any member may answer.</param>
     /// <returns>Null if the request is to be carried out here.</returns>
-    private Refusal? Elsewhere(int slot, bool isTried)
+    private Refusal? Elsewhere(int slot, bool isTried, bool isStaleRead = false)
     {
         if (Run?.Cluster is not { } cluster) return null;
-        SlotRoute route = cluster.RouteOf(slot);
+        SlotRoute route = cluster.RouteOf(slot, isStaleRead);
         return route.Kind switch
         {
             RouteKind.Here when !isTried => null,

@@ -21,6 +21,24 @@ public sealed class ComparingTests
         Assert.Equal("[]", await client.AskAsync("KEYS", "*"));
     }
 
+    /// <summary>A replica keeps a request until an election ends, and carries it out at once if it wins.</summary>
+    [Theory]
+    [InlineData(ReplicaRole.Candidate, false)]
+    [InlineData(ReplicaRole.Follower, false)]
+    [InlineData(ReplicaRole.Follower, true)]
+    public void A_member_that_may_win_an_election_takes_no_requests_before_it(ReplicaRole role, bool isLeaderHeard)
+    {
+        ReplicaStatus lone = MemoryShard.Leading();
+        MemberStatus[] three = [lone.Members[0], lone.Members[0] with { Node = new(20) }, lone.Members[0] with { Node = new(21) }];
+        var nodes = new TwoNodes { MemberStatus = lone with { Role = role, IsLeaderHeard = isLeaderHeard, Members = three } };
+        Assert.Equal(!isLeaderHeard, nodes.Member.IsComparing);
+
+        nodes.MemberStatus = lone with { Members = three };
+        nodes.Until("it has compared its slots", () => !nodes.Member.IsComparing);
+        nodes.MemberStatus = nodes.MemberStatus with { Role = role, IsLeaderHeard = isLeaderHeard };
+        Assert.False(nodes.Member.IsComparing); // later elections need no comparison
+    }
+
     /// <summary>It may not have applied yet that a slot has left.</summary>
     [Fact]
     public void A_member_that_is_behind_compares_nothing()

@@ -85,7 +85,7 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
     private Task Read(HttpContext context, Permit permit, IShard shard, byte[] key, ReadLevel level, WaitingTerms? terms)
     {
         int slot = router.Cluster is null ? NoSlot : Slot.Of(key);
-        return router.Find(slot).Kind == RouteKind.Here
+        return router.Find(slot, level == ReadLevel.Stale).Kind == RouteKind.Here
             ? reads.AnswerAsync(context, permit, shard, key, slot, level, terms)
             : ReadElsewhere(context, permit, shard, key, slot, level, terms);
     }

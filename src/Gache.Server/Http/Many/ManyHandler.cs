@@ -12,11 +12,11 @@ namespace Gache.Server.Http.Many;
 /// <param name="shard">Returns the shard, or null while the node starts.</param>
 /// <param name="budget">The budget of the answers.</param>
 /// <param name="outdated">Returns the slots that the shard must not serve, although its log says so; see <see cref="Gache.Cluster.ClusterNode.Outdated"/>.</param>
-/// <param name="isComparing">Returns true while the node compares its slots with those of other shards; see <see cref="Gache.Cluster.ClusterNode.HasCompared"/>.</param>
+/// <param name="isComparing">Returns true while the node compares its slots with those of other shards; see <see cref="Gache.Cluster.ClusterNode.IsComparing"/>.</param>
 internal sealed class ManyHandler(Func<IShard?> shard, ByteBudget budget, Func<SlotSet?> outdated, Func<bool> isComparing) : ICallHandler
 {
-    /// <summary>The refusal of a leader that must compare its slots first. The caller tries again.</summary>
-    public static readonly Refusal Comparing = new(RefusalCode.NotServed, "the node is comparing its slots with those of other shards");
+    /// <summary>The refusal of a node that must compare its slots first. The caller tries again.</summary>
+    public static readonly Refusal Comparing = new(RefusalCode.NotServed, "the node has just started: it waits for a leader, or is comparing its slots with those of other shards");
 
     private static readonly Refusal Starting = new(RefusalCode.NotServing, "the node is starting");
 
@@ -59,7 +59,7 @@ internal sealed class ManyHandler(Func<IShard?> shard, ByteBudget budget, Func<S
         try
         {
             IShard? here = shard();
-            Refusal? whyNot = here is null ? Starting : here.Status.Role == ReplicaRole.Leader && isComparing() ? Comparing : null;
+            Refusal? whyNot = here is null ? Starting : isComparing() ? Comparing : null;
             answer(whyNot is null ? await work(here!).ConfigureAwait(false) : ManyWire.Encode(whyNot));
         }
         finally

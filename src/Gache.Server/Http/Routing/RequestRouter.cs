@@ -40,7 +40,7 @@ internal sealed class RequestRouter(RoutingMode mode)
         (Cluster, Forwarding, status) = (cluster, forwarding, ownStatus);
 
     /// <summary>Finds the shard of a slot. Returns <see cref="RouteKind.Here"/> if it is this node's own, else that shard's leader.</summary>
-    public SlotRoute Find(int slot) => Cluster is { } cluster ? cluster.RouteOf(slot) : default;
+    public SlotRoute Find(int slot, bool isStaleRead = false) => Cluster is { } cluster ? cluster.RouteOf(slot, isStaleRead) : default;
 
     /// <summary>Returns the API address of the node that leads this node's own shard; null if this node leads it, or if no leader is known.</summary>
     public static string? OtherLeaderOf(IShard own) => own.Status is { Role: not ReplicaRole.Leader, IsLeaderHeard: true, LeaderApi: { } leader } ? leader : null;

@@ -3,6 +3,7 @@ using Gache.Cluster;
 using Gache.Cluster.Slots;
 using Gache.Primitives;
 using Gache.Replication.Node;
+using Gache.Server.Http.Many;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
 using Gache.Store.Slots;
@@ -128,6 +129,7 @@ internal sealed class MoveEndpoint(ShardLeaders leaders, RequestRouter router)
 
     private async Task<(int Count, Declined? Declined)> CarryOutAsync(Permit permit, IShard own, ShardId shard, SlotSet slots, ShardId? to)
     {
+        if (router.Cluster is { IsComparing: true }) return (0, new Declined(ProblemTable.NoLeader, ManyHandler.Comparing.Detail));
         if (router.Cluster?.Outdated?.Overlaps(slots) is true) return (0, new Declined(ProblemTable.SlotsBusy, $"shard {shard} was started from old data and has handed some of these slots over since; its /readyz says what to do"));
         if (to == shard) return (0, new Declined(ProblemTable.SlotsThere, $"slots {slots} would move from shard {shard} to itself"));
         return to is { } target ? await ShardMoves.BeginAsync(permit, own, slots, target).ConfigureAwait(false) : await ShardMoves.KeepAsync(permit, own, slots).ConfigureAwait(false);
