@@ -200,9 +200,15 @@ public sealed class Replica : ITransportEvents
     /// <summary>Proposes a command and waits until it is committed and applied here.</summary>
     /// <param name="command">Encoded by <see cref="Command"/>. Do not change it after this call: the replica stamps the time into it and keeps it as a log entry.</param>
     /// <returns>The result or a refusal. It completes on the thread that ran the step: do not block after awaiting it.</returns>
-    public ValueTask<WriteAnswer> WriteAsync(byte[] command)
+    public ValueTask<WriteAnswer> WriteAsync(byte[] command) => WriteUnlessAbandonedAsync(command, CancellationToken.None);
+
+    /// <summary>Writes as <see cref="WriteAsync(byte[])"/> does, unless the caller gives up before the command is proposed.</summary>
+    /// <param name="command">The command. Do not change it after this call.</param>
+    /// <param name="abandoned">Cancelled when the caller gives up. The command then cannot overwrite what its client writes next.</param>
+    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(byte[] command, CancellationToken abandoned)
     {
         WriteOperation operation = WriteOperation.Rent(command, Command.NeedsSpace(command));
+        operation.Abandoned = abandoned;
         ValueTask<WriteAnswer> answer = operation.AsValueTask();
         if (!Enqueue(operation)) return answer;
         parts.Pacer.Arrived();

@@ -131,6 +131,9 @@ internal sealed class MemoryShard : IShard, IDisposable
         }
     }
 
+    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, CancellationToken abandoned) =>
+        abandoned.IsCancellationRequested ? GiveUpAsync(abandoned) : WriteAsync(permit, command);
+
     private async Task PassAsync(Task wait)
     {
         Interlocked.Increment(ref waiting);

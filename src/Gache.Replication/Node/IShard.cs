@@ -39,6 +39,9 @@ public interface IShard
     /// <remarks>May complete inline on the thread that steps the replica. Code after the await must not block.</remarks>
     ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command);
 
+    /// <summary>Proposes a command, unless the caller gives up before; see <see cref="Replica.WriteUnlessAbandonedAsync"/>.</summary>
+    ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, CancellationToken abandoned);
+
     /// <summary>Reads a key at a level. Dispose the answer after its value has been sent.</summary>
     ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadLevel level);
 

@@ -197,6 +197,10 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     public ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command) => Replica is { } replica ? replica.WriteAsync(command) : new(new WriteAnswer(Outside()));
 
     /// <inheritdoc/>
+    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, CancellationToken abandoned) =>
+        Replica is { } replica ? replica.WriteUnlessAbandonedAsync(command, abandoned) : new(new WriteAnswer(Outside()));
+
+    /// <inheritdoc/>
     public ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadLevel level) =>
         Replica is { } replica ? replica.ReadAsync(key, level) : new(new ReadAnswer(Outside()));
 

@@ -19,6 +19,9 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
     /// <summary>True if the answer is kept for repeats, in one of a limited number of records.</summary>
     public bool IsKeyed { get; private set; }
 
+    /// <summary>Cancelled when the write must not be proposed any more.</summary>
+    public CancellationToken Abandoned { get; set; }
+
     /// <summary>The command's index in the log, or 0 before it is proposed.</summary>
     public ulong Index { get; set; }
 
@@ -58,6 +61,7 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
         WriteAnswer result = source.GetResult(token);
         source.Reset();
         Command = [];
+        Abandoned = default;
         answer = default;
         OperationPool<WriteOperation>.Return(this);
         return result;

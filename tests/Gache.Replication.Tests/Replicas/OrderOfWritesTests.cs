@@ -11,6 +11,19 @@ namespace Gache.Replication.Tests.Replicas;
 /// <summary>Writes of one caller take effect in the order in which they were given to the replica, also while the leader changes.</summary>
 public sealed class OrderOfWritesTests
 {
+    /// <summary>Another node gave up its call, told its client "outcome unknown", and has sent the client's next write.</summary>
+    [Fact]
+    public void An_abandoned_write_that_arrives_late_does_not_overwrite_the_next_one()
+    {
+        using Room room = Room.OfVoters(1);
+        Seat leader = room.Leader;
+        Task<WriteAnswer> next = Write(leader, "new");
+        Task<WriteAnswer> late = leader.Replica.WriteUnlessAbandonedAsync(Command.EncodeSet("k"u8, "old"u8), new CancellationToken(canceled: true)).AsTask();
+        Assert.Equal((null, RefusalCode.DeadlineInQueue), (room.Answered(next).Refusal, room.Answered(late).Refusal?.Code));
+        Assert.True(leader.Store.TryGet("k"u8, out Store.ValueRef value));
+        Assert.Equal("new", Encoding.UTF8.GetString(value.Bytes));
+    }
+
     [Fact]
     public void A_write_that_waited_for_a_leader_is_not_overtaken_when_this_node_is_elected()
     {

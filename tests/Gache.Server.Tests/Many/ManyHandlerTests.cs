@@ -54,6 +54,21 @@ public sealed class ManyHandlerTests
     }
 
     [Fact]
+    public async Task Writes_that_begin_together_end_when_the_asking_node_goes_between_them()
+    {
+        using var shard = new MemoryShard();
+        using var gone = new CancellationTokenSource();
+        shard.RefusalOf = _ =>
+        {
+            gone.Cancel();
+            return null;
+        };
+        StepEnd[] ends = await ShardWork.RunAsync(shard, [Set("1"), Set("2")], abandoned: gone.Token);
+        Assert.Equal([StepEndKind.Written, StepEndKind.Refused], ends.Select(static end => end.Kind));
+        Assert.Equal("1"u8.ToArray(), shard.Stored("k"u8));
+    }
+
+    [Fact]
     public async Task Only_steps_on_outdated_slots_are_refused()
     {
         using var shard = new MemoryShard();

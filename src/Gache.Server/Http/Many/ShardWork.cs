@@ -48,7 +48,7 @@ internal static class ShardWork
             {
                 for (int i = from; i < end; i++)
                 {
-                    if (steps[i].Command is { } command) writes[i - from] = shard.WriteAsync(steps[i].Permit, command).AsTask();
+                    if (steps[i].Command is { } command) writes[i - from] = shard.WriteUnlessAbandonedAsync(steps[i].Permit, command, abandoned).AsTask();
                     else reads.Add(steps[i].Key, Slot.Of(steps[i].Key.Span));
                 }
 
