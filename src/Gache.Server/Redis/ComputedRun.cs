@@ -17,6 +17,7 @@ internal sealed class ComputedRun(RedisSession session, Permit permit) : IDispos
     public const int MostTries = 64;
 
     private const int TriesAtOnce = 4;
+    private const int FewCommands = 16; // more of them may take seconds
     private const string Busy = "TRYAGAIN others are changing these keys all the time; nothing was done";
     private const string Late = "TRYAGAIN the node did not get to this command in time; nothing was done";
     private const string TooLong = "ERR these commands take too long together; nothing was done. Send fewer, or one command with many fields or items: each change of a hash or a list writes all of it";
@@ -79,6 +80,7 @@ internal sealed class ComputedRun(RedisSession session, Permit permit) : IDispos
 
     private async Task<bool> TryAsync(IReadOnlyList<RespArgs> calls, RespWriter reply, bool isTransaction, IReadOnlyDictionary<ReadOnlyMemory<byte>, ulong>? watched)
     {
+        if (calls.Count > FewCommands) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // other clients need this thread
         string? error = null;
         for (int tries = 0; tries < MostTries && error is null; tries++)
         {

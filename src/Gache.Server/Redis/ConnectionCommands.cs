@@ -307,10 +307,16 @@ internal static class ConnectionCommands
 /// <summary>Answers COMMAND from the table.</summary>
 internal static class CommandList
 {
+    private const int MostNames = 512; // more than Redis has commands; the reply takes no memory from a budget (P10)
+
     /// <summary>Answers the command.</summary>
     public static void Answer(RedisSession session, in RespArgs args, RespWriter reply)
     {
-        if (args.Count == 1)
+        if (args.Count - 2 > MostNames)
+        {
+            reply.Error($"ERR COMMAND describes at most {MostNames} commands at once");
+        }
+        else if (args.Count == 1)
         {
             reply.Array(CommandTable.All.Count);
             foreach (RedisCommand command in CommandTable.All) Describe(reply, command);

@@ -84,6 +84,38 @@ public sealed class ManyFieldsTests
         Assert.DoesNotContain(replica.ManagedThreadId, memory.Threads);
     }
 
+    /// <summary>The thread that reads a socket reads many others, too.</summary>
+    [Theory]
+    [InlineData("EXEC", "*100")]
+    [InlineData("KEYS *", "*0")]
+    [InlineData("SCAN 12345", "*2")] // a cursor of another node
+    public async Task Commands_that_may_take_long_leave_the_thread_of_the_socket(string line, string expected)
+    {
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        node.Shard.LooksAtKeys = true;
+        using var server = new PipedServer(node);
+        await using PipedClient client = server.Connect(unread: 0);
+        foreach (string before in line == "EXEC" ? Enumerable.Repeat("RPUSH l item", 100).Prepend("MULTI") : [])
+        {
+            await client.SendAsync(RespClient.Encode(before.Split(' ')));
+            Assert.Matches(@"^\+(OK|QUEUED)", await client.ReadAsync());
+        }
+
+        var reading = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.Shard.GateOf = _ =>
+        {
+            reading.TrySetResult(Thread.CurrentThread);
+            return null;
+        };
+        Task sent = Task.CompletedTask;
+        var socket = new Thread(() => sent = client.SendAsync(RespClient.Encode(line.Split(' '))));
+        socket.Start();
+        socket.Join();
+        await sent;
+        Assert.Equal(expected, await client.ReadAsync());
+        Assert.NotSame(socket, await reading.Task);
+    }
+
     /// <summary>Returns a hash as it is stored, with fields such as <c>f0001a</c> and empty values.</summary>
     private static string Hash(int fields)
     {

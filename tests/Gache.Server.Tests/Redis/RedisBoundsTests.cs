@@ -44,6 +44,16 @@ public sealed class RedisBoundsTests
         Assert.Equal("PONG", await client.AskAsync("PING"));
     }
 
+    [Theory]
+    [InlineData("DOCS")]
+    [InlineData("INFO")]
+    public async Task A_command_is_not_described_thousands_of_times(string word)
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.StartsWith("-ERR COMMAND describes at most", Short(await client.AskAsync(["COMMAND", word, .. Enumerable.Repeat("set", 2_000)])), StringComparison.Ordinal);
+    }
+
     /// <summary>Their replies are short, however large the values are.</summary>
     [Theory]
     [InlineData("EXISTS", ":40")]
