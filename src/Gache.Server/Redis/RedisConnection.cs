@@ -208,12 +208,19 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     {
         server.Router.Clients.MakeRoom(server.Arriving);
         reader.Abandon();
-        isSkipping = true;
+        RefuseUnread(kept.AsSpan(0, keptBytes), "TRYAGAIN this node is receiving too many large values at once");
         int passed = Skip(kept.AsSpan(0, keptBytes));
         kept.AsSpan(passed, keptBytes - passed).CopyTo(kept);
         keptBytes -= passed;
-        session.IsQueueBroken |= session.Queue is not null;
-        reply.Error("TRYAGAIN this node is receiving too many large values at once");
+    }
+
+    /// <summary>Refuses a command whose rest is skipped. The transaction that it belongs to will do nothing.</summary>
+    private void RefuseUnread(ReadOnlySpan<byte> beginning, string error)
+    {
+        isSkipping = true;
+        if (session.Queue is not null) session.IsQueueBroken = true;
+        else if (RespReader.IsWatch(beginning)) session.LoseWatch([], error);
+        reply.Error(error);
     }
 
     private int Skip(ReadOnlySpan<byte> bytes)
@@ -247,13 +254,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
                 reader.Release();
             }
 
-            if (found == RespFound.TooLarge)
-            {
-                isSkipping = true;
-                session.IsQueueBroken |= session.Queue is not null;
-                reply.Error($"ERR a command has at most {ManyLimits.MaxBatchBytes} bytes and {MaxWords} words");
-            }
-
+            if (found == RespFound.TooLarge) RefuseUnread(bytes.Span[at..], $"ERR a command has at most {ManyLimits.MaxBatchBytes} bytes and {MaxWords} words");
             if (found == RespFound.Incomplete) break;
             isMalformed = found == RespFound.Malformed;
         }
@@ -324,7 +325,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
             reply.Error(error);
         }
 
-        if (isWatch && reply.Errors > errors) session.LoseWatch(added);
+        if (isWatch && reply.Errors > errors) session.LoseWatch(added, reply.LastError!);
         session.Ended(command, args, reply.Errors > errors ? reply.LastError : null, began);
     }
 

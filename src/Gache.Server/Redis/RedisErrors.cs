@@ -30,6 +30,9 @@ internal static class RedisErrors
     /// <summary>Returns true if an error says that the command may have been carried out.</summary>
     public static bool IsUnknown(string error) => error.StartsWith(Unknown, StringComparison.Ordinal);
 
+    /// <summary>Returns true if an error says that the command was not carried out, and may succeed later.</summary>
+    public static bool IsTemporary(string error) => error.Split(' ', 2)[0] is "TRYAGAIN" or "CLUSTERDOWN" or "LOADING";
+
     /// <summary>Returns the error for a command with too few or too many words.</summary>
     public static string WrongCount(string command) => $"ERR wrong number of arguments for '{command.ToLowerInvariant()}' command";
 

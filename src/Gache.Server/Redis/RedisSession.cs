@@ -62,6 +62,9 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     /// <summary>True if keys could not be watched, so that the next transaction does nothing. Some clients do not look at the answer to WATCH.</summary>
     public bool IsWatchLost { get; private set; }
 
+    /// <summary>True if a refused WATCH would be refused again. The client must not be asked to repeat the transaction.</summary>
+    public bool IsWatchHopeless { get; private set; }
+
     /// <summary>Records that a key exists or existed. If it was missing when WATCH named it, the next transaction does nothing.</summary>
     /// <remarks>
     /// A missing key has no revision. So the comparison alone cannot distinguish a key that was deleted again from a key that never existed.
@@ -87,16 +90,19 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     }
 
     /// <summary>Records that keys could not be watched. Clients that look at the answer then take them for keys that are not watched.</summary>
-    public void LoseWatch(IEnumerable<ReadOnlyMemory<byte>> added)
+    /// <param name="added">The keys that were not watched before.</param>
+    /// <param name="error">The reply to WATCH.</param>
+    public void LoseWatch(IEnumerable<ReadOnlyMemory<byte>> added, string error)
     {
         foreach (ReadOnlyMemory<byte> key in added) Watched.Remove(key);
         IsWatchLost = true;
+        IsWatchHopeless |= !RedisErrors.IsTemporary(error);
     }
 
     /// <summary>Forgets the watched keys.</summary>
     public void Unwatch()
     {
-        IsWatchLost = false;
+        IsWatchLost = IsWatchHopeless = false;
         Watched.Clear();
         watched.Become(0);
     }

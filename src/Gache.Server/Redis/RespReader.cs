@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Gache.Server.Redis;
 
 /// <summary>The result of a <see cref="RespReader"/>.</summary>
@@ -49,6 +51,13 @@ internal sealed class RespReader(int maxBytes, int maxWords)
         if (expected >= 0) return 0; // in the middle of a command
         int length = bytes.IndexOfAnyExcept((byte)'\r', (byte)'\n');
         return length < 0 ? bytes.Length : length;
+    }
+
+    /// <summary>Returns true if an incomplete command is a WATCH.</summary>
+    public static bool IsWatch(ReadOnlySpan<byte> beginning)
+    {
+        ReadOnlySpan<byte> name = "$5\r\nWATCH"u8, words = beginning[(beginning.IndexOf((byte)'\n') + 1)..];
+        return words.Length >= name.Length && Ascii.EqualsIgnoreCase(words[..name.Length], name);
     }
 
     /// <summary>Looks for the next command.</summary>

@@ -94,7 +94,7 @@ internal static class TransactionCommands
     {
         if (session.Queue is not { } queue) reply.Error("ERR EXEC without MULTI");
         else if (session.IsQueueBroken) reply.Error("EXECABORT Transaction discarded because of previous errors.");
-        else if (session is { IsWatchLost: true, Watched.Count: > 0 }) reply.NullArray(); // the client has repeated WATCH, and repeats the transaction, too
+        else if (session is { IsWatchLost: true, IsWatchHopeless: false, Watched.Count: > 0 }) reply.NullArray(); // a client that uses WATCH repeats the transaction
         else if (session.IsWatchLost) reply.Error("EXECABORT Transaction discarded because an earlier WATCH was refused.");
         else await ExecuteAsync(session, queue, reply).ConfigureAwait(false);
         if (session.Queue is not null) session.EndTransaction(); // keeps its memory reserved until here

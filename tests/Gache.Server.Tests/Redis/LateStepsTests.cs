@@ -70,6 +70,22 @@ public sealed class LateStepsTests
         }
     }
 
+    /// <summary>A client that does not look at the answer to WATCH would repeat the transaction for ever after a null.</summary>
+    [Theory]
+    [InlineData("other", 1, "-CROSSSLOT")]
+    [InlineData("k", 20_001, "-ERR a command has at most")] // refused before it is read
+    public async Task A_transaction_fails_if_one_of_its_watches_can_never_succeed(string key, int times, string refusal)
+    {
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal("OK", await client.AskAsync("WATCH", "k"));
+        Assert.StartsWith(refusal, await client.AskAsync(["watch", .. Enumerable.Repeat(key, times)]), StringComparison.Ordinal);
+        Assert.Equal("OK", await client.AskAsync("MULTI"));
+        Assert.Equal("QUEUED", await client.AskAsync("SET", "k", "mine"));
+        Assert.StartsWith("-EXECABORT", await client.AskAsync("EXEC"), StringComparison.Ordinal);
+        Assert.Equal("nil", await client.AskAsync("GET", "k"));
+    }
+
     /// <summary>Another client has its turn on the counter, so the transaction is computed again.</summary>
     [Fact]
     public async Task A_transaction_that_waits_its_turn_does_not_read_large_watched_values()
