@@ -81,7 +81,7 @@ internal sealed class RespReader(int maxBytes, int maxWords)
             RespFound head = ReadHead(all, (byte)'$', out long length);
             if (head != RespFound.Command) return head;
             if (length > LongestWord) return RespFound.Malformed;
-            if (at + length + 2 > maxBytes || expected > maxWords)
+            if (at + length + 2 > maxBytes || (expected > maxWords && found > 0)) // the caller needs the name
             {
                 (skippedBytes, skippedWords) = (length + 2, expected - found - 1);
                 return RespFound.TooLarge;

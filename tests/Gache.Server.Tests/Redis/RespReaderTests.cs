@@ -48,9 +48,20 @@ public sealed class RespReaderTests
     [InlineData("PING xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx")]
     public void Other_bytes_are_not_a_command(string bytes) => Assert.Equal(RespFound.Malformed, new RespReader(1_000, 10).Next(Encoding.Latin1.GetBytes(bytes), out _));
 
+    /// <summary>The connection must know whether it refuses a WATCH.</summary>
+    [Fact]
+    public void A_command_with_too_many_words_is_refused_when_its_name_has_arrived()
+    {
+        var reader = new RespReader(1_000, 10);
+        byte[] beginning = "*1000000\r\n$5\r\nWatch\r\n$1\r\n"u8.ToArray();
+        Assert.Equal(RespFound.Incomplete, reader.Next(beginning.AsMemory(0, 16), out _));
+        Assert.Equal(RespFound.TooLarge, reader.Next(beginning, out _));
+        Assert.True(RespReader.IsWatch(beginning));
+    }
+
     [Theory]
     [InlineData("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1000000\r\n", 1_000_002)]
-    [InlineData("*1000000\r\n$3\r\n", 5 + 999_999 * 7)]
+    [InlineData("*1000001\r\n$3\r\nDEL\r\n$3\r\n", 5 + 999_999 * 7)]
     public void The_rest_of_a_too_large_command_is_skipped(string beginning, int rest)
     {
         var reader = new RespReader(1_000, 10);
