@@ -171,7 +171,9 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         ReplicaStatus status = options.Status();
         bool isMember = status.Role != ReplicaRole.Outside && status.AppliedIndex >= OwnRecord.FoundingEntries;
         bool mayLack = awaitsOthers; // read this before the map
-        SlotPhase? phase = IsOutdated(slot) ? SlotPhase.None : isMember && (isStaleRead || !IsComparing) ? options.Replica()?.SlotPhaseOf(slot) : null;
+        bool waits = !isStaleRead && IsComparing; // read this before the outdated slots
+        SlotPhase? phase = IsOutdated(slot) ? SlotPhase.None : isMember ? options.Replica()?.SlotPhaseOf(slot) : null;
+        if (waits && phase?.IsServed() is true) phase = null;
         return SlotRouting.Decide(slot, status, phase, map, former, mayLack);
     }
 
@@ -314,7 +316,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         bool isBehind = status.AppliedIndex < status.ShardCommitIndexSecondAgo;
         bool isReady = status.Shard.IsNone || (status is { IsLeaderHeard: true, HasCaughtUp: true } && !isBehind && (own.HasReadSlots || options.Replica() is null));
         if (!isReady || own.IsNewLeader(status)) return;
-        contested.Look(status.Shard, own.Slots, Serves, map, options.Logger, former, mayLack);
+        contested.Look(status.Shard, own.Slots, Serves, RecallMap(), options.Logger, former, mayLack);
         if (status.Shard.IsNone) return;
         comparesSoon = mayLack;
         if (hasCompared) return;
@@ -454,6 +456,13 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
             GossipView all = gossip.Recall(); // a slot may have gone to a shard that has been silent for days
             return (all, new Dictionary<int, (ShardId, ulong)>(learnt.Unknown(all)));
         }
+    }
+
+    /// <summary>Returns the map with the slots of shards that are down or starting, too.</summary>
+    private SlotMap RecallMap()
+    {
+        (GossipView all, IReadOnlyDictionary<int, (ShardId, ulong)> owners) = Recall();
+        return ReferenceEquals(all.Nodes, view.Nodes) ? map : new SlotMap(all, owners);
     }
 
     private void Remap() => map = new SlotMap(view, learnt.Unknown(view));

@@ -118,6 +118,12 @@ public sealed class LostShardTests : IDisposable
         int? deleted = await PrefixDeletion.RunAsync(old, "key-");
         Assert.True(deleted is null or 2, $"{deleted} keys");
         foreach (string key in new[] { moved, "key-" }) Assert.Null(await cluster.ReadAsync(first, key));
+
+        // It remembers the owner, also when no node announces the slot.
+        foreach (Node node in cluster.Nodes) await node.Process.KillAsync();
+        old.Start();
+        Assert.Null(await cluster.ReadAsync(old, Enumerable.Range(0, 1_000).Select(i => $"own-{i}").First(key => SlotOf(key) is > 7_010 and <= 10_000)));
+        Assert.Equal(503, (await old.Client.SendAsync(HttpMethod.Get, old.Key(moved))).Status);
     }
 
     /// <summary>

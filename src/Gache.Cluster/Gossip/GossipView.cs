@@ -31,7 +31,7 @@ public sealed class GossipView
 
     /// <summary>Returns the same view with what this node remembers.</summary>
     internal GossipView With(IReadOnlyCollection<NodeView> lost, IEnumerable<ShardId> founders) =>
-        new(Number, Cluster, lost.Count == 0 ? Nodes : [.. Nodes.Concat(lost).OrderBy(node => node.Record.Node)]) { Founders = new HashSet<ShardId>(Founders.Concat(founders)) };
+        new(Number, Cluster, lost.Count == 0 ? Nodes : NodesWith(lost)) { Founders = new HashSet<ShardId>(Founders.Concat(founders)) };
 
     /// <summary>Returns the node that clients reach at this API address. Prefers a live node to those that were there earlier. Returns null if none is known.</summary>
     public NodeView? FindAt(string apiAddress) => Nodes.Where(node => node.Record.ApiAddress == apiAddress).MaxBy(node => node.IsAlive);
@@ -50,5 +50,21 @@ public sealed class GossipView
         }
 
         return null;
+    }
+
+    /// <summary>Adds remembered nodes. A node that loads its data names no shard. It gets the remembered one, and is a live member of it.</summary>
+    private NodeView[] NodesWith(IReadOnlyCollection<NodeView> lost)
+    {
+        Dictionary<NodeId, NodeView> loading = Nodes.Where(node => node.Record.Shard.IsNone).ToDictionary(node => node.Record.Node);
+        List<NodeView> all = [.. Nodes.Where(node => !node.Record.Shard.IsNone)];
+        foreach (NodeView node in lost)
+        {
+            NodeRecord last = node.Record;
+            all.Add(loading.Remove(last.Node, out NodeView? live)
+                ? live with { Record = live.Record with { Shard = last.Shard, Slots = last.Slots, IsFoundingShard = last.IsFoundingShard } }
+                : node);
+        }
+
+        return [.. all.Concat(loading.Values).OrderBy(node => node.Record.Node)];
     }
 }

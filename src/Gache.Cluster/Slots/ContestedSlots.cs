@@ -22,7 +22,6 @@ internal sealed class ContestedSlots
     private bool wasCalm; // there was a moment at which no slot had two owners
     private bool isTold;
     private volatile SlotSet? outdated;
-    private Dictionary<int, (ShardId Shard, ulong Epoch)> laterOwners = []; // of the outdated slots; an owner that restarts does not announce them for a while
 
     /// <summary>One sentence for each other owner. Empty while there is none. Any thread may read it.</summary>
     public IReadOnlyList<string> Words { get; private set; } = [];
@@ -44,26 +43,23 @@ internal sealed class ContestedSlots
         (seenMap, seenSlots) = (map, slots);
         var others = new SortedDictionary<ShardId, SlotSet>();
         var handed = new SortedDictionary<ShardId, SlotSet>();
-        var owners = new Dictionary<int, (ShardId Shard, ulong Epoch)>();
         foreach (SlotRange range in slots)
         {
             for (int slot = range.First; slot <= range.Last; slot++)
             {
                 (ShardId owner, ulong epoch) = map.OwnerOf(slot, former);
-                if (laterOwners.TryGetValue(slot, out (ShardId Shard, ulong Epoch) known) && known.Epoch > epoch && map.SuccessorOf(known.Shard).IsNone) (owner, epoch) = known;
                 if (owner.IsNone || owner == own || epoch <= range.Epoch || !serves(slot)) continue;
                 SortedDictionary<ShardId, SlotSet> sets = IsHandedOver(range.Epoch, epoch) ? handed : others;
                 if (!sets.TryGetValue(owner, out SlotSet? set)) sets.Add(owner, set = new SlotSet());
                 set.Add(slot);
-                if (sets == handed) owners.Add(slot, (owner, epoch));
             }
         }
 
         looks = others.Count + handed.Count == 0 ? 0 : mayLack ? 1 : looks + 1;
         wasCalm |= looks == 0 && slots.Count > 0 && map.Shards.Count > 1 && !mayLack && map.Shards.All(shard => shard == own || map.LeaderOf(shard) is not null); // without a leader a shard names no slots
-        laterOwners = looks >= CertainAfterLooks || !wasCalm ? owners : []; // no hand-over can be under way in a node that has just started
         var all = new SlotSet();
-        foreach (int slot in laterOwners.Keys) all.Add(slot);
+        if (looks >= CertainAfterLooks || !wasCalm) // no hand-over can be under way in a node that has just started
+            foreach (int slot in handed.Values.SelectMany(static set => set.Slots)) all.Add(slot);
         outdated = all.Count == 0 ? null : all;
         if (looks < CertainAfterLooks)
         {

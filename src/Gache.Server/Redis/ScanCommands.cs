@@ -163,7 +163,7 @@ internal static class ScanCommands
             }
 
             if (!StepEnd.Refused(refusal!).MayGoElsewhere || Environment.TickCount64 > latest || !await server.Places.WaitAsync(patience).ConfigureAwait(false))
-                return (from, RedisErrors.Of(RefusalAnswer.ProblemOf(refusal!.Code), refusal.Detail));
+                return (from, RedisErrors.Of(isComparing ? ProblemTable.NoLeader : RefusalAnswer.ProblemOf(refusal!.Code), refusal!.Detail));
         }
     }
 }

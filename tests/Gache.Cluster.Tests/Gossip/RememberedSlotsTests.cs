@@ -1,3 +1,4 @@
+using Gache.Cluster.Gossip;
 using Gache.Cluster.Gossip.Records;
 using Gache.Cluster.Slots;
 using Gache.Primitives;
@@ -45,9 +46,16 @@ public sealed class RememberedSlotsTests
         world.Run(TimeSpan.FromSeconds(10));
 
         lone.Kill();
-        (lone.IsLoading, lone.Slots) = (isLoading, isLoading ? [] : [new SlotRange(0, 9, 7)]);
+        (lone.IsLoading, lone.Slots) = (isLoading, isLoading ? [] : [new SlotRange(0, 9, 7), new SlotRange(200, 200, 9)]);
         lone.Start();
-        world.Run(TimeSpan.FromSeconds(10));
+        world.Run(TimeSpan.FromSeconds(40));
         Assert.Equal((lone.Shard, 7ul), new SlotMap(recovers.Gossip.Recall()).OwnerOf(50));
+        NodeView shown = Assert.Single(recovers.Others);
+        Assert.Equal((lone.Shard, true), (shown.Record.Shard, shown.IsAlive)); // so nobody can adopt its slots
+
+        foreach (GossipMachine node in world.Machines) node.Kill();
+        recovers.Start();
+        var remembered = new SlotMap(recovers.Gossip.Recall());
+        Assert.Equal((lone.Shard, isLoading ? default : lone.Shard), (remembered.OwnerOf(50).Shard, remembered.OwnerOf(200).Shard));
     }
 }

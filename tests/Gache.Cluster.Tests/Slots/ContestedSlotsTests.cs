@@ -76,23 +76,6 @@ public sealed class ContestedSlotsTests
         Assert.Equal(SlotSet.Of(90, 99), contested.Outdated);
     }
 
-    /// <summary>The present owner announces no slots while it loads its data.</summary>
-    [Fact]
-    public void An_old_copy_is_not_served_again_while_the_owner_restarts()
-    {
-        var contested = new ContestedSlots();
-        SlotRange[] own = [new(0, 99, 5)];
-        for (int i = 0; i < 10; i++) contested.Look(Own, own, Serves, new SlotMap(View(own, [new(90, 120, 6)])), NullLogger.Instance);
-        for (int i = 0; i < 10; i++) contested.Look(Own, own, Serves, new SlotMap(View(own, [])), NullLogger.Instance);
-        Assert.Equal(SlotSet.Of(90, 99), contested.Outdated);
-        Assert.Single(contested.Words);
-
-        // A member that was only behind applies that the slots have left and have come back.
-        SlotRange[] later = [new(0, 89, 5), new(90, 99, 7)];
-        contested.Look(Own, later, Serves, new SlotMap(View(later, [])), NullLogger.Instance);
-        Assert.Null(contested.Outdated);
-    }
-
     [Fact]
     public void An_older_claim_of_another_shard_is_not_reported()
     {

@@ -1,5 +1,6 @@
 using Gache.Cluster.Gossip.Nodes;
 using Gache.Cluster.Gossip.Records;
+using Gache.Cluster.Slots;
 using Gache.Primitives;
 using Gache.Store.Slots;
 
@@ -123,7 +124,7 @@ internal sealed class PeerBook
             NodeRecord record = node.Record!;
             isChanged |= !peers.TryGetValue(node.Id, out SavedPeer? known) || known.ClusterAddress != record.ClusterAddress;
             NodeRecord? ofShard = record.IsFoundingShard || record.Slots.Count > 0 ? record : null;
-            if (known?.Record is { } last && !led.Contains(last.Shard) && IsBehind(record, last)) ofShard = last;
+            if (known?.Record is { } last && !led.Contains(last.Shard) && (record.Shard.IsNone || record.Shard == last.Shard)) ofShard = Merge(last, record);
             haveSlotsMoved |= !HaveSameSlots(known?.Record, ofShard);
             peers[node.Id] = new SavedPeer(node.Id, record.ClusterAddress, utcNow, ofShard);
         }
@@ -147,8 +148,15 @@ internal sealed class PeerBook
         present.UnionWith(known.Nodes.Where(node => !isLeaderNeeded || node is { IsAlive: true, Record.Role: NodeRole.Leader }).Select(node => node.Record.Shard));
         SavedPeer[] silent = [.. peers.Values.Where(peer => peer.Record is { } record && record.Cluster == known.Cluster && !present.Contains(record.Shard))];
         if (silent.Length == 0) return [];
-        ulong[] epochs = EpochsOf(known.Nodes.SelectMany(node => node.Record.Slots)); // a slot that has moved on has a higher one
-        return [.. silent.Where(peer => HasLaterSlot(peer.Record!, epochs)).Select(peer => new NodeView(peer.Record!, null, false, peer.SeenAt))];
+        var epochs = new ulong[Slot.Count]; // a slot that has moved on has a higher one
+        foreach (SlotRange range in known.Nodes.SelectMany(node => node.Record.Slots))
+        {
+            for (int slot = range.First; slot <= range.Last; slot++) epochs[slot] = Math.Max(epochs[slot], range.Epoch);
+        }
+
+        return [.. silent
+            .Where(peer => peer.Record!.Slots.Any(range => epochs.AsSpan(range.First, range.Last - range.First + 1).ContainsAnyExceptInRange(range.Epoch, ulong.MaxValue)))
+            .Select(peer => new NodeView(peer.Record!, null, false, peer.SeenAt))];
     }
 
     /// <summary>Returns the founding shards that this node has met.</summary>
@@ -169,26 +177,15 @@ internal sealed class PeerBook
     }
 
     /// <summary>
-    /// Returns true if a node tells less than it told before. A node that starts names no shard while it loads its data. Then it names the slots of
-    /// its snapshot until it has applied its log.
+    /// Returns a record with the slots of both, each at its highest epoch. A node that starts names no shard while it loads its data. Then it names the
+    /// slots of its snapshot until it has applied its log. A slot that has really left does no harm here: its new owner has a higher epoch.
     /// </summary>
-    private static bool IsBehind(NodeRecord record, NodeRecord last) => record.Shard.IsNone
-        || (record.Shard == last.Shard && (record.Slots.Count == 0 || (!record.Slots.SequenceEqual(last.Slots) && HasLaterSlot(last, EpochsOf(record.Slots)))));
-
-    /// <summary>Returns the highest epoch of each slot in these ranges, or 0.</summary>
-    private static ulong[] EpochsOf(IEnumerable<SlotRange> ranges)
+    private static NodeRecord Merge(NodeRecord last, NodeRecord record)
     {
-        var epochs = new ulong[Slot.Count];
-        foreach (SlotRange range in ranges)
-        {
-            for (int slot = range.First; slot <= range.Last; slot++) epochs[slot] = Math.Max(epochs[slot], range.Epoch);
-        }
-
-        return epochs;
+        if (record.Slots.Count == 0) return last;
+        var both = new SlotMap(new GossipView(0, record.Cluster, [new NodeView(last, null, false, default), new NodeView(record, null, false, default)]));
+        return record with { Slots = both.SlotsOf(record.Shard) };
     }
-
-    private static bool HasLaterSlot(NodeRecord record, ulong[] epochs) =>
-        record.Slots.Any(range => epochs.AsSpan(range.First, range.Last - range.First + 1).ContainsAnyExceptInRange(range.Epoch, ulong.MaxValue));
 
     private static bool HaveSameSlots(NodeRecord? one, NodeRecord? other) =>
         ReferenceEquals(one, other) || (one is not null && other is not null && one.Shard == other.Shard && one.IsFoundingShard == other.IsFoundingShard && one.Slots.SequenceEqual(other.Slots));

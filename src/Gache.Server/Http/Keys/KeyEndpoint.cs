@@ -92,7 +92,7 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
 
     // A method of its own, because a closure's variables are allocated where the method begins. Reads that are answered here then do not pay for them.
     private Task ReadElsewhere(HttpContext context, Permit permit, IShard shard, byte[] key, int slot, ReadLevel level, WaitingTerms? terms) =>
-        router.SendToOwnerAsync(context, permit, slot, ReadOnlyMemory<byte>.Empty, () => reads.AnswerAsync(context, permit, shard, key, slot, level, terms));
+        router.SendToOwnerAsync(context, permit, slot, ReadOnlyMemory<byte>.Empty, () => reads.AnswerAsync(context, permit, shard, key, slot, level, terms), isStaleRead: level == ReadLevel.Stale);
 
     private Task Write(HttpContext context, IShard shard, KeyWrite write, KeyPath key) => router.Find(write.Slot).Kind == RouteKind.Here
         ? WriteHere(context, shard, write, key)

@@ -79,7 +79,8 @@ internal sealed class RequestRouter(RoutingMode mode)
     /// <param name="body">The body if it was read already, else null.</param>
     /// <param name="serveHere">Carries out the request if this shard gets the slot meanwhile. Null if that was tried already; then the client must try again.</param>
     /// <param name="txn">Receives the answer of a transaction; null for all other requests.</param>
-    public async Task SendToOwnerAsync(HttpContext context, Permit permit, int slot, ReadOnlyMemory<byte>? body, Func<Task>? serveHere, PassedTxn? txn = null)
+    /// <param name="isStaleRead">True if any member may answer.</param>
+    public async Task SendToOwnerAsync(HttpContext context, Permit permit, int slot, ReadOnlyMemory<byte>? body, Func<Task>? serveHere, PassedTxn? txn = null, bool isStaleRead = false)
     {
         if (Cluster is null)
         {
@@ -87,8 +88,8 @@ internal sealed class RequestRouter(RoutingMode mode)
             return;
         }
 
-        SlotRoute route = Find(slot);
-        if (route.Kind is RouteKind.Moving or RouteKind.NoLeader or RouteKind.Here) route = await WaitAsync(context, slot, route, serveHere is not null).ConfigureAwait(false);
+        SlotRoute route = Find(slot, isStaleRead);
+        if (route.Kind is RouteKind.Moving or RouteKind.NoLeader or RouteKind.Here) route = await WaitAsync(context, slot, route, serveHere is not null, isStaleRead).ConfigureAwait(false);
         await (route.Kind switch
         {
             RouteKind.Elsewhere => SendAsync(context, permit, route.Peer!, body, txn),
@@ -134,7 +135,7 @@ internal sealed class RequestRouter(RoutingMode mode)
     private static bool IsOfPage(IHeaderDictionary headers) =>
         headers.Origin.Count > 0 || (headers.ContainsKey(BrowserSigns.SecFetchSite) && headers[BrowserSigns.SecFetchMode] != "navigate");
 
-    private async Task<SlotRoute> WaitAsync(HttpContext context, int slot, SlotRoute route, bool mayServe)
+    private async Task<SlotRoute> WaitAsync(HttpContext context, int slot, SlotRoute route, bool mayServe, bool isStaleRead)
     {
         long began = RequestTime.Now;
         try
@@ -143,7 +144,7 @@ internal sealed class RequestRouter(RoutingMode mode)
             for (TimeSpan waited = TimeSpan.Zero; waited < LongestWait; waited += LookAgain)
             {
                 await Task.Delay(LookAgain).ConfigureAwait(false);
-                route = Find(slot);
+                route = Find(slot, isStaleRead);
                 if (route.Kind is RouteKind.Elsewhere or RouteKind.Unassigned || (route.Kind == RouteKind.Here && mayServe)) return route;
             }
 

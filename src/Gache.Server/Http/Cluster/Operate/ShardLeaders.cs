@@ -32,12 +32,12 @@ internal sealed class ShardLeaders(RequestRouter router)
         return router.Cluster?.Map.LeaderOf(shard) is { } peer && peer.Node != status.Node ? new LeaderPlace(false, peer) : default;
     }
 
-    /// <summary>Finds the leader of a shard. If none is known, waits for one as long as a request on a key does.</summary>
+    /// <summary>Finds the leader of a shard. If none is known, or if this node leads and is still comparing its slots, waits as long as a request on a key does.</summary>
     public async ValueTask<LeaderPlace> FindSoonAsync(IShard own, ShardId shard, CancellationToken gone)
     {
         LeaderPlace place = Find(own, shard);
         var patience = new Patience(TimeProvider.System);
-        while (place == default && patience.MayLook())
+        while ((place == default || (place.IsHere && router.Cluster is { IsComparing: true })) && patience.MayLook())
         {
             await Task.Delay(ManyLimits.LookAgain, CancellationToken.None).ConfigureAwait(false);
             if (gone.IsCancellationRequested) break; // so that nothing begins any more
