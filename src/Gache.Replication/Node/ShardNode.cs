@@ -530,6 +530,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     private async Task OnEndAsync(NodeEnd how)
     {
         if (how.Reason == NodeEndReason.Removed) how = RememberRemoved(how);
+        if (how.Reason == NodeEndReason.Rejoin && options.JoinAddresses.Count == 0 && OwnPlace() is { } place && place.RaftAddress != identity.RaftAddress)
+            how = Describe(ForeignFolderException.OfReplaced(folder.Location, place, how.ApiAddresses)); // an old copy: nobody asked for a voter at this address
         if (how.Reason != NodeEndReason.Rejoin)
         {
             End(how);
@@ -554,6 +556,9 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
             End(Describe(failure));
         }
     }
+
+    /// <summary>Returns this member as its own log has it; null if the log does not have it.</summary>
+    private MemberStatus? OwnPlace() => Replica?.Status.Members.FirstOrDefault(one => one.Node == identity.Node);
 
     private NodeEnd RememberRemoved(NodeEnd how)
     {

@@ -58,6 +58,32 @@ public sealed class MovedMembersTests
         }
     }
 
+    [Fact]
+    public async Task A_copy_of_a_member_that_was_replaced_does_not_join_unasked()
+    {
+        await using Shard shard = await Shard.StartAsync();
+        await shard.WriteAsync(shard.First, "key", "old");
+        Node replaced = shard.Nodes[2];
+        await replaced.HasAsync("key", "old");
+        Assert.Equal(0, await replaced.StopAsync());
+        Directory.Move(replaced.Folder, shard.Folder["copy"]);
+        await replaced.StartReadyAsync();
+        await shard.VotersAsync(3);
+
+        // The copy believes only members that it knows. If the new member leads, the copy just reports what that one says.
+        await using var copy = new Node("copy", shard.Folder["copy"]) { From = shard.Folder.Path };
+        copy.Start();
+        await Wait.UntilAsync("the copy ends, or asks for a person", async () =>
+            copy.Process.HasExited || (await shard.Client.SendAsync(HttpMethod.Get, $"{copy.Url}/readyz")).Text.Contains("says that this node was replaced", StringComparison.Ordinal));
+        if (copy.Process.HasExited)
+        {
+            Assert.Equal(73, await copy.Process.ExitAsync());
+            Assert.Contains($"which ran at {replaced.Api} and was replaced", copy.Process.Log.ToString(), StringComparison.Ordinal);
+        }
+
+        Assert.DoesNotContain(copy.Api, await MembersAsync(shard.First));
+    }
+
     private static async Task<string> ShardIdAsync(Node node) => (await node.ClusterAsync())!.Value.GetProperty("shard").GetString()!;
 
     private static async Task<string[]> MembersAsync(Node node) =>
