@@ -44,9 +44,8 @@ internal sealed class MoveTroubles(int troubleTicks)
         foreach ((ShardId target, (int Slots, int Handed, long Ticks, string Why) trouble) in found.OrderBy(pair => pair.Key))
         {
             double seconds = trouble.Ticks * ClusterTimes.Tick.TotalSeconds;
-            string one = string.Create(
-                CultureInfo.InvariantCulture,
-                $"{trouble.Slots} slots that move to shard {target} have made no progress for {seconds:0} s, and no shard serves {trouble.Handed} of them: {trouble.Why}");
+            string unserved = trouble.Handed == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", and no shard serves {trouble.Handed} of them");
+            string one = string.Create(CultureInfo.InvariantCulture, $"{trouble.Slots} slots that move to shard {target} have made no progress for {seconds:0} s{unserved}: {trouble.Why}");
             words.Add(one);
             if (tellAt.GetValueOrDefault(target) > tick) continue;
             tellAt[target] = tick + TellEveryTicks;

@@ -215,7 +215,7 @@ internal sealed class SlotSender(
 
     private static string Words(MoveAnswer answer) => answer switch
     {
-        MoveAnswer.Later => "that shard cannot accept the slot now: its leader is changing, or its memory or disk is nearly full",
+        MoveAnswer.Later => "that shard cannot accept the slot now: its leader is changing, its memory or disk is nearly full, or it still has the slot from older data. See its /readyz",
         MoveAnswer.BeginAnew => "that shard asks to begin the slot again",
         MoveAnswer.None => "the leader of that shard does not answer",
         MoveAnswer.HasCopy => "that shard still has an earlier copy of the slot. If that lasts, its /readyz says what to do",

@@ -34,7 +34,7 @@ internal static class Refusals
         RefusalCode.NotServing, "this node is loading a snapshot from the leader. Ask another node, or wait", RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal CatchingUp = new(
-        RefusalCode.NotServing, "this node has just joined and does not have all data of its shard yet. Ask another node, or wait", RetryAfter: TimeSpan.FromSeconds(1));
+        RefusalCode.NotServing, "this node has started or joined, and has not caught up with a leader since. Ask another node, or wait", RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal DiskFull = new(
         RefusalCode.DiskFull, "the disk of a voter is nearly full, so the shard refuses puts. Reads and deletes still work. Free disk space there");

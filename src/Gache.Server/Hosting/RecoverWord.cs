@@ -207,6 +207,7 @@ internal sealed class RecoverWord(TextReader input, TextWriter output, TextWrite
         if (File.Exists(Path.Combine(location, SavedAccess.Name)))
             yield return "- Tokens that were revoked recently may be valid again: look through ./gache access list afterwards.";
         yield return "- Revisions and the epochs of slots jump far above those of the old shard, so that no number is used twice.";
+        yield return "- If the cluster has other shards, start them first. Only they know which slots have left this shard since; without them such slots get two owners.";
         foreach (IGrouping<ShardId, int> peer in picture.Moving.GroupBy(move => move.State.Transfer.Peer, move => move.Slot).OrderBy(group => group.Key))
             yield return Text($"- {peer.Count()} slots were moving between this shard and shard {peer.Key} ({string.Join(", ", peer.Take(MaxShown))}{(peer.Count() > MaxShown ? ", …" : "")}). Start a node of that shard first. Otherwise some of these slots may get two owners, or none; /readyz of the nodes then names them.");
         if (picture.GrantsSlots)
