@@ -413,10 +413,12 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     {
         lock (gate)
         {
+            // Requests reach the replica as soon as `member` is set, so it must know before what it has to refuse.
+            if (lineage!.Predecessors?.Stopped is { } why) opened.Replica.StopWrites(why);
+            HearClaimant();
             member = opened;
             transport.SetIdentity(identity);
-            if (lineage!.Predecessors?.Stopped is { } why) opened.Replica.StopWrites(why);
-            if (Interlocked.Exchange(ref claimant, null) is { } dialler && Succeeded.All(old => old.Shard != dialler.Shard)) StandBack(opened.Replica, dialler);
+            HearClaimant(); // one that has called meanwhile, and saw no replica
             foreign = null;
             opened.Start(options.Time);
         }
@@ -424,6 +426,11 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         watching = Task.WhenAll(
             WatchAsync(lineage!),
             lineage.Predecessors is { } old ? EndWithNodeAsync(old.RunAsync(() => identity.Node == who.Node ? Replica : null, stopping.Token)) : Task.CompletedTask);
+
+        void HearClaimant()
+        {
+            if (Interlocked.Exchange(ref claimant, null) is { } dialler && Succeeded.All(old => old.Shard != dialler.Shard)) StandBack(opened.Replica, dialler);
+        }
     }
 
     /// <summary>Starts the member, unless another shard replaced this one while the node was away. Asks about that before the member can vote.</summary>

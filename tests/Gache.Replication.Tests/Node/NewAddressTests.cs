@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Raft.Membership;
 using Gache.Replication.Membership;
+using Gache.Replication.Reads;
 using Gache.Replication.Tests.Node.Founding;
 using Gache.Replication.Transport;
 using Xunit;
@@ -44,6 +45,26 @@ public sealed class NewAddressTests
             if (list.Length > 0) world.Start(4, list);
             else world.Start(4);
         }
+    }
+
+    /// <summary>Requests come from other threads, also while the member is just beginning.</summary>
+    [Fact]
+    public async Task A_lone_member_whose_address_is_claimed_refuses_the_very_first_request()
+    {
+        await using var world = new ListedWorld(4, seed: 1);
+        world.Put(4, OldMember.Disk(1, configuration: new Configuration([OldMember.Three.Members[0]], [new(1)])));
+        world.Start(4);
+        await world.SaysAsync(4, "listening whether this address belongs to another shard");
+        world.Node(4).Judge(new PeerIdentity(new NodeId(77), new ShardId(78), new ClusterId(79), 7, "n3:7000", "n3:8000"), new NodeId(76));
+
+        var first = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        world.Identified = () =>
+        {
+            if (world.Node(4).Replica?.ReadAsync("key"u8.ToArray(), ReadLevel.Stale).AsTask() is { } read)
+                _ = read.ContinueWith(done => first.TrySetResult(done.Result.Refusal?.Detail), TaskScheduler.Default);
+        };
+        await world.UntilAsync("the read is answered", () => first.Task.IsCompleted);
+        Assert.Contains("looks for another member here", await first.Task, StringComparison.Ordinal);
     }
 
     /// <summary>P1: weeks of acknowledged writes are not given up for one minute of an old shard that was dead meanwhile, wherever the folder was restored.</summary>

@@ -5,6 +5,7 @@ using Gache.Replication.Membership;
 using Gache.Replication.Node;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
+using Gache.Replication.Proposals;
 using Gache.Replication.Transport;
 using Gache.Store.Commands;
 using Xunit;
@@ -50,7 +51,17 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     public HashSet<int> WithoutRaft { get; } = [];
 
     /// <summary>Writes a key at a node. Returns null if the node acknowledged it, else the refusal's code.</summary>
-    public async Task<RefusalCode?> WriteAsync(int node) => (await Node(node).WriteAsync(TestPermit.Instance, Command.EncodeSet("key"u8, "v"u8))).Refusal?.Code;
+    /// <remarks>A write that waits for a leader needs time to pass. The clock stands still for all others.</remarks>
+    public async Task<RefusalCode?> WriteAsync(int node)
+    {
+        Task<WriteAnswer> answer = Node(node).WriteAsync(TestPermit.Instance, Command.EncodeSet("key"u8, "v"u8)).AsTask();
+        await ((Task)answer).WaitAsync(TimeSpan.FromSeconds(30)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await UntilAsync($"n{node} answers a write", () => answer.IsCompleted);
+        return (await answer).Refusal?.Code;
+    }
+
+    /// <summary>Called by the thread of a node when it tells its transport who it is.</summary>
+    public Action Identified { get; set; } = static () => { };
 
     /// <summary>Nodes that do not get requests for consent.</summary>
     public HashSet<int> Deaf { get; } = [];
@@ -92,7 +103,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
             nodes[node - 1] = new ShardNode(new ShardNodeOptions
             {
                 Folder = "/data", RaftAddress = WithoutRaft.Contains(node) ? null : $"n{node}:7000", ApiAddress = Api(node), JoinAddresses = list, Log = SmallLog, Files = Around(node, Disk(node)), Time = new WrongTime(Time, ClockError(node)),
-                Random = new Random((seed * 1_000) + ++starts), Transport = (_, _) => new NoTransport(), JoinClient = new Line(this, node), Loggers = Said, FindSuccessor = FindSuccessor is { } find ? (shard, _) => Task.FromResult(find(shard)) : null,
+                Random = new Random((seed * 1_000) + ++starts), Transport = (_, _) => new NoTransport(this), JoinClient = new Line(this, node), Loggers = Said, FindSuccessor = FindSuccessor is { } find ? (shard, _) => Task.FromResult(find(shard)) : null,
             });
         }
 
@@ -253,7 +264,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) => time.CreateTimer(callback, state, dueTime, period);
     }
 
-    private sealed class NoTransport : ITransport
+    private sealed class NoTransport(ListedWorld world) : ITransport
     {
         public void Send(PeerMessage message)
         {
@@ -265,10 +276,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
             // Nothing is dialled.
         }
 
-        public void SetIdentity(PeerIdentity identity)
-        {
-            // No peer needs it.
-        }
+        public void SetIdentity(PeerIdentity identity) => world.Identified();
 
         public Task<PeerIdentity?> ProbeAsync(string raftAddress) => Task.FromResult<PeerIdentity?>(null);
 
