@@ -387,6 +387,7 @@ public sealed class Replica : ITransportEvents
     {
         if (core.Configuration is not { IsJoint: false, Voters: [var only] } || only != parts.Identity.Node) return;
         if (members.Own.StandBack(why, state.NowTick)) told();
+        Status = status.Describe(); // backups and counts of keys go by it
     });
 
     /// <summary>Refuses all writes from now on. Reads continue.</summary>

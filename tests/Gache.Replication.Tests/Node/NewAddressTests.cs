@@ -58,13 +58,16 @@ public sealed class NewAddressTests
         world.Node(4).Judge(new PeerIdentity(new NodeId(77), new ShardId(78), new ClusterId(79), 7, "n3:7000", "n3:8000"), new NodeId(76));
 
         var first = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        bool mayServe = true;
         world.Identified = () =>
         {
+            mayServe = world.Node(4).Status.MayServe;
             if (world.Node(4).Replica?.ReadAsync("key"u8.ToArray(), ReadLevel.Stale).AsTask() is { } read)
                 _ = read.ContinueWith(done => first.TrySetResult(done.Result.Refusal?.Detail), TaskScheduler.Default);
         };
         await world.UntilAsync("the read is answered", () => first.Task.IsCompleted);
         Assert.Contains("looks for another member here", await first.Task, StringComparison.Ordinal);
+        Assert.False(mayServe);
     }
 
     /// <summary>P1: weeks of acknowledged writes are not given up for one minute of an old shard that was dead meanwhile, wherever the folder was restored.</summary>
