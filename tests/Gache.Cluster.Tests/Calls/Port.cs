@@ -82,8 +82,9 @@ internal sealed class Port : IAsyncDisposable, ICallHandler
 
     public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
     {
+        Action<Caller, CallKind, ReadOnlyMemory<byte>, Action<ReadOnlyMemory<byte>>> behaviour = Behaviour; // a test may change it as soon as the request has arrived
         Arrived.Enqueue((from, kind, body.ToArray()));
-        Behaviour(from, kind, body, answer);
+        behaviour(from, kind, body, answer);
     }
 
     /// <summary>Closes every connection, as a crash would.</summary>

@@ -127,6 +127,7 @@ public sealed class RecoveryStartTests
         world.Put(1, OldMember.DiskToRecover(member: 1));
         world.Put(2, OldMember.DiskToRecover(member: 2, keys: OldMember.Keys + 5));
         foreach (int node in world.All) world.Start(node);
+        await LoneNode.UntilAsync("both have read their folders", () => world.All.All(node => world.Node(node).Report().Recovers is not null)); // while the clock stands still
 
         await world.UntilAsync("n1 ends", () => world.Node(1).Ended.IsCompleted);
         await world.UntilAsync("n2 leads", () => world.Node(2).Status.IsLeaderHeard);

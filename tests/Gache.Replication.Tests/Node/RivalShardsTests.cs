@@ -187,7 +187,7 @@ public sealed class RivalShardsTests
         world.Put(1, OldMember.DiskToRecover());
         new RecoveryFiles(new DataFolder(world.Disk(1), "/data")).WriteLeaderTimes(OldMember.Old.Shard, new LeaderTimes([new LedTime(founded, founded + served)]));
         world.Start(1);
-        await world.SaysAsync(1, "Set the clock right");
+        await LoneNode.UntilAsync("n1 says so", () => world.Words(1).Contains("Set the clock right", StringComparison.Ordinal)); // while the clock stands still
         await world.PassAsync(TimeSpan.FromSeconds(40));
         Assert.False(world.Node(1).Status.IsLeaderHeard);
         await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
@@ -338,7 +338,7 @@ public sealed class RivalShardsTests
             if (path.Contains("/snapshots/", StringComparison.Ordinal))
             {
                 IsWaiting = true;
-                goesOn.Wait();
+                goesOn.Wait(TimeSpan.FromMinutes(5)); // a test that fails never sets it
             }
 
             return disk.Create(path, sizeBytes);

@@ -52,7 +52,9 @@ public sealed class SuccessorWatchTests
         world.Start(2);
         await world.UntilAsync("n2 leads alone", () => world.Node(2).Status.IsLeaderHeard);
         await world.PassAsync(TimeSpan.FromMinutes(2));
-        Assert.Null((await world.Node(2).WriteAsync(TestPermit.Instance, Command.EncodeSet("key"u8, "v"u8))).Refusal);
+        ulong before = world.Node(2).Status.CommitIndex;
+        Assert.Null(await world.WriteAsync(2));
+        await world.UntilAsync("the status has the write", () => world.Node(2).Status.CommitIndex > before);
         ulong acknowledged = world.Node(2).Status.CommitIndex;
         await world.PassAsync(TimeSpan.FromSeconds(11));
         world.Disk(2).Faults.FailRandomly(FileOperation.Create, 1, NoSpace); // a member that stops writes a last note, and a killed one does not

@@ -177,7 +177,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
         for (; span > TimeSpan.Zero; span -= Step)
         {
             Time.Advance(Step);
-            await Task.Delay(1, TestContext.Current.CancellationToken); // gives the nodes' own threads some real time; no result depends on it
+            await Task.Delay(1, TestContext.Current.CancellationToken); // gives the nodes' own threads some real time; a test that needs their work must wait for it
             await AnsweredAsync();
         }
     }
