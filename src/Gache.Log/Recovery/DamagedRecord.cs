@@ -37,12 +37,12 @@ internal static class DamagedRecord
     {
         if (IsHeadWithOneWrongByte(segment.RecordSeed, offset, reader.Bytes(offset, RecordFormat.BatchHeadSize))) return new Next(offset + RecordFormat.BatchHeadSize, Lost.Nothing);
 
-        // If the record's length is right, exactly one record is lost.
+        // If the record's length is right, exactly one record is lost. It is wrong if it leads past a batch head, even if a record begins there.
         ReadOnlySpan<byte> head = reader.Bytes(offset, RecordFormat.HeadSize);
         if (head.Length == RecordFormat.HeadSize)
         {
             long behind = offset + RecordFormat.SizeWithBody(RecordFormat.BodyLengthOf(BinaryPrimitives.ReadUInt32LittleEndian(head[sizeof(uint)..])));
-            if (behind < segment.Size && reader.TryRead(behind, out _)) return new Next(behind, behind - offset <= RecordFormat.HardStateSize ? Lost.SmallRecord : Lost.OneRecord);
+            if (behind < segment.Size && behind <= (nextHead ?? behind) && reader.TryRead(behind, out _)) return new Next(behind, behind - offset <= RecordFormat.HardStateSize ? Lost.SmallRecord : Lost.OneRecord);
         }
 
         return nextHead is { } at ? new Next(at, Lost.Records) : null;

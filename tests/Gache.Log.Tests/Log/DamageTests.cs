@@ -74,6 +74,29 @@ public sealed class DamageTests
         Assert.True(passed > 200 && named > 100, $"{passed} passed, {named} named");
     }
 
+    /// <summary>The wrong length may lead exactly to a later record. The records before that one are intact all the same.</summary>
+    [Fact]
+    public void A_wrong_length_of_an_entry_that_a_snapshot_contains_costs_no_later_batch()
+    {
+        for (int mask = 1; mask <= byte.MaxValue; mask++)
+        {
+            TestLog test = TestLog.Opened();
+            for (ulong index = 1; index <= 10; index++) test.WriteAndSync(entries: [TestLog.Entry(index)]);
+            test.Log.CloseCleanly();
+            using (IFile file = test.Files.Open(TestLog.PathOf(1)))
+            {
+                byte[] bytes = new byte[file.Length];
+                file.Read(0, bytes);
+                int second = bytes.AsSpan().IndexOf(TestLog.Bytes(2, 20)) - RecordFormat.EntryBodyWithoutPayload - RecordFormat.HeadSize;
+                Assert.Equal(RecordFormat.EntryBodyWithoutPayload + 20, bytes[second + sizeof(uint)]);
+                test.Files.Corrupt(TestLog.PathOf(1), second + sizeof(uint), (byte)mask);
+            }
+
+            test.Open(whole: new SnapshotMark(2, 1, RandomWrites.SomeConfiguration(1)));
+            Assert.Equal([3ul, 4, 5, 6, 7, 8, 9, 10], test.Read(3, 10).Select(entry => entry.Index));
+        }
+    }
+
     [Fact]
     public void A_shortened_segment_is_not_needed_if_an_intact_snapshot_has_its_entries()
     {
