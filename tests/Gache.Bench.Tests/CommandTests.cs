@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using System.Xml.Linq;
 using Gache.Bench.CommandLine;
+using Gache.Primitives.Tests.Files;
 using Gache.Tool.Terminals;
 using Xunit;
 
@@ -86,6 +87,19 @@ public sealed class CommandTests : IDisposable
             Assert.Equal("svg", XDocument.Load(Path.Combine(plots, $"{name}.svg")).Root!.Name.LocalName);
             Assert.Equal([0x89, (byte)'P', (byte)'N', (byte)'G'], File.ReadAllBytes(Path.Combine(plots, $"{name}.png"))[..4]);
         }
+    }
+
+    [Fact]
+    public async Task The_figures_may_go_into_a_pipe()
+    {
+        await using var server = new CannedServer();
+        string pipe = Fifo.Make(folder);
+        Task<string> read = Fifo.ReadAsync(pipe);
+        Task run = Task.Run(() => TypeAsync(server.Address, "--only", "Set", "--seconds", "1", "--warm-up", "0", "--json", pipe));
+
+        using JsonDocument figures = JsonDocument.Parse(await read);
+        await run;
+        Assert.Equal("Set", figures.RootElement.GetProperty("parts")[0].GetProperty("name").GetString());
     }
 
     [Fact]

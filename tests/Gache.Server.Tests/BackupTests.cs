@@ -1,4 +1,6 @@
 using Gache.Primitives;
+using Gache.Primitives.Files;
+using Gache.Primitives.Tests.Files;
 using Gache.Replication;
 using Gache.Server.Backups;
 using Gache.Store;
@@ -161,21 +163,16 @@ public sealed class BackupTests : IDisposable
 
     /// <summary>The name of the file may belong to the backup of another night before the last shard is written. A pipe has its data only once.</summary>
     [Fact]
-    public async Task All_shards_are_restored_from_the_file_that_was_opened_first()
+    public async Task A_backup_goes_through_a_pipe_and_all_shards_are_restored_from_the_file_that_was_opened_first()
     {
         await using TestNode node = await StartAsync();
-        string file = Path.Combine(folder, "f"), pipe = Path.Combine(folder, "pipe"), made = Path.Combine(folder, "new");
-        await RunAsync("", "backup", file, "--at", node.EndPoint.ToString());
-        using (var make = System.Diagnostics.Process.Start("mkfifo", [pipe])) await make.WaitForExitAsync(TestContext.Current.CancellationToken);
-        Task sent = Task.Run(() =>
-        {
-            using FileStream from = File.OpenRead(file), to = new(pipe, FileMode.Open, FileAccess.Write);
-            from.CopyTo(to);
-        }, TestContext.Current.CancellationToken);
+        string pipe = Fifo.Make(new DirectoryInfo(folder)), made = Path.Combine(folder, "new");
+        Task<(int Code, string Words)> sent = RunAsync(" of", "backup", pipe, "--at", node.EndPoint.ToString());
 
         (int Code, string Words) restored = await Task.Run(() => RunAsync(", as", "restore", pipe, "--raft-dir", made, "--shards", "3")).WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
 
-        await sent;
+        Assert.Equal((0, $"{pipe} has 3 keys"), await sent);
+        Assert.False(UserFile.IsPlain(pipe));
         Assert.Equal((0, $"done: {made} has the 3 keys of the backup"), restored);
     }
 

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Gache.Primitives.Keys;
+using Gache.Primitives.Tests.Files;
 using Gache.Server.Options;
 using Gache.Server.Tls;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -39,6 +40,23 @@ public sealed class SecurityFilesTests : IDisposable
             Assert.Empty(files.Warnings);
             Assert.Equal(both.Digits, security.Keys.Current.Digits);
         }
+    }
+
+    [Fact]
+    public async Task A_key_and_a_certificate_from_a_pipe_are_not_read_again()
+    {
+        string pipe = Fifo.Make(folder); // it has no writer any more, so another read would never end
+        File.WriteAllText(CertificateFile, Certificate(10));
+        Assert.True(OwnCertificate.TryRead(CertificateFile, out OwnCertificate? own, out _));
+        var keys = new ClusterKeys(first);
+        var certificates = new ServerCertificates(keys, [], TimeProvider.System) { Own = own };
+        var security = new ApiSecurity(keys, certificates, AllowsNodesWithoutKey: false);
+        ServerOptions options = Read(["--cluster-key", pipe, "--api-certificate", pipe]);
+
+        using SecurityFiles files = await Fifo.RunAsync(
+            () => new SecurityFiles(options, security, NullLogger.Instance, TimeProvider.System));
+
+        Assert.Contains("expires in 9 days", Assert.Single(files.Warnings), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using Gache.Primitives.Keys;
+using Gache.Primitives.Tests.Files;
 using Xunit;
 
 namespace Gache.Tool.Tests;
@@ -56,6 +57,40 @@ public sealed class KeyTests : IDisposable
         Assert.True(ClusterKey.TryRead(KeyFile, out ClusterKey? next, out _));
         Assert.Equal([both.Digits[1]], next.Digits);
         Assert.DoesNotContain(old.ToAuthorityPem().Split('\n')[3], await File.ReadAllTextAsync(Path.ChangeExtension(KeyFile, ".ca"), TestContext.Current.CancellationToken), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_key_is_made_into_a_pipe_and_rotated_from_a_pipe()
+    {
+        string pipe = Fifo.Make(folder), authority = Path.Combine(folder.FullName, "clients.pem");
+        Task<string> first = Fifo.ReadAsync(pipe);
+        Said made = await Words.TypeAsync("key", "new", pipe);
+        Assert.True(made.ExitCode == 0, made.Errors);
+        Assert.Contains("--ca cluster.ca", made.Output, StringComparison.Ordinal);
+        Assert.True(ClusterKey.TryParse(await first, out ClusterKey? old, out _));
+        Assert.Equal([pipe], Directory.GetFiles(folder.FullName));
+
+        Said nowhere = await Words.TypeAsync("key", "rotate", pipe);
+        Assert.Equal((64, true), (nowhere.ExitCode, nowhere.Errors.Contains("--out FILE", StringComparison.Ordinal)));
+        Task sent = Fifo.WriteAsync(pipe, await first);
+        Assert.Equal(0, (await Words.TypeAsync("key", "rotate", pipe, "--out", KeyFile, "--ca", authority)).ExitCode);
+        await sent;
+        Assert.True(ClusterKey.TryRead(KeyFile, out ClusterKey? both, out _));
+        Assert.Equal((2, old.Digits[0]), (both.Digits.Count, both.Digits[0]));
+        Assert.Equal(both.ToAuthorityPem(), await File.ReadAllTextAsync(authority, TestContext.Current.CancellationToken));
+    }
+
+    [Fact]
+    public async Task The_file_for_clients_can_be_written_again_but_never_over_a_key()
+    {
+        string authority = Path.Combine(folder.FullName, "clients.pem");
+        await Words.TypeAsync("key", "new", KeyFile);
+
+        Assert.Equal(0, (await Words.TypeAsync("key", "show", KeyFile, "--ca", authority)).ExitCode);
+        Assert.Equal(64, (await Words.TypeAsync("key", "show", KeyFile, "--ca", KeyFile)).ExitCode);
+
+        Assert.True(ClusterKey.TryRead(KeyFile, out ClusterKey? key, out _));
+        Assert.Equal(key.ToAuthorityPem(), await File.ReadAllTextAsync(authority, TestContext.Current.CancellationToken));
     }
 
     public void Dispose() => folder.Delete(recursive: true);

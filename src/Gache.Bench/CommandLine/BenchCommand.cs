@@ -38,7 +38,9 @@ internal static class BenchCommand
     private static async Task<int> RunAsync(BenchOptions options, Terminal terminal)
     {
         // Check this before anything runs. An hour's figures must not be lost because a folder is not writable.
-        if (ReportFiles.WhyNotWritable(options) is { } why) return terminal.Refuse(BenchExitCode.CannotWrite, why);
+        if (!ReportFiles.TryOpen(options, out ReportFiles? opened, out string? why)) return terminal.Refuse(BenchExitCode.CannotWrite, why);
+        using ReportFiles files = opened;
+        terminal = terminal.Beside(options.JsonFile);
         BenchRun run;
         try
         {
@@ -68,7 +70,7 @@ internal static class BenchCommand
         }
 
         TableReport.Write(options, results, terminal);
-        ReportFiles.Write(options, results);
+        if (files.Write(results) is { } unwritten) return terminal.Refuse(BenchExitCode.CannotWrite, unwritten);
         return results.Any(result => result.Wrong > 0) ? BenchExitCode.WrongAnswers
             : results.Any(result => result.Right == 0 && !signals.End.IsCancellationRequested) ? BenchExitCode.Unreachable
             : BenchExitCode.Done;

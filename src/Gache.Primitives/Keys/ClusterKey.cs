@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
+using Gache.Primitives.Files;
 
 namespace Gache.Primitives.Keys;
 
@@ -62,15 +62,7 @@ public sealed class ClusterKey
         key = null;
         try
         {
-            using FileStream file = File.OpenRead(path);
-            byte[] bytes = new byte[MaxFileBytes + 1];
-            int count = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-            if (count > MaxFileBytes) fault = "it is too large for a key";
-            else
-            {
-                using var text = new StreamReader(new MemoryStream(bytes, 0, count), Encoding.UTF8, detectEncodingFromByteOrderMarks: true); // Windows editors add such a mark
-                if (TryParse(text.ReadToEnd(), out key, out fault)) return true;
-            }
+            if (TryParse(UserFile.ReadText(path, MaxFileBytes), out key, out fault)) return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

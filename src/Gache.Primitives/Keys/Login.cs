@@ -6,6 +6,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Gache.Primitives.Files;
 
 namespace Gache.Primitives.Keys;
 
@@ -15,8 +16,8 @@ public sealed class Login
     /// <summary>The environment variable that names the file if the command line does not.</summary>
     public const string Variable = "GACHE_LOGIN";
 
-    /// <summary>The largest file in characters. A file for curl has a few lines.</summary>
-    private const int MaxFileLength = ClusterKey.MaxFileBytes;
+    /// <summary>The largest file of certificates. A system's list of all public authorities has about 200 kB.</summary>
+    private const int MaxAuthoritiesBytes = 4 << 20;
 
     private readonly ClusterKey? key;
     private readonly string? user;
@@ -37,7 +38,7 @@ public sealed class Login
         string text;
         try
         {
-            text = File.ReadAllText(path);
+            text = UserFile.ReadText(path, ClusterKey.MaxFileBytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -45,8 +46,13 @@ public sealed class Login
             return false;
         }
 
-        if (text.Length <= MaxFileLength && !text.Contains("-----BEGIN", StringComparison.Ordinal)) return TryReadCurl(path, text, out login, out fault);
-        if (!ClusterKey.TryRead(path, out ClusterKey? key, out fault)) return false;
+        if (!text.Contains("-----BEGIN", StringComparison.Ordinal)) return TryReadCurl(path, text, out login, out fault);
+        if (!ClusterKey.TryParse(text, out ClusterKey? key, out fault))
+        {
+            fault = $"the cluster's key cannot be read from {path}: {fault}";
+            return false;
+        }
+
         login = new Login(key);
         return true;
     }
@@ -113,10 +119,11 @@ public sealed class Login
                     user = value;
                     break;
                 case "cacert":
-                    string file = File.Exists(value) ? value : Path.Combine(Path.GetDirectoryName(Path.GetFullPath(path))!, Path.GetFileName(value));
+                    string folder = UserFile.IsPlain(path) ? Path.GetDirectoryName(Path.GetFullPath(path))! : ".";
+                    string file = File.Exists(value) ? value : Path.Combine(folder, Path.GetFileName(value));
                     try
                     {
-                        authorities.ImportFromPemFile(file);
+                        authorities.ImportFromPem(UserFile.ReadText(file, MaxAuthoritiesBytes));
                     }
                     catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
                     {

@@ -15,7 +15,7 @@ internal static class BackupCheck
     public static async Task<int> RunAsync(string file, TextWriter errors, CancellationToken stop)
     {
         var progress = BackupProgress.Of(errors);
-        using Stream stream = BackupCommand.Open(file);
+        using Stream stream = await BackupCommand.OpenAsync(file, stop).ConfigureAwait(false);
         using var store = new KeyValueStore();
         try
         {

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Primitives;
+using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
 using Gache.Server.Hosting;
@@ -67,12 +68,16 @@ internal static class BackupCommand
             if (parse.GetValue(verify)) return await BackupCheck.RunAsync(name, errors, stop).ConfigureAwait(false);
             if (Addresses.Read(parse.GetValue(at)!, out HostPort address) is { } wrong) throw new BackupFailedException(ServerExitCode.Usage, $"--at '{parse.GetValue(at)}' is not valid: {wrong}");
             string? identity = parse.GetValue(login) ?? Environment.GetEnvironmentVariable(Login.Variable);
-            Login? who = null;
-            if (!string.IsNullOrEmpty(identity) && !Login.TryRead(identity, out who, out string? fault)) throw new BackupFailedException(ServerExitCode.Usage, fault);
+            Login? who = string.IsNullOrEmpty(identity)
+                ? null
+                : await Task.Run(() => ReadLogin(identity)).WaitAsync(stop).ConfigureAwait(false);
             return await BackupRun.RunAsync(name, address.ToString(), who, errors, stop).ConfigureAwait(false);
         }));
         return command;
     }
+
+    private static Login ReadLogin(string file) =>
+        Login.TryRead(file, out Login? login, out string? fault) ? login : throw new BackupFailedException(ServerExitCode.Usage, fault);
 
     private static Command DescribeRestore(Action<int> end, TextWriter output, TextWriter errors)
     {
@@ -125,12 +130,13 @@ internal static class BackupCommand
 
     /// <summary>Opens a backup for reading.</summary>
     /// <exception cref="BackupFailedException">There is no such file, or it cannot be read.</exception>
-    public static Stream Open(string file)
+    public static async Task<Stream> OpenAsync(string file, CancellationToken stop)
     {
         if (file == Pipe) return Console.OpenStandardInput();
         try
         {
-            return new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 1 << 20, FileOptions.SequentialScan);
+            // A FIFO opens only when it has a writer, and a signal must end that wait.
+            return await Task.Run(() => UserFile.OpenRead(file, bufferBytes: 1 << 20)).WaitAsync(stop).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

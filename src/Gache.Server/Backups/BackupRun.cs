@@ -45,7 +45,7 @@ internal sealed class BackupRun
     public static async Task<int> RunAsync(string file, string at, Login? login, TextWriter errors, CancellationToken stop)
     {
         var progress = BackupProgress.Of(errors);
-        using BackupTarget target = BackupTarget.Open(file);
+        using BackupTarget target = await Task.Run(() => BackupTarget.Open(file)).WaitAsync(stop).ConfigureAwait(false);
         using var sources = new BackupSources(at, login);
         var run = new BackupRun(sources, target, progress);
         try

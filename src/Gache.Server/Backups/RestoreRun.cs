@@ -32,7 +32,7 @@ internal static class RestoreRun
 
         // A file is read once for each shard, so that only one shard is in memory. A pipe can be read only once. The file stays open, because its name
         // may soon belong to a later backup.
-        using Stream stream = BackupCommand.Open(file);
+        using Stream stream = await BackupCommand.OpenAsync(file, stop).ConfigureAwait(false);
         int atOnce = stream.CanSeek ? 1 : shards;
         var progress = BackupProgress.Of(errors);
         var taken = new List<FolderLock>();

@@ -1,5 +1,6 @@
 using System.Net;
 using Gache.Primitives;
+using Gache.Primitives.Files;
 using Gache.Server.Http;
 using Gache.Server.Options;
 
@@ -21,7 +22,8 @@ internal static class Exposure
         if (hasKey && options.AllowsInsecureCluster) yield return "nodes and clients without the cluster's key are let in (--insecure-cluster): start without that option once all nodes have the key";
         else if (options.AllowsInsecureCluster && (IsReachable(options.RaftListen) || IsReachable(options.ClusterListen)))
             yield return "everybody who reaches the raft or cluster port can take part in this cluster, in clear text (--insecure-cluster): --cluster-key FILE secures them";
-        if (hasKey && !OperatingSystem.IsWindows() && File.Exists(options.ClusterKeyFile) && (File.GetUnixFileMode(options.ClusterKeyFile!) & OfOthers) != 0)
+        if (hasKey && !OperatingSystem.IsWindows() && File.Exists(options.ClusterKeyFile) && UserFile.IsPlain(options.ClusterKeyFile)
+            && (File.GetUnixFileMode(options.ClusterKeyFile!) & OfOthers) != 0)
             yield return $"other users of this machine can read the cluster's key: chmod o= {options.ClusterKeyFile}";
     }
 

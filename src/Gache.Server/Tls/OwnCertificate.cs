@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Gache.Primitives.Files;
 
 namespace Gache.Server.Tls;
 
@@ -10,6 +11,8 @@ namespace Gache.Server.Tls;
 /// <param name="Ends">When it expires.</param>
 internal sealed record OwnCertificate(SslStreamCertificateContext Context, DateTimeOffset Ends)
 {
+    private const int MaxFileBytes = 1 << 20;
+
     /// <summary>Reads a file with the certificate first, then its intermediate certificates. The private key may be anywhere in the file.</summary>
     public static bool TryRead(string path, [NotNullWhen(true)] out OwnCertificate? certificate, [NotNullWhen(false)] out string? fault)
     {
@@ -17,7 +20,7 @@ internal sealed record OwnCertificate(SslStreamCertificateContext Context, DateT
         fault = null;
         try
         {
-            string pem = File.ReadAllText(path);
+            string pem = UserFile.ReadText(path, MaxFileBytes);
             X509Certificate2 leaf = X509Certificate2.CreateFromPem(pem, pem);
             X509Certificate2Collection chain = [];
             chain.ImportFromPem(pem);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
 using Gache.Server.Options;
 
@@ -6,7 +7,7 @@ namespace Gache.Server.Tls;
 
 /// <summary>
 /// Reads the files of the key and of the API's certificate again and again, so that both can change without a restart. Keeps the warnings for
-/// <c>/readyz</c>.
+/// <c>/readyz</c>. A pipe has its text only once, so it is not read again.
 /// </summary>
 internal sealed partial class SecurityFiles : IDisposable
 {
@@ -21,12 +22,14 @@ internal sealed partial class SecurityFiles : IDisposable
     private readonly ILogger log;
     private readonly TimeProvider clock;
     private readonly ITimer? timer;
+    private readonly string[] pipes;
     private volatile string[] warnings = [];
 
     /// <summary>Starts to read the files. Without a key there is no file to read.</summary>
     public SecurityFiles(ServerOptions options, ApiSecurity? security, ILogger log, TimeProvider clock)
     {
         (this.options, this.security, this.log, this.clock) = (options, security, log, clock);
+        pipes = [.. new[] { options.ClusterKeyFile, options.ApiCertificateFile }.OfType<string>().Where(file => !UserFile.IsPlain(file))];
         Look();
         if (security is not null) timer = clock.CreateTimer(_ => Look(), null, Interval, Interval);
     }
@@ -53,6 +56,7 @@ internal sealed partial class SecurityFiles : IDisposable
 
     private string? LookAtKey(ClusterKeys keys)
     {
+        if (pipes.Contains(options.ClusterKeyFile)) return null;
         if (!ClusterKey.TryRead(options.ClusterKeyFile!, out ClusterKey? read, out string? fault)) return $"{fault}. This node keeps the key that it has";
         if (read.Digits.SequenceEqual(keys.Current.Digits)) return null;
         keys.Replace(read);
@@ -63,7 +67,9 @@ internal sealed partial class SecurityFiles : IDisposable
 
     private string? LookAtCertificate(ServerCertificates certificates, string file)
     {
-        if (!OwnCertificate.TryRead(file, out OwnCertificate? read, out string? fault)) return $"{fault}. This node keeps the certificate that it has";
+        OwnCertificate? read = pipes.Contains(file) ? certificates.Own : null;
+        if (read is null && !OwnCertificate.TryRead(file, out read, out string? fault))
+            return $"{fault}. This node keeps the certificate that it has";
         if (certificates.Own?.Context.TargetCertificate.Thumbprint != read.Context.TargetCertificate.Thumbprint)
         {
             if (certificates.Own is not null) LogCertificate(log, read.Ends);

@@ -1,3 +1,4 @@
+using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
 
 namespace Gache.Tool.Keys;
@@ -11,37 +12,23 @@ internal static class KeyFiles
     /// <summary>The ending of the name of the file for clients.</summary>
     public const string AuthorityEnding = ".ca";
 
-    /// <summary>Returns the path of the file for clients, which is in the same folder as the key.</summary>
-    public static string AuthorityOf(string path) => Path.ChangeExtension(path, AuthorityEnding);
+    /// <summary>Returns the path of the file for clients, which is in the same folder as the key. A pipe has none.</summary>
+    public static string? AuthorityOf(string path) => UserFile.IsPlain(path) ? Path.ChangeExtension(path, AuthorityEnding) : null;
 
-    /// <summary>Writes both files. Returns what went wrong, or null.</summary>
-    public static string? Write(string path, ClusterKey key)
+    /// <summary>Writes the key and the file for clients, each if it has a name. Returns what went wrong, or null.</summary>
+    public static string? Write(string? path, string? authority, ClusterKey key)
     {
+        if (path is not null && authority is not null && path == authority)
+            return $"{path} cannot be both the key and the file for clients: choose two names";
         try
         {
-            Replace(path, key.ToSecretPem(), UnixFileMode.UserRead | UnixFileMode.UserWrite);
-            Replace(AuthorityOf(path), key.ToAuthorityPem(), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+            if (path is not null) UserFile.WriteText(path, key.ToSecretPem(), isSecret: true);
+            if (authority is not null) UserFile.WriteText(authority, key.ToAuthorityPem(), isSecret: false);
             return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return $"the key cannot be written: {e.Message}";
         }
-    }
-
-    private static void Replace(string path, string text, UnixFileMode mode)
-    {
-        string next = path + ".new";
-        File.Delete(next); // a leftover could have other permissions
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = mode;
-        using (var writer = new StreamWriter(next, options))
-        {
-            writer.Write(text);
-            writer.Flush();
-            ((FileStream)writer.BaseStream).Flush(flushToDisk: true);
-        }
-
-        File.Move(next, path, overwrite: true);
     }
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
 using Gache.Tool.CommandLine;
 using Gache.Tool.Terminals;
@@ -8,6 +9,8 @@ namespace Gache.Tool.Keys;
 /// <summary>The command <c>./gache key</c>.</summary>
 internal static class KeyWord
 {
+    private const string NoAuthority = "Clients need a file for curl --cacert. This writes it: gache key show FILE --ca cluster.ca";
+
     /// <summary>Creates the command with its subcommands.</summary>
     public static Command Create(Terminal terminal) => new(
         "key",
@@ -22,15 +25,18 @@ internal static class KeyWord
     private static Command CreateNew(Terminal terminal)
     {
         Argument<string> file = FileArgument("the new file, as in cluster.key");
-        var word = new Command("new", "Makes a key. Copy it to every node, and start them with --cluster-key FILE.") { file };
+        Option<string?> ca = AuthorityOption();
+        var word = new Command("new", "Makes a key. Copy it to every node, and start them with --cluster-key FILE.") { file, ca };
         word.SetAction((parse, _) =>
         {
             string path = parse.GetValue(file)!;
-            if (File.Exists(path)) return Task.FromResult(terminal.Refuse(ToolExitCode.Failed, $"{path} exists already, and nodes may need it: choose another name"));
+            if (File.Exists(path) && UserFile.IsPlain(path)) return Task.FromResult(RefuseExisting(terminal, path));
             ClusterKey key = ClusterKey.Create();
-            if (KeyFiles.Write(path, key) is { } fault) return Task.FromResult(terminal.Refuse(ToolExitCode.Failed, fault));
-            terminal.Output.WriteLine($"{path}: the key {key.Digits[0]}, for nodes (--cluster-key) and administrators (--as). Keep it secret");
-            terminal.Output.WriteLine($"{KeyFiles.AuthorityOf(path)}: for clients (curl --cacert). It is no secret");
+            string? authority = parse.GetValue(ca) ?? KeyFiles.AuthorityOf(path);
+            if (KeyFiles.Write(path, authority, key) is { } fault) return Task.FromResult(terminal.Refuse(ToolExitCode.Failed, fault));
+            TextWriter output = terminal.Beside(path, authority).Output;
+            output.WriteLine($"{path}: the key {key.Digits[0]}, for nodes (--cluster-key) and administrators (--as). Keep it secret");
+            output.WriteLine(authority is null ? NoAuthority : $"{authority}: for clients (curl --cacert). It is no secret");
             return Task.FromResult(ToolExitCode.Done);
         });
         return word;
@@ -40,15 +46,21 @@ internal static class KeyWord
     {
         Argument<string> file = FileArgument("the key file");
         Option<string?> at = AtOption();
-        var word = new Command("show", "Shows the first digits of a key, and with --at which nodes of the cluster trust it.") { file, at };
+        Option<string?> ca = AuthorityOption();
+        var word = new Command("show", "Shows the first digits of a key, and with --at which nodes of the cluster trust it.")
+        {
+            file, at, ca,
+        };
         word.SetAction(async (parse, cancel) =>
         {
             if (!ClusterKey.TryRead(parse.GetValue(file)!, out ClusterKey? key, out string? fault)) return terminal.Refuse(ToolExitCode.Failed, fault);
-            terminal.Output.WriteLine($"{parse.GetValue(file)}: {string.Join(", ", key.Digits)}");
+            if (KeyFiles.Write(null, parse.GetValue(ca), key) is { } unwritten) return terminal.Refuse(ToolExitCode.Failed, unwritten);
+            TextWriter output = terminal.Beside(parse.GetValue(ca)).Output;
+            output.WriteLine($"{parse.GetValue(file)}: {string.Join(", ", key.Digits)}");
             if (parse.GetValue(at) is not { } node) return ToolExitCode.Done;
             (IReadOnlyList<NodeTrust> nodes, fault) = await TrustSight.LookAsync(node, key, cancel).ConfigureAwait(false);
             if (fault is not null) return terminal.Refuse(ToolExitCode.Unreachable, fault);
-            foreach (NodeTrust one in nodes) terminal.Output.WriteLine(Printable.Line($"  {one.Address}  {one.Words}"));
+            foreach (NodeTrust one in nodes) output.WriteLine(Printable.Line($"  {one.Address}  {one.Words}"));
             return nodes.All(one => one.TrustsAll) ? ToolExitCode.Done : ToolExitCode.Failed;
         });
         return word;
@@ -59,24 +71,34 @@ internal static class KeyWord
         Argument<string> file = FileArgument("the key file");
         Option<string?> at = AtOption();
         var force = new Option<bool>("--force") { Description = "Drops the old key without asking the nodes, for example after a theft. Nodes without the new file can then no longer reach the others" };
+        var target = new Option<string?>("--out") { HelpName = "FILE", Description = "Writes the changed key to this file instead" };
+        Option<string?> ca = AuthorityOption();
         var word = new Command(
             "rotate",
             "Replaces the key in two steps, without a restart. Type the command once, and copy both files: all nodes then trust the new key as well.\n"
             + "Type it again with --at, and copy both files again: the old key is dropped. Nodes read the file every few seconds.")
         {
-            file, at, force,
+            file, at, force, target, ca,
         };
         word.SetAction(async (parse, cancel) =>
         {
-            string path = parse.GetValue(file)!;
-            if (!ClusterKey.TryRead(path, out ClusterKey? key, out string? fault)) return terminal.Refuse(ToolExitCode.Failed, fault);
+            string source = parse.GetValue(file)!, path = parse.GetValue(target) ?? source;
+            if (path == source && !UserFile.IsPlain(source))
+                return terminal.Refuse(ToolExitCode.Usage, $"{source} is not a plain file: name the changed key with --out FILE");
+            if (path != source && File.Exists(path) && UserFile.IsPlain(path)) return RefuseExisting(terminal, path);
+            if (!ClusterKey.TryRead(source, out ClusterKey? key, out string? fault)) return terminal.Refuse(ToolExitCode.Failed, fault);
             bool isFirstStep = key.Digits.Count == 1;
             if (!isFirstStep && !parse.GetValue(force) && await WhyTooEarlyAsync(parse.GetValue(at), key, cancel).ConfigureAwait(false) is { } early) return terminal.Refuse(ToolExitCode.Failed, early);
             ClusterKey next = isFirstStep ? key.WithNewPair() : key.WithLastPairOnly();
-            if (KeyFiles.Write(path, next) is { } unwritten) return terminal.Refuse(ToolExitCode.Failed, unwritten);
-            terminal.Output.WriteLine(isFirstStep
-                ? $"{path} has the old key {next.Digits[0]} and the new one {next.Digits[^1]}. Copy it to every node, and {KeyFiles.AuthorityOf(path)} to clients. Then type: gache key rotate {path} --at HOST:PORT"
-                : $"{path} has only the new key {next.Digits[0]}. Copy it to every node, and ten seconds later {KeyFiles.AuthorityOf(path)} to clients");
+            string? authority = parse.GetValue(ca) ?? KeyFiles.AuthorityOf(path);
+            if (KeyFiles.Write(path, authority, next) is { } unwritten) return terminal.Refuse(ToolExitCode.Failed, unwritten);
+            TextWriter output = terminal.Beside(path, authority).Output;
+            string forClients = authority ?? "its certificates";
+            output.WriteLine(isFirstStep
+                ? $"{path} has the old key {next.Digits[0]} and the new one {next.Digits[^1]}. Copy it to every node, "
+                    + $"and {forClients} to clients. Then type: gache key rotate {path} --at HOST:PORT"
+                : $"{path} has only the new key {next.Digits[0]}. Copy it to every node, and ten seconds later {forClients} to clients");
+            if (authority is null) output.WriteLine(NoAuthority);
             return ToolExitCode.Done;
         });
         return word;
@@ -90,6 +112,20 @@ internal static class KeyWord
         if (fault is not null) return fault;
         if (nodes.FirstOrDefault(node => !node.TrustsAll) is { } late) return $"the old key stays, because {late.Address} {late.Words}. Copy the file there first";
         return nodes.FirstOrDefault(node => node.UsesOld) is { } busy ? $"the old key stays, because {busy.Address} {busy.Words}. Try again in a few seconds" : null;
+    }
+
+    private static int RefuseExisting(Terminal terminal, string path) =>
+        terminal.Refuse(ToolExitCode.Failed, $"{path} exists already, and nodes may need it: choose another name");
+
+    private static Option<string?> AuthorityOption()
+    {
+        var ca = new Option<string?>("--ca") { HelpName = "FILE", Description = "Writes the file for clients (curl --cacert) here" };
+        ca.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: var path }] && UserFile.IsPlain(path) && ClusterKey.TryRead(path, out _, out _))
+                result.AddError($"--ca '{path}' is a key, and nodes may need it: choose another name");
+        });
+        return ca;
     }
 
     private static Option<string?> AtOption() => Address.Option("--at", "HOST:PORT", "API address of any node of the cluster; all nodes are then asked which keys they trust");

@@ -38,7 +38,8 @@ internal static class PlaygroundRun
         try
         {
             string? key = options.IsSecure ? Path.Combine(folder, KeyFile) : null;
-            if (key is not null && !File.Exists(key) && KeyFiles.Write(key, ClusterKey.Create()) is { } fault) return terminal.Refuse(ToolExitCode.Failed, fault);
+            if (key is not null && !File.Exists(key) && KeyFiles.Write(key, KeyFiles.AuthorityOf(key), ClusterKey.Create()) is { } fault)
+                return terminal.Refuse(ToolExitCode.Failed, fault);
             IReadOnlyList<NodePlan> nodes = NodePlan.All(options, ports, folder, key);
             using var gone = new CancellationTokenSource();
             using var end = CancellationTokenSource.CreateLinkedTokenSource(signals.End, gone.Token);

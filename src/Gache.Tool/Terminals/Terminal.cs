@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Primitives.Files;
 using Microsoft.Win32.SafeHandles;
 
 namespace Gache.Tool.Terminals;
@@ -27,6 +28,13 @@ internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter 
             HasColour: isScreen && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"))
                 && Environment.GetEnvironmentVariable("TERM") != "dumb");
     }
+
+    /// <summary>
+    /// Returns the terminal for a command that writes these files. If one of them is stdout, the text for people goes to stderr.
+    /// </summary>
+    public Terminal Beside(params string?[] files) => files.Any(file => file is not null && UserFile.IsStdout(file))
+        ? this with { Output = Errors }
+        : this;
 
     /// <summary>Writes one line that says what was wrong or refused. Returns the exit code.</summary>
     public int Refuse(int exitCode, string words)
