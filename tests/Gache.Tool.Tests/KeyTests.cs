@@ -53,10 +53,48 @@ public sealed class KeyTests : IDisposable
         Said early = await Words.TypeAsync("key", "rotate", KeyFile);
         Assert.Equal(1, early.ExitCode);
         Assert.Contains("--at HOST:PORT", early.Errors, StringComparison.Ordinal);
-        Assert.Equal(0, (await Words.TypeAsync("key", "rotate", KeyFile, "--force")).ExitCode);
+        Assert.Equal(0, (await Words.TypeAsync("key", "rotate", KeyFile, "--force", "--keep-tokens")).ExitCode);
         Assert.True(ClusterKey.TryRead(KeyFile, out ClusterKey? next, out _));
         Assert.Equal([both.Digits[1]], next.Digits);
         Assert.DoesNotContain(old.ToAuthorityPem().Split('\n')[3], await File.ReadAllTextAsync(Path.ChangeExtension(KeyFile, ".ca"), TestContext.Current.CancellationToken), StringComparison.Ordinal);
+    }
+
+    /// <summary>Nodes end all tokens when they get a key that shares no pair with their last one.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_dropped_key_is_kept_and_after_a_theft_the_new_one_shares_nothing_with_it(bool isStolen)
+    {
+        await Words.TypeAsync("key", "new", KeyFile);
+        Assert.Contains("only the first", (await Words.TypeAsync("key", "rotate", KeyFile)).Output, StringComparison.Ordinal);
+        Assert.True(ClusterKey.TryRead(KeyFile, out ClusterKey? both, out _));
+
+        Said said = await Words.TypeAsync(["key", "rotate", KeyFile, "--force", .. isStolen ? [] : (string[])["--keep-tokens"]]);
+
+        string path = Path.Combine(folder.FullName, $"cluster.retired-{both.Digits[0]}.key");
+        Assert.Contains(path, said.Output, StringComparison.Ordinal);
+        Assert.Equal(isStolen, said.Output.Contains("ends all tokens", StringComparison.Ordinal));
+        Assert.True(ClusterKey.TryRead(KeyFile, out ClusterKey? next, out _));
+        Assert.Equal(isStolen, !both.Digits.Contains(Assert.Single(next.Digits)));
+        Assert.True(RetiredKey.TryRead(path, out RetiredKey? retired, out string? fault), fault);
+        Assert.Equal(both.Digits.Except(next.Digits), retired.Key.Digits);
+        Assert.Equal(isStolen, retired.IsStolen);
+        if (!OperatingSystem.IsWindows()) Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));
+    }
+
+    [Fact]
+    public async Task The_old_key_stays_if_it_cannot_be_kept_without_harm()
+    {
+        string other = Path.Combine(folder.FullName, "other.key");
+        await Words.TypeAsync("key", "new", other);
+        await Words.TypeAsync("key", "new", KeyFile);
+        await Words.TypeAsync("key", "rotate", KeyFile);
+        string[] before = [.. Directory.GetFiles(folder.FullName).Order().Select(File.ReadAllText)];
+
+        foreach (string place in (string[])[other, KeyFile, folder.FullName, ""])
+            Assert.NotEqual(0, (await Words.TypeAsync("key", "rotate", KeyFile, "--force", "--retired-key", place)).ExitCode);
+
+        Assert.Equal(before, Directory.GetFiles(folder.FullName).Order().Select(File.ReadAllText));
     }
 
     [Fact]

@@ -1,3 +1,5 @@
+using Microsoft.Win32.SafeHandles;
+
 namespace Gache.Log.Files;
 
 /// <summary>The disk of this machine.</summary>
@@ -14,8 +16,12 @@ public sealed class RealFileSystem : IFileSystem
     /// <inheritdoc/>
     public IFile Create(string path, long sizeBytes)
     {
-        RealFile file = Try(
-            FileOperation.Create, path, () => new RealFile(path, File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, Sharing)));
+        RealFile file = Try(FileOperation.Create, path, () =>
+        {
+            SafeFileHandle handle = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, Sharing);
+            PrivateFiles.Restrict(path);
+            return new RealFile(path, handle);
+        });
         try
         {
             file.Allocate(sizeBytes);
@@ -58,7 +64,7 @@ public sealed class RealFileSystem : IFileSystem
     public bool Exists(string path) => Path.Exists(path);
 
     /// <inheritdoc/>
-    public void CreateFolder(string folder) => Try(FileOperation.CreateFolder, folder, () => Directory.CreateDirectory(folder));
+    public void CreateFolder(string folder) => Try(FileOperation.CreateFolder, folder, () => PrivateFiles.CreateFolder(folder));
 
     /// <inheritdoc/>
     public void Rename(string from, string to) => Try(FileOperation.Rename, from, () =>

@@ -79,6 +79,9 @@ public sealed class ClusterKey
     /// <summary>Returns a key that has only the last pair.</summary>
     public ClusterKey WithLastPairOnly() => new([pairs[^1]]);
 
+    /// <summary>Returns a key that has all pairs but the last. This key must have at least two.</summary>
+    public ClusterKey WithoutLastPair() => new(pairs[..^1]);
+
     /// <summary>Returns the text of a key file. It is secret.</summary>
     public string ToSecretPem() => string.Concat(pairs.Select(pair => pair.ToSecretPem()));
 
@@ -93,6 +96,14 @@ public sealed class ClusterKey
         var signatures = new string[pairs.Length];
         for (int i = 0; i < pairs.Length; i++) signatures[i] = pairs[i].Sign(bytes);
         return string.Join(',', signatures);
+    }
+
+    /// <summary>Returns the <see cref="Digits"/> of the pairs that a signature names. It does not check the signature.</summary>
+    public static IReadOnlyList<string> SignersOf(string signature)
+    {
+        ArgumentNullException.ThrowIfNull(signature);
+        IEnumerable<string> named = signature.Split(',').Take(MaxPairs).Select(part => part.Split(':')[0]);
+        return [.. named.Where(digits => digits.Length == KeyPair.DigitCount && digits.All(char.IsAsciiHexDigitLower))];
     }
 
     /// <summary>Returns true if one of the pairs made the signature.</summary>
@@ -123,12 +134,12 @@ public sealed class ClusterKey
     /// <param name="digits">The <see cref="Digits"/> of the pair that signs it. If there is no such pair, the first one signs.</param>
     public X509Certificate2 PeerCertificate(string? digits = null) => Find(digits).PeerCertificate;
 
-    /// <summary>Makes a certificate for the API port. The first pair signs it.</summary>
-    /// <param name="names">The DNS names for which it is valid.</param>
+    /// <summary>Makes a certificate for the API port. The first pair whose own certificate is valid signs it.</summary>
+    /// <param name="names">The DNS names for which it is valid. A name that DNS does not allow is left out.</param>
     /// <param name="addresses">The IP addresses for which it is valid.</param>
     /// <param name="now">The present time. The certificate is valid from the day before, for <see cref="KeyPair.ServerDays"/> days.</param>
     public X509Certificate2 MakeServerCertificate(IReadOnlyCollection<string> names, IReadOnlyCollection<IPAddress> addresses, DateTimeOffset now) =>
-        pairs[0].MakeServerCertificate(names, addresses, now);
+        (Array.Find(pairs, pair => pair.IsValidAt(now)) ?? pairs[0]).MakeServerCertificate(names, addresses, now);
 
     /// <summary>
     /// Returns the rules for a peer's certificate: one of the pairs must have signed it. Dates, revocation and the system's own CAs do not count.

@@ -124,12 +124,28 @@ internal sealed class KeyPair
     public X509Certificate2 MakeServerCertificate(IReadOnlyCollection<string> names, IReadOnlyCollection<IPAddress> addresses, DateTimeOffset now)
     {
         var alternatives = new SubjectAlternativeNameBuilder();
-        foreach (string name in names) alternatives.AddDnsName(name);
+        string[] valid = [.. names.Where(name => TryAddName(alternatives, name))];
         foreach (IPAddress address in addresses) alternatives.AddIpAddress(address);
-        string commonName = names.FirstOrDefault(name => name.Length <= MaxCommonName) ?? "gache";
-        DateTimeOffset begin = now.AddDays(-1), earliest = Authority.NotBefore;
+        string commonName = valid.FirstOrDefault(name => name.Length <= MaxCommonName) ?? "gache";
+        DateTimeOffset earliest = Authority.NotBefore, latest = Authority.NotAfter;
+        DateTimeOffset begin = (now < latest ? now : latest).AddDays(-1); // with an expired CA, clients can at least name the reason
         if (begin < earliest) begin = earliest; // a certificate must not begin before that of its CA
         return MakeCertificate(commonName, [ServerUse], alternatives.Build(), begin, begin.AddDays(ServerDays));
+    }
+
+    public bool IsValidAt(DateTimeOffset now) => Authority.NotBefore <= now && now <= Authority.NotAfter;
+
+    private static bool TryAddName(SubjectAlternativeNameBuilder alternatives, string name)
+    {
+        try
+        {
+            alternatives.AddDnsName(name);
+            return true;
+        }
+        catch (ArgumentException)
+        {
+            return false; // such as a name with an empty label, which no client can look up
+        }
     }
 
     /// <summary>Pairs certificates and private keys by their public keys. Returns what is wrong, or null.</summary>

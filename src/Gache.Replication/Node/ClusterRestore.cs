@@ -46,8 +46,8 @@ public sealed class ClusterRestore
     /// <summary>The shards, in the order of their slots. The first one founds the cluster.</summary>
     public IReadOnlyList<RestoredShard> Shards { get; }
 
-    /// <summary>True if one of the written shards keeps the rights of users.</summary>
-    public bool HasRights { get; private set; }
+    /// <summary>Returns the value of <see cref="ReservedKeys.Access"/> for the new cluster. It is called if the backup has one.</summary>
+    public Func<byte[], byte[]> CarryAccess { get; init; } = static access => access;
 
     /// <summary>Reads a whole backup, and then writes the folders of some shards. Their data is in memory meanwhile.</summary>
     /// <param name="backup">The backup, of which only the head was read.</param>
@@ -77,8 +77,12 @@ public sealed class ClusterRestore
             }
 
             backup.CheckThatAllIsThere();
-            for (int i = 0; i < stores.Length; i++) Write(files, targets[i].Folder, targets[i].Shard.Who, stores[i]);
-            HasRights |= Array.Exists(stores, static store => store.TryGet(ReservedKeys.Access, out _));
+            for (int i = 0; i < stores.Length; i++)
+            {
+                if (loaders[i].Access is { } access) Do(stores[i], Command.EncodeSet(ReservedKeys.Access, CarryAccess(access)));
+                Write(files, targets[i].Folder, targets[i].Shard.Who, stores[i]);
+            }
+
             return [.. stores.Select(store => store.KeyCount)];
         }
         finally
@@ -106,6 +110,8 @@ public sealed class ClusterRestore
         folder.WriteIdentity(who);
     }
 
-    private static void Do(KeyValueStore store, SlotsCommand command) =>
-        Invariant.Holds(store.Apply(store.AppliedIndex + 1, command.Encode()).Status == ApplyStatus.Done, $"{command.Kind} was refused");
+    private static void Do(KeyValueStore store, SlotsCommand command) => Do(store, command.Encode());
+
+    private static void Do(KeyValueStore store, byte[] command) =>
+        Invariant.Holds(store.Apply(store.AppliedIndex + 1, command).Status == ApplyStatus.Done, $"command {command[0]} was refused");
 }

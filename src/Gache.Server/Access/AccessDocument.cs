@@ -66,6 +66,35 @@ internal sealed class AccessDocument
         return new AccessDocument(users, Number + 1);
     }
 
+    /// <summary>
+    /// Returns the document without all that lets a client in: the tokens, and the rights of <see cref="Anyone"/>. The number stays, so
+    /// the result does not replace a document that another node has signed with the present key.
+    /// </summary>
+    public AccessDocument WithoutLogins()
+    {
+        var users = new SortedDictionary<string, AccessUser>(StringComparer.Ordinal);
+        foreach ((string name, AccessUser user) in Users)
+        {
+            if (name != Anyone) users[name] = user with { Tokens = AccessUser.Nobody.Tokens };
+        }
+
+        return new AccessDocument(users, Number);
+    }
+
+    /// <summary>Returns the digits of the pairs that signed a stored document, as it says itself. Empty if it is no document.</summary>
+    public static IReadOnlyList<string> SignersOf(ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(bytes);
+            return ClusterKey.SignersOf(json.RootElement.GetProperty("signature"u8).GetString() ?? "");
+        }
+        catch (Exception broken) when (broken is JsonException or InvalidOperationException or KeyNotFoundException)
+        {
+            return [];
+        }
+    }
+
     /// <summary>Returns the signed document as it is stored.</summary>
     public byte[] Write(ClusterKey key)
     {
@@ -126,6 +155,7 @@ internal sealed class AccessDocument
             {
                 json.WriteStartObject(id);
                 json.WriteString("sha256"u8, token.Hash);
+                if (token.Made is { } made) json.WriteString("made"u8, AccessText.TimeOf(made));
                 if (token.Ends is { } ends) json.WriteString("ends"u8, ends.ToString("O", CultureInfo.InvariantCulture));
                 json.WriteEndObject();
             }
@@ -145,7 +175,8 @@ internal sealed class AccessDocument
             foreach (JsonProperty token in all.EnumerateObject())
             {
                 DateTimeOffset? ends = token.Value.TryGetProperty("ends"u8, out JsonElement end) ? end.GetDateTimeOffset() : null;
-                tokens[token.Name] = new AccessToken(token.Value.GetProperty("sha256"u8).GetString()!, ends);
+                DateTimeOffset? made = token.Value.TryGetProperty("made"u8, out JsonElement begin) ? begin.GetDateTimeOffset() : null;
+                tokens[token.Name] = new AccessToken(token.Value.GetProperty("sha256"u8).GetString()!, ends, made);
             }
         }
 

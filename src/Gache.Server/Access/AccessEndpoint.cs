@@ -11,7 +11,7 @@ using Gache.Server.Http.Problems;
 namespace Gache.Server.Access;
 
 /// <summary>Answers requests for <c>/access</c> and the paths below it, which read and change rights. Administrators may ask any node.</summary>
-internal sealed class AccessEndpoint(AccessKeeper keeper, TimeProvider time)
+internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper, TimeProvider time)
 {
     private const string TokenPrefix = "gache_";
     private const int TokenBytes = 32;
@@ -56,6 +56,7 @@ internal sealed class AccessEndpoint(AccessKeeper keeper, TimeProvider time)
         {
             json.WriteStartObject();
             json.WriteNumber("revision"u8, keeper.Revision);
+            if (keeper.Warning is { } warning) json.WriteString("warning"u8, warning);
             json.WriteStartArray("users"u8);
             foreach ((string name, AccessUser user) in document.Users) AccessText.WriteUser(json, name, user);
             json.WriteEndArray();
@@ -78,7 +79,11 @@ internal sealed class AccessEndpoint(AccessKeeper keeper, TimeProvider time)
     private async Task<Declined?> ChangeAsync(HttpContext context, Func<AccessDocument, (AccessDocument? Next, Declined? Why)> change)
     {
         Permit permit = ConnectionLogin.PermitOf(context);
-        (ulong revision, Declined? why) = await keeper.ChangeAsync(document => permit.Ended.IsCancellationRequested ? (null, Refused.OfEnded(permit)) : change(document)).ConfigureAwait(false);
+        string? pair = ConnectionLogin.Of(context).Trust.Pair;
+        (ulong revision, Declined? why) = await keeper.ChangeAsync(document =>
+            permit.Ended.IsCancellationRequested ? (null, Refused.OfEnded(permit))
+            : pair is not null && !options.Key().Digits.Contains(pair) ? (null, Refused.Ended)
+            : change(document)).ConfigureAwait(false);
 
         // The change is in force at each node that has this revision or a later one. This node may not have it yet.
         if (why is null) context.Response.Headers[Headers.Revision] = revision.ToString(CultureInfo.InvariantCulture);
@@ -118,13 +123,14 @@ internal sealed class AccessEndpoint(AccessKeeper keeper, TimeProvider time)
 
         string token = TokenPrefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(TokenBytes));
         string id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(IdBytes));
-        DateTimeOffset? ends = ttl is null ? null : time.GetUtcNow() + ttl;
+        DateTimeOffset now = time.GetUtcNow();
+        var made = new AccessToken(AccessRules.HashOf(token), now + ttl, now);
         Declined? declined = await ChangeAsync(context, document =>
         {
             if (name == AccessDocument.Anyone) return (null, new Declined(ProblemTable.BodyMalformed, "everybody without a login is 'anyone', who needs no token"));
             if (!document.Users.TryGetValue(name, out AccessUser? user)) return (null, UnknownUser);
             if (user.Tokens.Count >= AccessDocument.MaxTokens) return (null, new Declined(ProblemTable.ValueTooLarge, $"'{name}' has {AccessDocument.MaxTokens} tokens already: revoke one"));
-            var tokens = new SortedDictionary<string, AccessToken>(user.Tokens.ToDictionary(), StringComparer.Ordinal) { [id] = new AccessToken(AccessRules.HashOf(token), ends) };
+            var tokens = new SortedDictionary<string, AccessToken>(user.Tokens.ToDictionary(), StringComparer.Ordinal) { [id] = made };
             return (document.With(name, user with { Tokens = tokens }), null);
         }).ConfigureAwait(false);
         if (declined is null) context.Response.StatusCode = StatusCodes.Status201Created;
@@ -133,7 +139,8 @@ internal sealed class AccessEndpoint(AccessKeeper keeper, TimeProvider time)
             json.WriteStartObject();
             json.WriteString("id"u8, id);
             json.WriteString("token"u8, token);
-            if (ends is { } end) json.WriteString("ends"u8, AccessText.TimeOf(end));
+            if (made.Ends is { } ends) json.WriteString("ends"u8, AccessText.TimeOf(ends));
+            if (options.OwnHost() is { } host) json.WriteString("host"u8, host);
             json.WriteEndObject();
         }).ConfigureAwait(false);
     }

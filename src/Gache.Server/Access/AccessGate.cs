@@ -12,6 +12,9 @@ namespace Gache.Server.Access;
 /// </remarks>
 internal sealed class AccessGate(AccessOptions options, AccessKeeper keeper, AccessLog log)
 {
+    /// <summary>The rights that a backup needs, for all keys. <see cref="Rights.Operate"/> counts in place of the second.</summary>
+    public const Rights ToBackUp = Rights.Read | Rights.Observe;
+
     private const string Basic = "Basic ";
     private const string Bearer = "Bearer ";
 
@@ -38,14 +41,14 @@ internal sealed class AccessGate(AccessOptions options, AccessKeeper keeper, Acc
         Declined? fault = Identify(context, login, out grant);
         login.Permit = grant.Present;
         bool isJoin = login.Trust.HasClusterKey && path.StartsWith("/join", StringComparison.Ordinal); // nodes repeat this request until they have joined
-        login.IsAudited = needed is { } all && (all & (Rights.Operate | Rights.Admin)) != 0 && !isJoin;
+        login.IsAudited = needed is { } all && (all == ToBackUp || (all & (Rights.Operate | Rights.Admin)) != 0) && !isJoin;
         if (needed is not { } needs) return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "keys are at /key/{key}; see / for the rest");
         bool isForAll = needs == Rights.None && path is not "/access/me";
         if (!isForAll && !login.Trust.IsEncrypted && !login.IsLocal && !options.AllowsClearText) return RefuseClearText(context);
         if (fault is not null && !isForAll) return Refuse(context, login, fault);
         if ((needs & ~(Rights.Read | Rights.Write)) != 0)
         {
-            permit = grant.ForAll(needs, default);
+            permit = grant.ForAll(needs, default) ?? (needs == ToBackUp ? grant.ForAll(Rights.Read | Rights.Operate, default) : null);
             return permit is null ? Refuse(context, login, Refused.OfRole(grant, needs)) : null;
         }
 

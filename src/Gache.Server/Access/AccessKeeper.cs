@@ -41,10 +41,11 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private Func<ForwardedRequest, CancellationToken, Task<ForwardedAnswer?>> ask = static (_, _) => Task.FromResult<ForwardedAnswer?>(null);
     private ISavedAccess? saved;
     private Task running = Task.CompletedTask;
-    private ClusterKey? key; // the key that checked the copy
-    private AccessDocument? document; // null while there is no document with the signature of the cluster's key
+    private volatile ClusterKey key; // the key that checked the copy; only this one may sign what is made from the copy
+    private volatile AccessDocument? document; // null while there is no document with the signature of the cluster's key
     private byte[] stored = [];
     private long foreignSince; // when the stored document was first seen to have the signature of another key; 0 if it has not
+    private volatile string? foreignWarning;
     private volatile bool mustSignAgain;
     private long steppedAt; // when the latest read began or ended
     private long steppedOn; // the same on the clock that also runs while the machine is suspended
@@ -57,6 +58,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     public AccessKeeper(AccessOptions options, TimeProvider time, ILogger log)
     {
         (this.options, this.time, this.log) = (options, time, log);
+        key = options.Key();
         confirmedAt = time.GetTimestamp();
         Step();
     }
@@ -85,7 +87,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     /// <summary>A warning for operators; null if all is well.</summary>
     public string? Warning => rules is null || Age < Old
-        ? null
+        ? foreignWarning
         : string.Create(CultureInfo.InvariantCulture, $"the shard that keeps the rights has not answered for {(long)Age.TotalSeconds} s: this node uses the copy that it has");
 
     private static AccessDocument OpenAtFirst => AccessDocument.Empty.With(AccessDocument.Anyone, new AccessUser { Read = [[]], Write = [[]], Roles = Rights.Admin });
@@ -113,12 +115,15 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         using var end = new CancellationTokenSource(PatienceOfChange, time);
         for (int tries = 0; tries < MostTries; tries++)
         {
-            (AccessDocument? present, ulong known, Declined? unread) = await ReadAsync(end.Token).ConfigureAwait(false);
+            while (key != options.Key() && !end.IsCancellationRequested) // a new key may end the caller's login
+                await Task.Delay(Tick, time, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            ClusterKey signer = key;
+            (AccessDocument? present, ulong known, Declined? unread) = await ReadAsync(signer, end.Token).ConfigureAwait(false);
             if (present is null) return (0, unread);
             if (IsBehind) await CatchUpAsync().ConfigureAwait(false); // the caller may have lost the right to this change
             (AccessDocument? next, Declined? why) = change(present);
             if (next is null) return (0, why);
-            byte[] bytes = next.Write(options.Key());
+            byte[] bytes = next.Write(signer);
             if (bytes.Length > AccessDocument.MaxBytes) return (0, new Declined(ProblemTable.ValueTooLarge, $"all users and their rights together may have at most {AccessDocument.MaxBytes} bytes"));
             ForwardedAnswer? answer = await PutAsync(bytes, known, end.Token).ConfigureAwait(false);
             if (answer is null) return (0, new Declined(ProblemTable.Timeout, "the shard that keeps the rights did not answer in time: ./gache access list shows whether it was done"));
@@ -186,7 +191,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     {
         if (key != options.Key() || mustSignAgain)
         {
-            key = options.Key();
+            TakeKey(options.Key());
             mustSignAgain = false;
             Know(0); // a new key may have signed another document
         }
@@ -220,12 +225,26 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         }
     }
 
+    /// <summary>
+    /// Changes to another key. If it has no pair in common with the last one, that one may be stolen, and so all logins end (DESIGN.md).
+    /// </summary>
+    private void TakeKey(ClusterKey next)
+    {
+        if (document is not null && !next.Digits.Intersect(key.Digits).Any())
+        {
+            Use(document.WithoutLogins());
+            LogLoginsEnded(log);
+        }
+
+        key = next; // last, because a change signs the copy with it from now on
+    }
+
     private void Take(byte[] bytes, ulong at)
     {
         bool isOwn = bytes.AsSpan().SequenceEqual(stored);
-        if (AccessDocument.Read(bytes, key!, out bool isSignedByAll) is { } read)
+        if (AccessDocument.Read(bytes, key, out bool isSignedByAll) is { } read)
         {
-            foreignSince = 0;
+            (foreignSince, foreignWarning) = (0, null);
             if (document?.Number > read.Number) _ = StoreAsync(document, at); // a shard was lost, and a node stored an older copy again
             else
             {
@@ -235,13 +254,14 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
                 if (!isSignedByAll) _ = StoreAsync(read, at);
             }
         }
-        else if (isOwn && document is not null)
+        else if (document is not null && AccessDocument.Read(stored, key, out _) is null)
         {
-            _ = StoreAsync(document, at); // the document was valid before, and only the key has changed
+            _ = StoreAsync(document, at); // the copy was valid before the key has changed
         }
         else
         {
             if (foreignSince == 0) foreignSince = time.GetTimestamp();
+            foreignWarning = WarningOfForeign(AccessDocument.SignersOf(bytes));
             LogForeign(log);
             if (rules is null) TakeSaved();
             if (rules is null) Use(null); // a document with a wrong signature counts as none
@@ -256,6 +276,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private async Task MissAsync()
     {
         Know(0);
+        foreignWarning = null;
         if (document is null) TakeSaved();
         if (document is null) Use(null);
         else await StoreAsync(document, 0).ConfigureAwait(false);
@@ -263,7 +284,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     private void TakeSaved()
     {
-        if (saved?.Read() is not { } bytes || AccessDocument.Read(bytes, key!, out _) is not { } read) return;
+        if (saved?.Read() is not { } bytes || AccessDocument.Read(bytes, key, out _) is not { } read) return;
         stored = bytes;
         Use(read);
         LogSaved(log);
@@ -281,17 +302,17 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// </summary>
     private async Task StoreAsync(AccessDocument valid, ulong over)
     {
-        ForwardedAnswer? answer = await PutAsync(valid.Write(options.Key()), over, stop.Token).ConfigureAwait(false);
+        ForwardedAnswer? answer = await PutAsync(valid.Write(key), over, stop.Token).ConfigureAwait(false);
         if (answer is not { Status: < StatusCodes.Status300MultipleChoices }) mustSignAgain = true;
     }
 
-    private async Task<(AccessDocument? Document, ulong Revision, Declined? Why)> ReadAsync(CancellationToken cancel)
+    private async Task<(AccessDocument? Document, ulong Revision, Declined? Why)> ReadAsync(ClusterKey signer, CancellationToken cancel)
     {
         ForwardedAnswer? answer = await ask(new ForwardedRequest(1, HttpMethods.Get, Target, [], default), cancel).ConfigureAwait(false);
         if (answer is null) return (null, 0, new Declined(ProblemTable.NoLeader, "the shard that keeps the rights does not answer; nothing was changed"));
         if (answer.Status == StatusCodes.Status404NotFound) return (document ?? AccessDocument.Begin(time.GetUtcNow()), 0, null);
         if (answer.Status != StatusCodes.Status200OK) return (null, 0, Declined.Read(answer.Status, answer.Body));
-        if ((AccessDocument.Read(answer.Body, options.Key(), out _) ?? document) is { } read) return (read, RevisionOf(answer), null);
+        if ((AccessDocument.Read(answer.Body, signer, out _) ?? document) is { } read) return (read, RevisionOf(answer), null);
         return foreignSince != 0 && time.GetElapsedTime(foreignSince) >= Old
             ? (AccessDocument.Begin(time.GetUtcNow()), RevisionOf(answer), null)
             : (null, 0, new Declined(ProblemTable.AccessUnknown, "the stored rights were signed with another key. Nodes that know them sign them again when they have the new key. If no node does so within a minute, you can give the rights again"));
@@ -317,6 +338,10 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     private void Know(ulong at) => Volatile.Write(ref revision, at);
 
+    private static string WarningOfForeign(IReadOnlyList<string> signers) =>
+        $"the stored users do not count, because they were signed with another key{string.Concat(signers.Select(one => $" {one}"))}. "
+        + "If they come from a backup, restore it with --cluster-key and --retired-key. Otherwise add the users again";
+
     private static string TagOf(ulong revision) => string.Create(CultureInfo.InvariantCulture, $"\"{revision}\"");
 
     private static ulong RevisionOf(ForwardedAnswer answer) =>
@@ -327,6 +352,10 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     [LoggerMessage(EventId = 411, Level = LogLevel.Warning, Message = "the shard that keeps the rights has none, or does not answer: this node uses the copy in its data folder, which may be old")]
     private static partial void LogSaved(ILogger log);
+
+    [LoggerMessage(EventId = 417, Level = LogLevel.Warning, Message = "the cluster's key was replaced at once, as after a theft: "
+        + "all tokens have ended, and 'anyone' has no rights. Look through ./gache access list, and make new tokens")]
+    private static partial void LogLoginsEnded(ILogger log);
 
     [LoggerMessage(EventId = 412, Level = LogLevel.Error, Message = "could not ask for the rights because of a fault in the server; this node asks again")]
     private static partial void LogFault(ILogger log, Exception fault);

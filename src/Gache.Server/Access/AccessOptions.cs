@@ -16,6 +16,9 @@ internal sealed record AccessOptions(Func<ClusterKey> Key)
     /// </summary>
     public bool IsOpenAtFirst { get; init; }
 
+    /// <summary>Returns the name in the operator's own certificate; null if the cluster's key signs what clients get.</summary>
+    public Func<string?> OwnHost { get; init; } = static () => null;
+
     /// <summary>The clock that shows how old the copy of the rights is.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 }

@@ -41,4 +41,5 @@ internal sealed record AccessUser
 /// <summary>The stored form of a token. The token itself is sent once, to the client that asked for it, and is stored nowhere.</summary>
 /// <param name="Hash">Its SHA-256, in hexadecimal digits. The token has 256 random bits, so nobody can guess it from this.</param>
 /// <param name="Ends">When it ends; null for never.</param>
-internal sealed record AccessToken(string Hash, DateTimeOffset? Ends);
+/// <param name="Made">When it was made; null if a node of an earlier version made it, or wrote the document since.</param>
+internal sealed record AccessToken(string Hash, DateTimeOffset? Ends, DateTimeOffset? Made = null);

@@ -14,7 +14,7 @@ internal sealed class ConnectionLogin
 
     private ConnectionLogin(HttpContext context)
     {
-        Trust = context.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, HasClusterKey: false);
+        Trust = context.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
         IsLocal = context.Connection.LocalIpAddress is { } address && IPAddress.IsLoopback(address);
     }
 

@@ -32,7 +32,7 @@ internal static class Refused
     {
         Rights.Observe => "may not look at the cluster: it needs --observe",
         Rights.Operate => "may not change the cluster: it needs --operate",
-        Rights.Operate | Rights.Read => "may not copy all keys: it needs --operate and --read ''",
+        AccessGate.ToBackUp => "may not copy all keys: it needs --read '' and --observe",
         _ => "is no administrator: it needs --admin",
     });
 

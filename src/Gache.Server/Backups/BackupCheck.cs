@@ -32,6 +32,7 @@ internal static class BackupCheck
             progress.Clear();
             errors.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"{(file == BackupCommand.Pipe ? "the backup" : file)} is whole: {BackupProgress.Number(backup.Keys)} keys of cluster {backup.Cluster}, begun {backup.Begun:yyyy-MM-dd HH:mm:ss} UTC, {BackupProgress.Size(backup.Length)}"));
+            if (loader.Access is { } users) errors.WriteLine($"{RestoredUsers.NameKey(users)} Keep that key for a restore.");
             return ServerExitCode.Stopped;
         }
         catch (BackupDamagedException damage)

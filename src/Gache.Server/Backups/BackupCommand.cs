@@ -84,17 +84,30 @@ internal static class BackupCommand
         var file = new Argument<string>("FILE") { Description = "The backup; - for stdin" };
         var folder = new Option<string>("--raft-dir") { Description = "The new data folder. It must be missing or empty", HelpName = "DIR", Required = true };
         var shards = new Option<int>("--shards") { Description = "Divides the slots evenly over this many shards, and makes a folder DIR/shardN for each", HelpName = "N", DefaultValueFactory = _ => 1 };
+        var key = new Option<string?>("--cluster-key")
+        {
+            Description = "The key with which the new cluster will run. The users of the backup are carried over to it",
+            HelpName = "FILE",
+        };
+        var retired = new Option<string?>("--retired-key")
+        {
+            Description = "The key that the cluster had at the time of the backup [the file that key rotate has left beside --cluster-key]",
+            HelpName = "FILE",
+        };
         var command = new Command(Restore,
             "Makes a new cluster with the data of a backup. The new cluster and the old one are separate, so the old one may keep running.\n"
             + "Keys with a time to live, such as locks, get the time that was left when the backup was taken.")
         {
-            file, folder, shards,
+            file, folder, shards, key, retired,
         };
         command.SetAction(parse => RunAsync(end, errors, async stop =>
         {
             int count = parse.GetValue(shards);
             if (count is < 1 or > ClusterRestore.MaxShards) throw new BackupFailedException(ServerExitCode.Usage, $"--shards {count} is not possible: name a number from 1 to {ClusterRestore.MaxShards}");
-            return await RestoreRun.RunAsync(parse.GetRequiredValue(file), parse.GetRequiredValue(folder), count, output, errors, stop).ConfigureAwait(false);
+            RestoredUsers users = await Task.Run(() => new RestoredUsers(parse.GetValue(key), parse.GetValue(retired))) // a FIFO may block
+                .WaitAsync(stop).ConfigureAwait(false);
+            return await RestoreRun.RunAsync(parse.GetRequiredValue(file), parse.GetRequiredValue(folder), count, users, output, errors, stop)
+                .ConfigureAwait(false);
         }));
         return command;
     }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Server.Hosting;
 using Gache.Server.Http;
 using Gache.Server.Http.Cluster;
 using Gache.Store.Slots;
@@ -79,6 +80,8 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
             using HttpResponseMessage answer = await http.SendAsync(head, limit.Token).ConfigureAwait(false);
             if (answer.IsSuccessStatusCode && answer.Headers.TryGetValues(Headers.Index, out IEnumerable<string>? values)
                 && ulong.TryParse(values.First(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong index)) return indexes[shard.Shard] = index;
+            if (answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden) // only the answer to GET names the right
+                (await OpenAsync(shard.Shard, asked, SlotSet.Of(0, 0), 0, limit.Token).ConfigureAwait(false))?.Dispose();
             IsTooOld = answer.StatusCode == HttpStatusCode.NotFound;
             Trouble = IsTooOld ? $"{asked} runs a version that cannot be backed up like this: upgrade it first" : $"shard {shard.Shard} has no leader that answers ({asked}: HTTP {(int)answer.StatusCode})";
         }
@@ -93,6 +96,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// <summary>Asks a member for slots. It names the shard, because another cluster may have a node at this address by now.</summary>
     /// <returns>The answer, of which only the head was read; null if the member refuses.</returns>
     /// <exception cref="HttpRequestException">It does not answer.</exception>
+    /// <exception cref="BackupFailedException">The login is not valid, or lacks a right.</exception>
     public async Task<HttpResponseMessage?> OpenAsync(string shard, string member, SlotSet wanted, ulong index, CancellationToken cancel)
     {
         var address = new Uri(string.Create(CultureInfo.InvariantCulture, $"http://{member}/backup?shard={shard}&slots={wanted}&min-index={index}"));
@@ -100,7 +104,9 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         if (answer.IsSuccessStatusCode) return answer;
         Trouble = $"{member} refuses: {DetailOf(await answer.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false)) ?? $"HTTP {(int)answer.StatusCode}"}";
         answer.Dispose();
-        return null;
+        return answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden // waiting does not bring a right
+            ? throw new BackupFailedException(ServerExitCode.AddressUnavailable, Trouble)
+            : null;
     }
 
     /// <summary>Returns the next slots that are still missing and that a shard has, as many as fit into a request.</summary>

@@ -10,23 +10,24 @@ internal static class RestoreRun
 {
     private const int FirstPort = 8_001;
     private const int FirstClusterPort = 9_001;
-    private const string OfDisk = "lost+found"; // each new ext4 file system has it
 
     /// <summary>Restores a backup.</summary>
     /// <param name="file">The backup, or <see cref="BackupCommand.Pipe"/>.</param>
     /// <param name="folder">The new data folder, or the folder of several.</param>
     /// <param name="shards">The number of shards.</param>
+    /// <param name="users">Carries the users over.</param>
     /// <param name="output">Gets what to type next.</param>
     /// <param name="errors">Gets the progress.</param>
     /// <param name="stop">Stops it. Nothing is left then.</param>
     /// <returns>The exit code.</returns>
     /// <exception cref="BackupFailedException">The backup or the folder cannot be used.</exception>
-    public static async Task<int> RunAsync(string file, string folder, int shards, TextWriter output, TextWriter errors, CancellationToken stop)
+    public static async Task<int> RunAsync(
+        string file, string folder, int shards, RestoredUsers users, TextWriter output, TextWriter errors, CancellationToken stop)
     {
         string root = Path.GetFullPath(folder);
-        var restore = new ClusterRestore(shards, TimeProvider.System.GetUtcNow(), Random.Shared);
+        var restore = new ClusterRestore(shards, TimeProvider.System.GetUtcNow(), Random.Shared) { CarryAccess = users.Carry };
         string[] folders = shards == 1 ? [root] : [.. Enumerable.Range(1, shards).Select(number => Path.Combine(root, FormattableString.Invariant($"shard{number}")))];
-        if (DataIn(root).Except(folders).Concat(folders.SelectMany(DataIn)).Any())
+        if (FolderLock.DataIn(root).Except(folders).Concat(folders.SelectMany(FolderLock.DataIn)).Any())
             throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{root} is not empty: name a new folder with --raft-dir");
         string[] missing = [.. folders.Append(root).Distinct().Where(one => !Directory.Exists(one))];
 
@@ -40,7 +41,9 @@ internal static class RestoreRun
         bool isDone = false;
         try
         {
+            bool isNew = !FolderLock.DataIn(root).Any();
             Take(folders, taken);
+            if (isNew && PrivateFiles.IsOpenToOthers(root)) PrivateFiles.Restrict(root); // the folder of several shards
             for (int first = 0; first < shards; first += atOnce)
             {
                 if (first > 0) stream.Position = 0;
@@ -66,14 +69,7 @@ internal static class RestoreRun
         }
 
         output.WriteLine($"done: {root} has the {BackupProgress.Number(keys)} keys of the backup, as a new cluster that no other node knows.");
-        string key = restore.HasRights ? " --cluster-key cluster.key" : ""; // without it, everybody could read all
-        foreach (string line in Next(folder, shards, key)) output.WriteLine(line);
-        if (restore.HasRights)
-        {
-            output.WriteLine("The backup has users and their rights, which need the cluster's key of that time. Tokens that were revoked since then are valid");
-            output.WriteLine("again: look through ./gache access list.");
-        }
-
+        foreach (string line in Next(folder, shards, users.KeyOption).Concat(users.Notes)) output.WriteLine(line);
         return ServerExitCode.Stopped;
     }
 
@@ -86,16 +82,12 @@ internal static class RestoreRun
         }
     }
 
-    /// <summary>Returns what is in a folder, except what a new disk has, and what a process leaves that is killed before it writes data.</summary>
-    private static IEnumerable<string> DataIn(string folder) =>
-        Directory.Exists(folder) ? Directory.EnumerateFileSystemEntries(folder).Where(path => Path.GetFileName(path) is not (OfDisk or FolderLock.LockName or FolderLock.HolderName)) : [];
-
     /// <summary>Empties the locked folders, and deletes those that were missing before.</summary>
     private static void Undo(IEnumerable<string> locked, string[] missing)
     {
         foreach (string folder in locked)
         {
-            foreach (string inner in Directory.EnumerateDirectories(folder).Where(inner => Path.GetFileName(inner) != OfDisk)) Directory.Delete(inner, recursive: true);
+            foreach (string inner in Directory.EnumerateDirectories(folder).Where(inner => Path.GetFileName(inner) != FolderLock.OfDisk)) Directory.Delete(inner, recursive: true);
             foreach (string inner in Directory.EnumerateFiles(folder)) File.Delete(inner);
         }
 

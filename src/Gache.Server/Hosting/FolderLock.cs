@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Log.Files;
 
 namespace Gache.Server.Hosting;
 
@@ -15,11 +16,14 @@ internal sealed class FolderLock : IDisposable
     /// <summary>The file with the process id. It stays, too.</summary>
     public const string HolderName = "lock.holder";
 
+    /// <summary>The folder that each new ext4 file system has.</summary>
+    public const string OfDisk = "lost+found";
+
     private readonly FileStream file;
 
     private FolderLock(FileStream file) => this.file = file;
 
-    /// <summary>Takes the lock, and creates the folder if it is missing.</summary>
+    /// <summary>Takes the lock, and creates the folder if it is missing. A folder without data becomes private.</summary>
     /// <returns>Null if this process has the lock now; else the reason, and what to do.</returns>
     public static string? Take(string folder, out FolderLock? taken)
     {
@@ -28,9 +32,11 @@ internal sealed class FolderLock : IDisposable
         try
         {
             if (Obstacle(folder) is { } obstacle) return obstacle;
-            Directory.CreateDirectory(folder);
+            PrivateFiles.CreateFolder(folder);
+            if (PrivateFiles.IsOpenToOthers(folder) && !DataIn(folder).Any()) PrivateFiles.Restrict(folder);
             taken = new FolderLock(new FileStream(Path.Combine(folder, LockName), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
             File.WriteAllText(holder, Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
+            foreach (string name in (string[])[LockName, HolderName]) PrivateFiles.Restrict(Path.Combine(folder, name));
             return null;
         }
         catch (UnauthorizedAccessException)
@@ -46,6 +52,15 @@ internal sealed class FolderLock : IDisposable
                 : $"the data folder {folder} cannot be used: {failure.Message}";
         }
     }
+
+    /// <summary>Returns a warning if other users can enter an existing data folder; else null.</summary>
+    public static string? WarningOf(string folder) =>
+        PrivateFiles.IsOpenToOthers(folder) ? $"other users of this machine can enter the data folder and may read it: chmod 700 {folder}" : null;
+
+    /// <summary>Returns what is in a folder, except what a new disk has, and what a process leaves that is killed before it writes data.</summary>
+    public static IEnumerable<string> DataIn(string folder) => Directory.Exists(folder)
+        ? Directory.EnumerateFileSystemEntries(folder).Where(path => Path.GetFileName(path) is not (OfDisk or LockName or HolderName))
+        : [];
 
     /// <inheritdoc/>
     public void Dispose() => file.Dispose();

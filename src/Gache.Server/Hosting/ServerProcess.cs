@@ -1,3 +1,4 @@
+using System.Net;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
@@ -115,6 +116,7 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
             try
             {
                 if (FolderLock.Take(options.RaftDir, out FolderLock? taken) is { } words) return Refuse(ServerExitCode.FolderNotUsable, words);
+                if (FolderLock.WarningOf(options.RaftDir) is { } open) LogOpenFolder(events, open);
                 using (taken) return await RunNodeAsync(host, keys, calls, cluster, stop).ConfigureAwait(false);
             }
             finally
@@ -215,7 +217,9 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
     }
 
     private static ApiSecurity? SecurityOf(ServerOptions options, ClusterKeys? keys, OwnCertificate? own) => keys is null ? null : new ApiSecurity(
-        keys, new ServerCertificates(keys, [options.AdvertisedApi.Host, .. options.AllowedHosts], TimeProvider.System) { Own = own }, options.AllowsInsecureCluster);
+        keys,
+        new ServerCertificates(keys, [options.AdvertisedApi.Host, .. options.AllowedHosts, Dns.GetHostName()], TimeProvider.System) { Own = own },
+        options.AllowsInsecureCluster);
 
     private static ApiSettings SettingsOf(ServerOptions options, ClusterKeys? keys, Func<IReadOnlyList<string>> warnings) => new()
     {
@@ -243,6 +247,9 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
 
     [LoggerMessage(EventId = 501, Level = LogLevel.Information, Message = "serving on {Addresses}, advertised as {Advertised}; data in {Folder}; gache {Version}")]
     private static partial void LogServing(ILogger log, IReadOnlyCollection<string> addresses, HostPort advertised, string folder, string version);
+
+    [LoggerMessage(EventId = 511, Level = LogLevel.Warning, Message = "{Warning}")]
+    private static partial void LogOpenFolder(ILogger log, string warning);
 
     [LoggerMessage(EventId = 502, Level = LogLevel.Information, Message = "{Signal}: stopping; a second signal, sent at least a second later, ends this node at once")]
     private static partial void LogStopping(ILogger log, PosixSignal signal);

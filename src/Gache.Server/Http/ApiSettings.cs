@@ -64,4 +64,7 @@ internal sealed record ApiSettings
 
     /// <summary>The program's version.</summary>
     public string Version { get; init; } = "0";
+
+    /// <summary>The scheme and the address with which the URLs of this node begin.</summary>
+    public string Origin => $"{(Access is null ? "http" : "https")}://{AdvertisedApi}";
 }

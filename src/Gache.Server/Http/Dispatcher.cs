@@ -64,7 +64,7 @@ internal sealed partial class Dispatcher
             Access = new AccessKeeper(options, options.Time, log);
             AccessLog = new AccessLog(log, settings.LoggedKeys, TimeProvider.System);
             gate = new AccessGate(options, Access, AccessLog);
-            access = new AccessEndpoint(Access, TimeProvider.System);
+            access = new AccessEndpoint(options, Access, TimeProvider.System);
         }
 
         requests = new RequestLog(settings, counters, () => shard, log, microseconds, AccessLog);

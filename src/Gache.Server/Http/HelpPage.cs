@@ -5,25 +5,29 @@ namespace Gache.Server.Http;
 /// <summary>Answers <c>/</c> with a short help text for people who use curl.</summary>
 internal sealed class HelpPage(ApiSettings settings)
 {
-    private readonly byte[] text = Encoding.UTF8.GetBytes(
-        $"""
-        gache {settings.Version}: a replicated key-value database
-
-        curl -L -d 'some value' {settings.AdvertisedApi}/key/greeting      set a key (POST; PUT answers 201 if it is new)
-        curl -L {settings.AdvertisedApi}/key/greeting                      read it; ?level=stale asks this node alone
-        curl -L -X DELETE {settings.AdvertisedApi}/key/greeting            remove it
-        curl -L '{settings.AdvertisedApi}/keys?prefix=gree'                list keys; /batch and /txn take many at once
-
-        {settings.AdvertisedApi}/ui         the cluster and its keys, in a browser
-        {settings.AdvertisedApi}/cluster    the shard, its leader, its members
-        {settings.AdvertisedApi}/readyz     whether this node can serve, and why not
-        {settings.AdvertisedApi}/metrics    figures for Prometheus
-        {settings.AdvertisedApi}/docs       all requests; /openapi.json has the same for programs
-
-        -L follows redirects to the leader. Add -i to see revisions (ETag) and errors in full.
-
-        """);
+    private readonly byte[] text = Encoding.UTF8.GetBytes(settings.Access is null
+        ? TextOf(settings.Version, "curl -L", settings.AdvertisedApi)
+        : TextOf(settings.Version, "curl -L -K ann.curl", settings.Origin) + "ann.curl is your login: ./gache access add makes one.\n");
 
     /// <summary>Sends the help text.</summary>
     public Task AnswerAsync(HttpContext context) => Page.RefuseUnlessRead(context) ?? Page.SendAsync(context, Headers.PlainText, text);
+
+    private static string TextOf(string version, string curl, string address) =>
+        $"""
+        gache {version}: a replicated key-value database
+
+        {curl} -d 'some value' {address}/key/greeting      set a key (POST; PUT answers 201 if it is new)
+        {curl} {address}/key/greeting                      read it; ?level=stale asks this node alone
+        {curl} -X DELETE {address}/key/greeting            remove it
+        {curl} '{address}/keys?prefix=gree'                list keys; /batch and /txn take many at once
+
+        {address}/ui         the cluster and its keys, in a browser
+        {address}/cluster    the shard, its leader, its members
+        {address}/readyz     whether this node can serve, and why not
+        {address}/metrics    figures for Prometheus
+        {address}/docs       all requests; /openapi.json has the same for programs
+
+        -L follows redirects to the leader. Add -i to see revisions (ETag) and errors in full.
+
+        """;
 }

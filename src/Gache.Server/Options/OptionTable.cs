@@ -54,7 +54,7 @@ internal static class OptionTable
         new("max-value", "SIZE", ByteSize.Format(DefaultMaxValueBytes), "largest value, at most 8MiB", OptionValues.MaxValue),
         new("max-memory", "SIZE", "a quarter of the machine's or container's memory", "limit of the store's memory; at the limit puts get 507", OptionValues.MaxMemory),
         new("request-timeout", "TIME", "5s", "a request that takes longer is answered 503 or 504; 100ms to 5m, a plain number is seconds", OptionValues.RequestTimeout),
-        new("allowed-hosts", "NAMES", "none", "more DNS names by which browsers may reach this node, separated by commas; localhost, the advertised host and IP addresses always work, and programs may use any name",
+        new("allowed-hosts", "NAMES", "none", "more names by which clients reach this node, separated by commas: browsers may use them, and its certificates have them; localhost and the advertised host always work",
             OptionValues.AllowedHosts),
         new("allow-origin", "ORIGINS", "none", "origins whose pages may send requests, as in http://example.org:8080, separated by commas; * for all",
             OptionValues.AllowOrigin),

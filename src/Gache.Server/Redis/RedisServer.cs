@@ -115,7 +115,7 @@ internal sealed class RedisServer : IDisposable
     /// <summary>Serves a connection until it ends.</summary>
     public async Task ServeAsync(ConnectionContext connection)
     {
-        ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, HasClusterKey: false);
+        ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
         using var session = new RedisSession(this, Interlocked.Increment(ref lastId), connection.RemoteEndPoint, connection.LocalEndPoint, trust);
         using var client = new RedisConnection(connection, session);
         session.Connection = client;

@@ -34,7 +34,7 @@ internal static class ApiTls
             if (connection.Features.Get<HandshakeThreads.Handshake>() is { } handshake) await handshake.End().ConfigureAwait(false);
             PeerHandshake? owner = isTls ? connection.Features.Get<PeerHandshake>() : null;
             if (isTls) handshakes.Count(SecurePort.Api, hasSucceeded: true);
-            connection.Features.Set(new ConnectionTrust(isTls, owner?.Pair is not null));
+            connection.Features.Set(new ConnectionTrust(isTls, owner?.Pair));
             using CancellationTokenRegistration dropping = owner is null ? default : security.Keys.WhenDropped(owner.Pair).Register(connection.Abort);
             await next(connection).ConfigureAwait(false);
         });

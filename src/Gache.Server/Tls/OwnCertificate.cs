@@ -8,12 +8,26 @@ namespace Gache.Server.Tls;
 
 /// <summary>A certificate that the operator got from another place, such as Let's Encrypt (<c>--api-certificate</c>).</summary>
 /// <param name="Context">The certificate with its chain, ready for handshakes.</param>
-/// <param name="Ends">When it expires.</param>
+/// <param name="Ends">When it expires, or one of its intermediate certificates does.</param>
 internal sealed record OwnCertificate(SslStreamCertificateContext Context, DateTimeOffset Ends)
 {
     private const int MaxFileBytes = 1 << 20;
 
-    /// <summary>Reads a file with the certificate first, then its intermediate certificates. The private key may be anywhere in the file.</summary>
+    /// <summary>When it begins to be valid.</summary>
+    public DateTimeOffset Begins { get; } = Context.TargetCertificate.NotBefore;
+
+    /// <summary>The first DNS name that it is for.</summary>
+    public string Host => Context.TargetCertificate.GetNameInfo(X509NameType.DnsName, forIssuer: false);
+
+    private IEnumerable<string> Thumbprints => Context.IntermediateCertificates.Prepend(Context.TargetCertificate).Select(one => one.Thumbprint);
+
+    /// <summary>Returns true if its own dates are valid. Those of its chain do not count, because a client may find another chain.</summary>
+    public bool IsValidAt(DateTimeOffset now) => Begins <= now && now <= Context.TargetCertificate.NotAfter;
+
+    /// <summary>Returns true if both have the same certificate and the same chain.</summary>
+    public bool IsSameAs(OwnCertificate? other) => other is not null && Thumbprints.SequenceEqual(other.Thumbprints);
+
+    /// <summary>Reads a file with the certificate, its intermediate certificates and its private key, in any order.</summary>
     public static bool TryRead(string path, [NotNullWhen(true)] out OwnCertificate? certificate, [NotNullWhen(false)] out string? fault)
     {
         certificate = null;
@@ -21,11 +35,17 @@ internal sealed record OwnCertificate(SslStreamCertificateContext Context, DateT
         try
         {
             string pem = UserFile.ReadText(path, MaxFileBytes);
-            X509Certificate2 leaf = X509Certificate2.CreateFromPem(pem, pem);
             X509Certificate2Collection chain = [];
             chain.ImportFromPem(pem);
-            chain.RemoveAt(0);
-            certificate = new OwnCertificate(SslStreamCertificateContext.Create(leaf, chain, offline: true), leaf.NotAfter);
+            if (chain.Count < pem.AsSpan().Count("-----BEGIN CERTIFICATE-"))
+            {
+                fault = $"--api-certificate {path} cannot be used: one of its certificates is cut off or damaged";
+                return false;
+            }
+
+            X509Certificate2 leaf = TakeLeaf(chain, pem);
+            var context = SslStreamCertificateContext.Create(leaf, chain, offline: true);
+            certificate = new OwnCertificate(context, context.IntermediateCertificates.Append(leaf).Min(one => one.NotAfter));
             return true;
         }
         catch (CryptographicException)
@@ -38,5 +58,26 @@ internal sealed record OwnCertificate(SslStreamCertificateContext Context, DateT
         }
 
         return false;
+    }
+
+    /// <summary>Removes the certificate whose private key is in the text from a chain, and returns it with that key.</summary>
+    /// <exception cref="CryptographicException">There is none.</exception>
+    private static X509Certificate2 TakeLeaf(X509Certificate2Collection chain, string pem)
+    {
+        for (int i = 0; i < chain.Count; i++)
+        {
+            try
+            {
+                X509Certificate2 leaf = X509Certificate2.CreateFromPem(chain[i].ExportCertificatePem(), pem);
+                chain.RemoveAt(i);
+                return leaf;
+            }
+            catch (Exception other) when (other is CryptographicException or ArgumentException)
+            {
+                // The key belongs to another certificate.
+            }
+        }
+
+        throw new CryptographicException();
     }
 }

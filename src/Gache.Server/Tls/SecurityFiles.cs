@@ -1,6 +1,8 @@
 using System.Globalization;
+using System.Security.Cryptography.X509Certificates;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
+using Gache.Server.Access;
 using Gache.Server.Options;
 
 namespace Gache.Server.Tls;
@@ -16,6 +18,8 @@ internal sealed partial class SecurityFiles : IDisposable
 
     /// <summary>How long before a certificate expires the warnings begin.</summary>
     public static readonly TimeSpan WarnBefore = TimeSpan.FromDays(21);
+
+    private const string Rotate = "replace it with ./gache key rotate";
 
     private readonly ServerOptions options;
     private readonly ApiSecurity? security;
@@ -47,6 +51,7 @@ internal sealed partial class SecurityFiles : IDisposable
         if (security is { } secure)
         {
             if (LookAtKey(secure.Keys) is { } key) found.Add(key);
+            found.AddRange(WarningsOf(secure.Keys.Current));
             if (options.ApiCertificateFile is { } file && LookAtCertificate(secure.Certificates, file) is { } certificate) found.Add(certificate);
         }
 
@@ -58,7 +63,7 @@ internal sealed partial class SecurityFiles : IDisposable
     {
         if (pipes.Contains(options.ClusterKeyFile)) return null;
         if (!ClusterKey.TryRead(options.ClusterKeyFile!, out ClusterKey? read, out string? fault)) return $"{fault}. This node keeps the key that it has";
-        if (read.Digits.SequenceEqual(keys.Current.Digits)) return null;
+        if (read.ToAuthorityPem() == keys.Current.ToAuthorityPem()) return null; // a renewed certificate has the same digits
         keys.Replace(read);
         string digits = string.Join(", ", read.Digits);
         LogKey(log, digits);
@@ -70,17 +75,48 @@ internal sealed partial class SecurityFiles : IDisposable
         OwnCertificate? read = pipes.Contains(file) ? certificates.Own : null;
         if (read is null && !OwnCertificate.TryRead(file, out read, out string? fault))
             return $"{fault}. This node keeps the certificate that it has";
-        if (certificates.Own?.Context.TargetCertificate.Thumbprint != read.Context.TargetCertificate.Thumbprint)
+        DateTimeOffset now = clock.GetUtcNow();
+        bool keepsOld = !read.IsValidAt(now) && certificates.Own?.IsValidAt(now) is true;
+        if (!keepsOld && !read.IsSameAs(certificates.Own))
         {
             if (certificates.Own is not null) LogCertificate(log, read.Ends);
             certificates.Own = read;
         }
 
-        TimeSpan left = read.Ends - clock.GetUtcNow();
-        if (left > WarnBefore) return null;
-        return left < TimeSpan.Zero
-            ? $"the certificate {file} has expired, and clients refuse it: put a new one into the file"
-            : string.Create(CultureInfo.InvariantCulture, $"the certificate {file} expires in {(int)left.TotalDays} days: put a new one into the file");
+        string meanwhile = keepsOld ? ". This node keeps the certificate that it has"
+            : read.IsValidAt(now) ? ""
+            : ". Meanwhile clients get a certificate that the cluster's key has signed";
+        return WordsOfDates(read.Begins, read.Ends) is { } dates ? $"the certificate {file} {dates}: put a new one into the file{meanwhile}" : null;
+    }
+
+    /// <summary>Returns why clients may refuse what a pair of the key signs. Only a key that another program has made causes this.</summary>
+    private IEnumerable<string> WarningsOf(ClusterKey key)
+    {
+        foreach ((string digits, X509Certificate2 authority) in key.Digits.Zip(key.Authorities))
+        {
+            if (WordsOfDates(authority.NotBefore, authority.NotAfter) is { } dates)
+                yield return $"the certificate of the cluster's key {digits} {dates}; clients take only a valid one: {Rotate}";
+            if (!IsStrictlyValid(authority.Extensions))
+            {
+                yield return $"strict clients, such as Python 3.13, refuse the cluster's key {digits}, because its certificate lacks keyUsage, "
+                    + $"subjectKeyIdentifier or critical basicConstraints: {Rotate}";
+            }
+        }
+    }
+
+    /// <summary>Returns true if a CA has the extensions that RFC 5280 demands.</summary>
+    private static bool IsStrictlyValid(X509ExtensionCollection extensions) =>
+        extensions.Any(one => one is X509KeyUsageExtension)
+        && extensions.Any(one => one is X509SubjectKeyIdentifierExtension)
+        && extensions.Any(one => one is X509BasicConstraintsExtension { Critical: true });
+
+    /// <summary>Returns what is wrong with the dates of a certificate, or soon will be; else null.</summary>
+    private string? WordsOfDates(DateTimeOffset begins, DateTimeOffset ends)
+    {
+        DateTimeOffset now = clock.GetUtcNow();
+        if (now < begins) return $"is not valid before {AccessText.TimeOf(begins)}, by the clock of this machine";
+        if (now > ends) return "has expired";
+        return ends - now > WarnBefore ? null : string.Create(CultureInfo.InvariantCulture, $"expires in {(int)(ends - now).TotalDays} days");
     }
 
     [LoggerMessage(EventId = 507, Level = LogLevel.Warning, Message = "{Warning}")]

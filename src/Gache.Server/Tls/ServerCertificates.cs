@@ -17,13 +17,16 @@ internal sealed class ServerCertificates(ClusterKeys keys, IReadOnlyList<string>
     /// <summary>The most certificates that are kept.</summary>
     public const int Most = 256;
 
-    /// <summary>After this time a certificate is replaced by a new one.</summary>
-    private static readonly TimeSpan Renewal = TimeSpan.FromDays(1);
+    /// <summary>A certificate is replaced when the date has changed by this much, forwards or back. It begins a day before it is made.</summary>
+    private static readonly TimeSpan Renewal = TimeSpan.FromHours(12);
+
+    /// <summary>The hosts of clients that come through a published port or a tunnel. A client does not send an address as a name.</summary>
+    private static readonly string[] Loopback = ["localhost", "127.0.0.1", "::1"];
 
     private readonly ConcurrentDictionary<(string Name, IPAddress? Address), Made> made = [];
     private volatile OwnCertificate? own;
 
-    /// <summary>The operator's own certificate, which all clients get instead; null if there is none.</summary>
+    /// <summary>The operator's own certificate, which all clients get while it is valid; null if there is none.</summary>
     public OwnCertificate? Own
     {
         get => own;
@@ -35,25 +38,26 @@ internal sealed class ServerCertificates(ClusterKeys keys, IReadOnlyList<string>
     /// <param name="address">The address of this machine at which the client arrived, or null.</param>
     public SslStreamCertificateContext Of(string? serverName, IPAddress? address)
     {
-        if (own is { } given) return given.Context;
-        string name = serverName is not null && Uri.CheckHostName(serverName) == UriHostNameType.Dns ? serverName.ToLowerInvariant() : "";
+        DateTimeOffset now = clock.GetUtcNow();
+        if (own is { } given && given.IsValidAt(now)) return given.Context;
+        string name = Uri.CheckHostName(serverName) == UriHostNameType.Unknown ? "" : serverName!.ToLowerInvariant();
         if (address is { IsIPv4MappedToIPv6: true }) address = address.MapToIPv4();
         ClusterKey key = keys.Current;
-        if (made.TryGetValue((name, address), out Made? known) && known.Key == key && clock.GetElapsedTime(known.At) < Renewal) return known.Context;
+        if (made.TryGetValue((name, address), out Made? known) && known.Key == key && (now - known.At).Duration() < Renewal) return known.Context;
         if (made.Count >= Most) made.Clear();
         string[] all = name.Length > 0 ? [name, .. names] : [.. names];
         List<IPAddress> addresses = address is null ? [] : [address];
         List<string> hosts = [];
-        foreach (string one in all.Append("localhost").Distinct())
+        foreach (string one in all.Concat(Loopback).Select(one => one.TrimEnd('.')).Distinct())
         {
             if (!IPAddress.TryParse(one, out IPAddress? ip)) hosts.Add(one);
             else if (!addresses.Contains(ip)) addresses.Add(ip);
         }
 
-        var context = SslStreamCertificateContext.Create(key.MakeServerCertificate(hosts, addresses, clock.GetUtcNow()), null, offline: true);
-        made[(name, address)] = new Made(context, key, clock.GetTimestamp());
+        var context = SslStreamCertificateContext.Create(key.MakeServerCertificate(hosts, addresses, now), null, offline: true);
+        made[(name, address)] = new Made(context, key, now);
         return context;
     }
 
-    private sealed record Made(SslStreamCertificateContext Context, ClusterKey Key, long At);
+    private sealed record Made(SslStreamCertificateContext Context, ClusterKey Key, DateTimeOffset At);
 }

@@ -14,6 +14,8 @@ public sealed class BackupLoader
     /// <summary>Stands for the shard that sends the slots. Nothing of it is left when the slots are owned.</summary>
     private static readonly ShardId Source = new(1);
 
+    private static readonly int AccessSlot = Slot.Of(ReservedKeys.Access);
+
     private readonly KeyValueStore store;
     private readonly SlotSet wanted;
     private readonly DateTimeOffset? restored;
@@ -37,6 +39,9 @@ public sealed class BackupLoader
             Do(new SlotCommand(CommandKind.Release, slot, store.SlotAt(slot).Epoch, Number: int.MaxValue).Encode());
         }
     }
+
+    /// <summary>The value of <see cref="ReservedKeys.Access"/>, once its slot is loaded; null if there is none.</summary>
+    public byte[]? Access { get; private set; }
 
     /// <summary>Loads the present frame of a backup.</summary>
     /// <param name="kind">The frame that <see cref="BackupReader.ReadAsync"/> returned.</param>
@@ -78,6 +83,7 @@ public sealed class BackupLoader
         bool isEmpty = copied.Checksum == 0; // then no records come before this. There may be some of an earlier copy that broke off
         if (store.PhaseOf(slot) != SlotPhase.Importing || (isEmpty && store.RecordCountOf(slot) > 0)) Begin(slot);
         if (store.SlotChecksum(slot) != copied.Checksum || store.KeyCountOf(slot) != copied.Keys) throw Different(slot);
+        if (slot == AccessSlot && store.TryGet(slot, ReservedKeys.Access, out ValueRef access)) Access = access.Bytes.ToArray();
         SlotState state = store.SlotAt(slot);
         if (restored is not { } now)
         {

@@ -31,4 +31,21 @@ internal static class KeyFiles
             return $"the key cannot be written: {e.Message}";
         }
     }
+
+    /// <summary>Writes a retired key, if there is one and it has a name. Returns what went wrong, or null.</summary>
+    public static string? Retire(string? path, RetiredKey? retired)
+    {
+        if (path is null || retired is null) return null;
+        if (UserFile.IsPlain(path) && ClusterKey.TryRead(path, out ClusterKey? other, out _) && other.Digits.Except(retired.Key.Digits).Any())
+            return $"{path} has another key, which may still be needed: choose another name with --retired-key FILE";
+        try
+        {
+            UserFile.WriteText(path, retired.ToSecretPem(), isSecret: true);
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return $"the retired key cannot be written, so the old key stays: {e.Message}";
+        }
+    }
 }

@@ -70,15 +70,27 @@ internal static class KeyWord
     {
         Argument<string> file = FileArgument("the key file");
         Option<string?> at = AtOption();
-        var force = new Option<bool>("--force") { Description = "Drops the old key without asking the nodes, for example after a theft. Nodes without the new file can then no longer reach the others" };
+        var force = new Option<bool>("--force")
+        {
+            Description = "After a theft: drops the old key without asking the nodes. All tokens end, and 'anyone' loses its rights",
+        };
+        var keep = new Option<bool>("--keep-tokens")
+        {
+            Description = "With --force, if nothing was stolen: tokens stay. All running nodes must have the file of the first step",
+        };
         var target = new Option<string?>("--out") { HelpName = "FILE", Description = "Writes the changed key to this file instead" };
+        var retired = new Option<string?>("--retired-key")
+        {
+            HelpName = "FILE",
+            Description = "Keeps the dropped key in this file, for restoring earlier backups [cluster.retired-DIGITS.key beside the key]",
+        };
         Option<string?> ca = AuthorityOption();
         var word = new Command(
             "rotate",
             "Replaces the key in two steps, without a restart. Type the command once, and copy both files: all nodes then trust the new key as well.\n"
             + "Type it again with --at, and copy both files again: the old key is dropped. Nodes read the file every few seconds.")
         {
-            file, at, force, target, ca,
+            file, at, force, keep, target, ca, retired,
         };
         word.SetAction(async (parse, cancel) =>
         {
@@ -89,15 +101,18 @@ internal static class KeyWord
             if (!ClusterKey.TryRead(source, out ClusterKey? key, out string? fault)) return terminal.Refuse(ToolExitCode.Failed, fault);
             bool isFirstStep = key.Digits.Count == 1;
             if (!isFirstStep && !parse.GetValue(force) && await WhyTooEarlyAsync(parse.GetValue(at), key, cancel).ConfigureAwait(false) is { } early) return terminal.Refuse(ToolExitCode.Failed, early);
-            ClusterKey next = isFirstStep ? key.WithNewPair() : key.WithLastPairOnly();
+            var step = RotationStep.After(key, isStolen: parse.GetValue(force) && !parse.GetValue(keep));
             string? authority = parse.GetValue(ca) ?? KeyFiles.AuthorityOf(path);
-            if (KeyFiles.Write(path, authority, next) is { } unwritten) return terminal.Refuse(ToolExitCode.Failed, unwritten);
-            TextWriter output = terminal.Beside(path, authority).Output;
-            string forClients = authority ?? "its certificates";
-            output.WriteLine(isFirstStep
-                ? $"{path} has the old key {next.Digits[0]} and the new one {next.Digits[^1]}. Copy it to every node, "
-                    + $"and {forClients} to clients. Then type: gache key rotate {path} --at HOST:PORT"
-                : $"{path} has only the new key {next.Digits[0]}. Copy it to every node, and ten seconds later {forClients} to clients");
+            string? kept = step.Retired is null ? null
+                : parse.GetValue(retired) ?? (UserFile.IsPlain(path) ? RetiredKey.PathBeside(path, key.Digits[0]) : null);
+            if (kept is { Length: > 0 } && new[] { path, authority }.Any(other => other is { Length: > 0 } && Path.GetFullPath(other) == Path.GetFullPath(kept)))
+                return terminal.Refuse(ToolExitCode.Usage, $"the retired key needs a file of its own: choose another name than {kept}");
+
+            // The retired key comes first, so that it is not lost if the command ends in between.
+            if ((KeyFiles.Retire(kept, step.Retired) ?? KeyFiles.Write(path, authority, step.Next)) is { } unwritten)
+                return terminal.Refuse(ToolExitCode.Failed, unwritten);
+            TextWriter output = terminal.Beside(path, authority, kept).Output;
+            foreach (string line in step.Describe(path, authority ?? "its certificates", kept)) output.WriteLine(line);
             if (authority is null) output.WriteLine(NoAuthority);
             return ToolExitCode.Done;
         });
@@ -107,10 +122,16 @@ internal static class KeyWord
     /// <summary>Returns why the old key cannot be dropped yet, or null.</summary>
     private static async Task<string?> WhyTooEarlyAsync(string? at, ClusterKey key, CancellationToken cancel)
     {
-        if (at is null) return "this drops the old key, so all nodes must trust the new one first: name any node with --at HOST:PORT, so that this command can ask them. After a theft, --force drops the old key at once";
+        if (at is null) return "this drops the old key, so all nodes must trust the new one first: name any node with --at HOST:PORT, so that this command can ask them. "
+            + "After a theft, --force drops the old key at once, and ends all tokens";
         (IReadOnlyList<NodeTrust> nodes, string? fault) = await TrustSight.LookAsync(at, key, cancel).ConfigureAwait(false);
         if (fault is not null) return fault;
-        if (nodes.FirstOrDefault(node => !node.TrustsAll) is { } late) return $"the old key stays, because {late.Address} {late.Words}. Copy the file there first";
+        if (nodes.FirstOrDefault(node => !node.TrustsAll) is { } late)
+        {
+            return $"the old key stays, because {late.Address} {late.Words}. "
+                + "Copy the file there first. If that node is dead, use --force --keep-tokens";
+        }
+
         return nodes.FirstOrDefault(node => node.UsesOld) is { } busy ? $"the old key stays, because {busy.Address} {busy.Words}. Try again in a few seconds" : null;
     }
 

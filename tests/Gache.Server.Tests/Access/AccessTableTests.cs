@@ -28,6 +28,12 @@ public sealed class AccessTableTests
             foreach (Rights missing in Each.Where(one => (operation.Needs & one) != 0))
             {
                 Rights others = Each.Where(one => one != missing && one != Rights.Admin).Aggregate((all, one) => all | one);
+                if (operation.Path == "/backup" && missing == Rights.Observe)
+                {
+                    await CheckAsync("--operate in place of --observe", SecuredNode.LoginOf(NameOf(others)), 0, "");
+                    others &= ~Rights.Operate;
+                }
+
                 await CheckAsync($"all rights but {missing} and Admin", SecuredNode.LoginOf(NameOf(others)), 403, "forbidden");
             }
 

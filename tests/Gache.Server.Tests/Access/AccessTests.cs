@@ -158,18 +158,37 @@ public sealed class AccessTests
         Assert.Equal(404, (await node.AskAsync("GET", "/key/a/1", SecuredNode.LoginOf("bob"))).Status);
     }
 
-    /// <summary>After a theft the old key is dropped at once, and so nothing is signed with both.</summary>
+    /// <summary>After a theft the old key is dropped at once. The thief may have made any token, and given rights to everybody.</summary>
     [Fact]
-    public async Task Users_stay_when_the_key_is_replaced_in_one_step()
+    public async Task Users_stay_and_all_logins_end_when_the_key_is_replaced_in_one_step()
     {
         ClusterKey next = ClusterKey.Create(), now = SecuredNode.Key;
         await using TestNode node = await TestNode.StartAsync(settings => settings with { Access = new AccessOptions(() => Volatile.Read(ref now)) });
-        await SecuredNode.StoreAsync(node, SecuredNode.With(("ann", Ann)));
+        await SecuredNode.StoreAsync(node, SecuredNode.With(("ann", Ann)).With(AccessDocument.Anyone, Ann));
+        Assert.Equal(404, (await node.AskAsync("GET", "/key/a/1")).Status);
 
         Volatile.Write(ref now, next);
 
-        await UntilAsync(() => Stored(node, next) is { } stored && stored.Users.ContainsKey("ann"));
-        Assert.Equal(404, (await node.AskAsync("GET", "/key/a/1", SecuredNode.LoginOf("ann"))).Status);
+        await UntilAsync(() => Stored(node, next) is not null);
+        (string name, AccessUser user) = Assert.Single(Stored(node, next)!.Users);
+        Assert.Equal(("ann", Ann.Write.Count, 0), (name, user.Write.Count, user.Tokens.Count));
+        AssertProblem.Is(await node.AskAsync("GET", "/key/a/1", SecuredNode.LoginOf("ann")), 401, "login-unknown");
+        AssertProblem.Is(await node.AskAsync("GET", "/key/a/1"), 401, "login-required");
+    }
+
+    [Fact]
+    public async Task A_token_is_listed_with_the_time_at_which_it_was_made()
+    {
+        await using TestNode node = await SecuredNode.StartAsync(("ann", Ann));
+        DateTimeOffset before = DateTimeOffset.UtcNow.AddSeconds(-1);
+        Assert.Equal(201, (await node.AskAsync("POST", "/access/ann/tokens", SecuredNode.LoginOf("root"))).Status);
+        await UntilAsync(() => node.Host.Dispatcher.Access!.Rules!.Document.Users["ann"].Tokens.Count == 2);
+
+        using var list = JsonDocument.Parse((await node.AskAsync("GET", "/access", SecuredNode.LoginOf("root"))).Body);
+
+        JsonElement tokens = list.RootElement.GetProperty("users")[0].GetProperty("tokens");
+        JsonElement made = Assert.Single(tokens.EnumerateArray(), token => token.TryGetProperty("made", out _)); // the other has no date
+        Assert.InRange(made.GetProperty("made").GetDateTimeOffset(), before, DateTimeOffset.UtcNow);
     }
 
     private static async Task UntilAsync(Func<bool> isSo)
@@ -194,6 +213,12 @@ public sealed class AccessTests
         while (node.Host.Dispatcher.Access!.Revision < revision && DateTime.UtcNow < end) await Task.Delay(5, TestContext.Current.CancellationToken); // between two looks
 
         AssertProblem.Is(await node.AskAsync("GET", "/access", SecuredNode.LoginOf("eve")), 401, "login-unknown");
+        foreach (string page in (string[])["/access", "/readyz"])
+        {
+            string text = (await node.AskAsync("GET", page, SecuredNode.LoginOf("root"))).Text;
+            Assert.Contains($"signed with another key {Assert.Single(AccessDocument.SignersOf(forged))}", text, StringComparison.Ordinal);
+        }
+
         Assert.Equal(404, (await node.AskAsync("GET", "/key/a/1", SecuredNode.LoginOf("ann"))).Status);
     }
 
@@ -296,7 +321,7 @@ public sealed class AccessTests
         using var body = new MemoryStream();
         var context = new DefaultHttpContext();
         context.Features.Get<IHttpRequestFeature>()!.RawTarget = target;
-        context.Features.Set(new ConnectionTrust(isEncrypted, HasClusterKey: false));
+        context.Features.Set(new ConnectionTrust(isEncrypted, Pair: null));
         context.Connection.LocalIpAddress = IPAddress.Parse("192.0.2.1");
         context.Request.Method = "GET";
         context.Request.Headers.Authorization = $"Bearer {SecuredNode.TokenOf("ann")}";

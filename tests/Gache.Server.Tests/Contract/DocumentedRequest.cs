@@ -98,7 +98,7 @@ internal sealed record DocumentedRequest(string What, string Method, string Path
                 case "--compressed": headers += "Accept-Encoding: gzip\r\n"; break;
                 default:
                     if (target.Length > 0 || words[i][0] == '-') throw new FormatException($"{what}: what is '{words[i]}'?");
-                    target = words[i][words[i].IndexOf('/', StringComparison.Ordinal)..];
+                    target = words[i][words[i].IndexOf('/', words[i].StartsWith("https://", StringComparison.Ordinal) ? "https://".Length : 0)..];
                     break;
             }
         }

@@ -34,6 +34,9 @@ public sealed class DocumentedRequestsTests
     private static readonly string[] FieldsOfClusters =
         ["GET /keys 200.watch", "DELETE /keys 200.cursor", "DELETE /keys 200.error", "GET /cluster 200[].members[].clusterAddr", "POST /cluster/move 202.moving", "POST /cluster/adopt 200.restored", "POST /cluster/adopt 200.begun", "POST /cluster/forget 200.forgotten"];
 
+    /// <summary>The fields that need another key or a certificate. <c>AccessTests</c> and <c>CertificateTests</c> check them.</summary>
+    private static readonly string[] FieldsOfKeys = ["GET /access 200.warning", "POST /access/{name}/tokens 201.host"];
+
     /// <summary>The users of the node: one who asks, and one who is asked about.</summary>
     private static AccessDocument Users => AccessDocument.Empty.With("root", UserWith("root")).With("shop", UserWith("shop"));
 
@@ -62,8 +65,26 @@ public sealed class DocumentedRequestsTests
 
         Mark(shape, document, MoveText.List([new SlotMove(1, new ShardId(1), new ShardId(2), MoveState.Leaving)], 1, [new ShardId(3)]), wrong);
         Mark(shape, document, MoveText.OfShard(new MoveList([], [new SlotMove(1, new ShardId(1), new ShardId(2), MoveState.Importing)], 0)), wrong);
-        wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except(FieldsOfClusters).Select(field => $"{field} is in the document, but in no answer"));
+        wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except([.. FieldsOfClusters, .. FieldsOfKeys]).Select(field => $"{field} is in the document, but in no answer"));
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
+    }
+
+    [Fact]
+    public async Task The_documents_of_a_node_with_the_key_tell_clients_to_use_TLS_and_how_to_log_in()
+    {
+        await using TestNode node = await SecuredNode.StartAsync();
+        ServedDocument document = await ServedDocument.ReadAsync(node);
+
+        Assert.Equal("https://node1.test:8001", document.Root.GetProperty("servers")[0].GetProperty("url").GetString());
+        string[] schemes = [.. document.Root.GetProperty("components").GetProperty("securitySchemes").EnumerateObject().Select(one => one.Name)];
+        Assert.Equal(["bearer", "basic"], schemes);
+        Assert.Equal(schemes, LoginsOf("/keys"));
+        Assert.Equal([.. schemes, ""], LoginsOf("/livez"));
+        foreach (string page in (string[])["/", "/docs", "/openapi.json"])
+            Assert.Matches("curl (-L )?-K ann.curl .*https://node1.test:8001/key/", (await node.AskAsync("GET", page)).Text);
+
+        IEnumerable<string> LoginsOf(string path) => document.Root.GetProperty("paths").GetProperty(path).GetProperty("get")
+            .GetProperty("security").EnumerateArray().Select(way => string.Concat(way.EnumerateObject().Select(scheme => scheme.Name)));
     }
 
     [Fact]
@@ -148,7 +169,7 @@ public sealed class DocumentedRequestsTests
     private static AccessUser UserWith(string token) => new()
     {
         Read = ["shop/"u8.ToArray(), [0xff]], Write = ["shop/"u8.ToArray()], Roles = Rights.Observe | Rights.Operate | Rights.Admin,
-        Tokens = new Dictionary<string, AccessToken> { ["3f9ac1d2"] = new(AccessRules.HashOf(token), DateTimeOffset.MaxValue) },
+        Tokens = new Dictionary<string, AccessToken> { ["3f9ac1d2"] = new(AccessRules.HashOf(token), DateTimeOffset.MaxValue, DateTimeOffset.UnixEpoch) },
     };
 
     private static async Task<RawAnswer> AskAsync(TestNode node, DocumentedRequest request)

@@ -30,6 +30,14 @@ internal sealed record ApiOperation(string Method, string Path, Rights Needs, st
 
     /// <summary>An example that a person types after <c>curl</c>. <c>ADDRESS</c> stands for the server. Empty for requests between nodes.</summary>
     public string Curl { get; init; } = "";
+
+    /// <summary>Returns the example as a command for a node with these settings.</summary>
+    public string CommandFor(ApiSettings settings)
+    {
+        if (settings.Access is null) return $"curl {Curl.Replace("ADDRESS", settings.AdvertisedApi, StringComparison.Ordinal)}";
+        string login = Curl.StartsWith("-K ", StringComparison.Ordinal) ? "" : "-K ann.curl ";
+        return $"curl {login}{Curl.Replace("ADDRESS", settings.Origin, StringComparison.Ordinal)}";
+    }
 }
 
 /// <summary>An answer.</summary>

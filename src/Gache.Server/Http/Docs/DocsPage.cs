@@ -60,7 +60,7 @@ internal sealed class DocsPage(ApiSettings settings)
     private void Write(StringBuilder page, ApiOperation operation)
     {
         page.Append(CultureInfo.InvariantCulture, $"<h3><b>{operation.Method}</b> <code>{Text(operation.Path)}</code></h3><p>{Text(operation.Summary)}. {Text(operation.Words)}");
-        if (operation.Curl.Length > 0) page.Append(CultureInfo.InvariantCulture, $"<pre>curl {Text(operation.Curl.Replace("ADDRESS", settings.AdvertisedApi, StringComparison.Ordinal))}</pre>");
+        if (operation.Curl.Length > 0) page.Append(CultureInfo.InvariantCulture, $"<pre>{Text(operation.CommandFor(settings))}</pre>");
         page.Append("<table>");
         foreach (Parameter parameter in operation.Parameters) Row(page, Code(parameter.Name), parameter.Place.ToString().ToLowerInvariant(), Text(parameter.Words));
         if (operation.Body is { } body)

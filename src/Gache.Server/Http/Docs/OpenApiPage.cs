@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
+using Gache.Server.Access;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
 
@@ -11,6 +12,9 @@ internal sealed class OpenApiPage(ApiSettings settings)
 {
     private const string ProblemType = ProblemAnswer.ContentType;
     private const string ProblemSchema = "#/components/schemas/Problem";
+
+    private static (string Scheme, string Words)[] Logins =>
+        [("bearer", "a token that ./gache access add made"), ("basic", "the user's name, and its token as the password")];
 
     private static Field[] ProblemFields =>
     [
@@ -47,7 +51,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
             json.WriteEndObject();
             json.WriteStartArray("servers");
             json.WriteStartObject();
-            json.WriteString("url", "http://" + settings.AdvertisedApi);
+            json.WriteString("url", settings.Origin);
             json.WriteEndObject();
             json.WriteEndArray();
             WritePaths(json);
@@ -81,6 +85,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         json.WriteStartArray("tags");
         json.WriteStringValue(operation.Group);
         json.WriteEndArray();
+        if (settings.Access is not null) WriteSecurity(json, isOptional: operation.Needs == Rights.None);
         if (operation.Parameters.Count > 0) WriteParameters(json, operation.Parameters);
         if (operation.Body is { } body)
         {
@@ -97,7 +102,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
             json.WriteStartObject();
             json.WriteString("lang", "Shell");
             json.WriteString("label", "curl");
-            json.WriteString("source", $"curl {operation.Curl.Replace("ADDRESS", settings.AdvertisedApi, StringComparison.Ordinal)}");
+            json.WriteString("source", operation.CommandFor(settings));
             json.WriteEndObject();
             json.WriteEndArray();
         }
@@ -106,6 +111,21 @@ internal sealed class OpenApiPage(ApiSettings settings)
         foreach (int status in StatusesOf(operation)) WriteResponse(json, operation, status);
         json.WriteEndObject();
         json.WriteEndObject();
+    }
+
+    /// <summary>Writes the ways to log in, of which a client chooses one. An empty one stands for no login.</summary>
+    private static void WriteSecurity(Utf8JsonWriter json, bool isOptional)
+    {
+        json.WriteStartArray("security");
+        foreach ((string scheme, _) in Logins)
+        {
+            json.WriteStartObject();
+            WriteTexts(json, scheme, []);
+            json.WriteEndObject();
+        }
+
+        if (isOptional) json.WriteRawValue("{}");
+        json.WriteEndArray();
     }
 
     private static IEnumerable<int> StatusesOf(ApiOperation operation) => operation.Answers.Select(answer => answer.Status)
@@ -290,13 +310,29 @@ internal sealed class OpenApiPage(ApiSettings settings)
         json.WriteEndArray();
     }
 
-    private static void WriteComponents(Utf8JsonWriter json)
+    private void WriteComponents(Utf8JsonWriter json)
     {
         json.WriteStartObject("components");
         json.WriteStartObject("schemas");
         json.WritePropertyName("Problem");
         WriteSchema(json, new Field("", "object", "") { Fields = ProblemFields });
         json.WriteEndObject();
+        if (settings.Access is not null) WriteSecuritySchemes(json);
+        json.WriteEndObject();
+    }
+
+    private static void WriteSecuritySchemes(Utf8JsonWriter json)
+    {
+        json.WriteStartObject("securitySchemes");
+        foreach ((string scheme, string words) in Logins)
+        {
+            json.WriteStartObject(scheme);
+            json.WriteString("type", "http");
+            json.WriteString("scheme", scheme);
+            json.WriteString("description", words);
+            json.WriteEndObject();
+        }
+
         json.WriteEndObject();
     }
 }

@@ -152,6 +152,11 @@ internal static class Operations
     private static readonly (string, string) AccessRevision = (Headers.Revision, "the revision of the list of users: the change is in force at each node that has it or a later one");
     private static readonly Field TokenEnds = new("ends", "string", "when the token ends, if it does");
 
+    private static readonly Field TokenMade = new("made", "string", "when the token was made; absent if that is not known");
+
+    private static readonly Field TokenHost = new(
+        "host", "string", "the name in the node's own certificate (--api-certificate); absent if the cluster's key signs its certificates");
+
     private static readonly Field[] RightFields =
     [
         new("read", "array", "the prefixes of the keys that it may read; an empty string stands for all keys") { Item = new("", JsonValue, Base64) },
@@ -163,7 +168,7 @@ internal static class Operations
     private static readonly Field[] UserFields =
     [
         new("name", "string", "the name") { IsRequired = true }, .. RightFields,
-        new("tokens", "array", "the tokens") { IsRequired = true, Item = new("", "object", "a token") { Fields = [new("id", "string", "its id") { IsRequired = true }, TokenEnds] } },
+        new("tokens", "array", "the tokens") { IsRequired = true, Item = new("", "object", "a token") { Fields = [new("id", "string", "its id") { IsRequired = true }, TokenMade, TokenEnds] } },
     ];
 
     private static Content Joined => new(Json, "what the new member has joined",
@@ -318,7 +323,7 @@ internal static class Operations
                 IsArray = true,
             })],
             [NodeUnknown, NodeSilent], "ADDRESS/cluster"),
-        .. Read("/backup", Rights.Read | Rights.Operate, Cluster, "Copy the slots of this node's shard, for a backup",
+        .. Read("/backup", AccessGate.ToBackUp, Cluster, "Copy the slots of this node's shard, for a backup",
             QueryParameters.OfBackup,
             [new(200, "the slots that the shard serves, each of them complete; an answer without its end was cut off", new Content(Bytes, "what ./gache backup joins to one file, and ./gache restore reads"), (Headers.Index, "the entry of the log that it has at least")), Elsewhere],
             [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, RevisionNotReached, NoLeader, NoQuorum, ShuttingDown, QueueTimeout, Overloaded], "-L -o part.gache ADDRESS/backup"),
@@ -378,6 +383,7 @@ internal static class Operations
             [],
             [new(200, "the users, as this node knows them", new Content(Json, "the users",
                 new("revision", "integer", "the revision of the list: nodes with the same one have the same list") { IsRequired = true },
+                new("warning", "string", "why this list may differ from the stored one"),
                 new("users", "array", "the users, by name") { IsRequired = true, Item = new("", "object", "a user") { Fields = UserFields } }))],
             [ParameterUnknown], "-K op.curl ADDRESS/access"),
         .. Read("/access/me", Rights.None, Access, "Show who you are and what you may do",
@@ -405,7 +411,7 @@ internal static class Operations
             Words = "Only this answer has the token: it is stored nowhere.",
             Parameters = [UserName],
             Body = new Content(Json, "when it ends", new Field("ttl", "string", "the time after which it ends, as in 90d")) { IsRequired = false, Examples = ["""{"ttl":"90d"}"""] },
-            Answers = [new(201, "the token", new Content(Json, "the token", new("id", "string", "its id, with which it can be revoked") { IsRequired = true }, new("token", "string", "the token, a secret") { IsRequired = true }, TokenEnds), AccessRevision)],
+            Answers = [new(201, "the token", new Content(Json, "the token", new("id", "string", "its id, with which it can be revoked") { IsRequired = true }, new("token", "string", "the token, a secret") { IsRequired = true }, TokenEnds, TokenHost), AccessRevision)],
             Problems = [.. OfAccess, UserUnknown],
             Curl = "-K op.curl -X POST ADDRESS/access/shop/tokens",
         },
@@ -430,7 +436,7 @@ internal static class Operations
             [ParameterUnknown], "'ADDRESS/readyz?scope=cluster'"),
         .. Read("/metrics", Rights.Observe, Health, "Read the metrics for Prometheus", [], [new(200, "docs/observing.md lists them", new Content("text/plain; version=0.0.4", "Prometheus text, or OpenMetrics if Accept asks for it"))], [], "ADDRESS/metrics"),
         .. Read("/", Rights.None, Documents, "Show a short help for people with curl", [], [new(200, "a page", new Content(Plain, "words"))], [], "ADDRESS/"),
-        .. Read("/openapi.json", Rights.None, Documents, "Read this document as a program", [], [new(200, "OpenAPI 3.1", new Content(Json, "the document", new("openapi", "string", "3.1.x") { IsRequired = true }, new("paths", "object", "all operations") { IsRequired = true }, new("info", "object", "name and version"), new("servers", "array", "this node"), new("components", "object", "shared schemas")))], [], "ADDRESS/openapi.json"),
+        .. Read("/openapi.json", Rights.None, Documents, "Read this document as a program", [], [new(200, "OpenAPI 3.1", new Content(Json, "the document", new("openapi", "string", "3.1.x") { IsRequired = true }, new("paths", "object", "all operations") { IsRequired = true }, new("info", "object", "name and version"), new("servers", "array", "this node"), new("components", "object", "shared schemas, and the ways to log in")))], [], "ADDRESS/openapi.json"),
         .. Read("/docs", Rights.None, Documents, "Read this document as a person", [], [new(200, "a page", new Content("text/html; charset=utf-8", "a page that needs no script; with scripts Scalar shows this document"))], [], "ADDRESS/docs"),
         .. Read(ScalarScript.Path, Rights.None, Documents, "Load the script of that page", [], [new(200, "Scalar's script, from this server", new Content("text/javascript; charset=utf-8", "a script"))], [], $"--compressed ADDRESS{ScalarScript.Path}"),
         .. Read(UiPage.Path, Rights.None, Documents, "Look at the cluster and its keys in a browser", [], [new(200, "a page; its data needs the same rights as everywhere", new Content("text/html; charset=utf-8", "a page"))], [], $"ADDRESS{UiPage.Path}"),

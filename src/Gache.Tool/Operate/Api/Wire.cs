@@ -154,14 +154,15 @@ internal sealed record RemoveJson(string State, string Member, string? Waits);
 /// <summary>The answer to <c>GET /access</c>.</summary>
 /// <param name="Revision">The revision of the list of users.</param>
 /// <param name="Users">The users.</param>
-internal sealed record AccessJson([property: JsonRequired] ulong Revision, [property: JsonRequired] UserJson[] Users);
+/// <param name="Warning">Why the list may differ from the stored one, or null.</param>
+internal sealed record AccessJson([property: JsonRequired] ulong Revision, [property: JsonRequired] UserJson[] Users, string? Warning);
 
 /// <summary>A user. A prefix is a string, or an object with base64.</summary>
 internal sealed record UserJson(
     [property: JsonRequired] string Name, System.Text.Json.JsonElement[]? Read, System.Text.Json.JsonElement[]? Write, bool Observe, bool Operate, bool Admin, [property: JsonRequired] TokenJson[] Tokens);
 
 /// <summary>A token. Only the answer that makes it has the token itself.</summary>
-internal sealed record TokenJson([property: JsonRequired] string Id, string? Token, string? Ends);
+internal sealed record TokenJson([property: JsonRequired] string Id, string? Token, string? Ends, string? Made, string? Host);
 
 /// <summary>The body of <c>PUT /access/NAME</c>.</summary>
 internal sealed record RightsRequest(string[] Read, string[] Write, bool Observe, bool Operate, bool Admin);

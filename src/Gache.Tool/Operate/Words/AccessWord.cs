@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
 using Gache.Tool.CommandLine;
 using Gache.Tool.Operate.Api;
@@ -27,6 +28,11 @@ internal sealed class AccessWord
     private readonly Option<string?> login = LoginOption.Create();
     private readonly Argument<string> name = new("NAME") { Description = "The user: 1 to 64 of a-z 0-9 . _ -; 'anyone' is everybody without a login" };
     private readonly Option<string?> ttl = new("--ttl") { HelpName = "TIME", Description = "The time after which the token ends, as in 90d [never]" };
+    private readonly Option<string?> output = new("--out")
+    {
+        HelpName = "FILE",
+        Description = "Writes the file with the token here, so that only you can read it. Without a new token FILE stays as it is [stdout]",
+    };
 
     private AccessWord(Terminal terminal, TimeProvider clock) => (this.terminal, this.clock) = (terminal, clock);
 
@@ -39,9 +45,9 @@ internal sealed class AccessWord
         + "A change takes effect at all nodes within a second. Requests that use a right end when you take it away.\n"
         + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
     {
-        Word("list", "Lists the users with their rights and the ids of their tokens", (_, client, cancel) => ListAsync(client, cancel)),
+        Word("list", "Lists the users with their rights and their tokens: id, and when each was made", (_, client, cancel) => ListAsync(client, cancel)),
         Add(),
-        Word("token", "Makes another token for a user, and prints a file for curl -K and --as", (parse, client, cancel) => TokenAsync(parse, client, parse.GetRequiredValue(name), cancel), name, ttl),
+        Word("token", "Makes another token for a user, and prints a file for curl -K and --as", TokenAsync, name, ttl, output),
         Revoke(),
         Word("remove", "Removes a user with all its tokens", (parse, client, cancel) => ChangeAsync(client, HttpMethod.Delete, $"{Path}/{Escaped(parse)}", null, "removed", cancel), name),
     };
@@ -65,10 +71,11 @@ internal sealed class AccessWord
                 if (made.Read(Wire.Default.UserJson) is not { } now) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
                 foreach (string prefix in rights.Read.Concat(rights.Write).Distinct().Where(HasNoEnd))
                     await terminal.Errors.WriteLineAsync($"Note: '{Printable.Line(prefix)}' also allows keys such as '{Printable.Line(prefix)}2'. To allow one folder only, end the prefix with /").ConfigureAwait(false);
-                if (now.Tokens.Length == 0 && user != Anyone) return await TokenAsync(parse, client, user, cancel).ConfigureAwait(false);
+                if (now.Tokens.Length == 0 && user != Anyone) return await TokenAsync(parse, client, cancel).ConfigureAwait(false);
+                if (user != Anyone) await terminal.Errors.WriteLineAsync(NoteOfKeptTokens(user, parse.GetValue(output))).ConfigureAwait(false);
                 return await TellForceAsync(client, made.Revision, $"{user} has {RightsOf(now) switch { "" => "no rights now", var all => $"only these rights now: {all}" }}", cancel).ConfigureAwait(false);
             },
-            name, read, write, observe, operate, admin, ttl);
+            name, read, write, observe, operate, admin, ttl, output);
     }
 
     private Command Revoke()
@@ -106,28 +113,82 @@ internal sealed class AccessWord
         Reply reply = await client.GetAsync(Path, cancel).ConfigureAwait(false);
         if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, reply.Words);
         if (reply.Read(Wire.Default.AccessJson) is not { } access) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
+        if (access.Warning is { } warning) await terminal.Errors.WriteLineAsync($"Warning: {Printable.Line(warning)}").ConfigureAwait(false);
         if (access.Users.Length == 0) await terminal.Output.WriteLineAsync("There are no users: only the cluster's key can log in").ConfigureAwait(false);
         foreach (UserJson user in access.Users)
         {
             await terminal.Output.WriteLineAsync($"{user.Name}  {RightsOf(user)}").ConfigureAwait(false);
-            foreach (TokenJson token in user.Tokens) await terminal.Output.WriteLineAsync($"    token {token.Id}{(token.Ends is { } ends ? $", until {ends}" : "")}").ConfigureAwait(false);
+            foreach (TokenJson token in user.Tokens.OrderBy(token => token.Made, StringComparer.Ordinal))
+            {
+                string times = $"made {token.Made ?? "at an unknown time"}{(token.Ends is { } ends ? $", until {ends}" : "")}";
+                await terminal.Output.WriteLineAsync($"    token {token.Id}, {times}").ConfigureAwait(false);
+            }
         }
 
         return ToolExitCode.Done;
     }
 
     /// <summary>Makes a token, and prints a file with which curl and the tools log in. Notes for the person go to stderr.</summary>
-    private async Task<int> TokenAsync(ParseResult parse, ClusterClient client, string user, CancellationToken cancel)
+    private async Task<int> TokenAsync(ParseResult parse, ClusterClient client, CancellationToken cancel)
     {
+        string? path = parse.GetValue(output);
+        try
+        {
+            // The file is opened first, because a token that cannot be written is lost.
+            using OutputFile? file = path is null ? null : await Task.Run(() => OutputFile.Open(path, isSecret: true)).WaitAsync(cancel).ConfigureAwait(false);
+            return await TokenAsync(parse, client, file, cancel).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (path is not null && failure is IOException or UnauthorizedAccessException)
+        {
+            return terminal.Refuse(ToolExitCode.Failed, $"{path} cannot be written, so there is no new token: {failure.Message}");
+        }
+    }
+
+    private async Task<int> TokenAsync(ParseResult parse, ClusterClient client, OutputFile? file, CancellationToken cancel)
+    {
+        string user = parse.GetRequiredValue(name), tokens = $"{Path}/{Escaped(parse)}/tokens";
         byte[] body = parse.GetValue(ttl) is { } time ? JsonSerializer.SerializeToUtf8Bytes(new TokenRequest(time), Wire.Default.TokenRequest) : [];
-        Reply reply = await client.SendAsync(new Request(HttpMethod.Post, $"{Path}/{Uri.EscapeDataString(user)}/tokens", body), cancel).ConfigureAwait(false);
+        Reply reply = await client.SendAsync(new Request(HttpMethod.Post, tokens, body), cancel).ConfigureAwait(false);
         if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, reply.Words);
-        if (reply.Read(Wire.Default.TokenJson) is not { Token: { } token } made) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
-        string key = parse.GetValue(login) ?? Environment.GetEnvironmentVariable(Login.Variable) ?? "";
-        string authority = key.EndsWith(".key", StringComparison.Ordinal) ? System.IO.Path.GetFileName(System.IO.Path.ChangeExtension(key, ".ca")) : "cluster.ca";
-        await terminal.Output.WriteAsync($"# {user}, token {made.Id}: a secret. In the folder with {authority}: curl -K THIS-FILE https://{client.At}/...\nuser = \"{user}:{token}\"\ncacert = \"{authority}\"\nlocation-trusted\n").ConfigureAwait(false);
+        if (reply.Read(Wire.Default.TokenJson) is not { Token: not null } made) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
+        string text = CurlFile(user, made, client.At, parse.GetValue(login) ?? Environment.GetEnvironmentVariable(Login.Variable) ?? "");
+        try
+        {
+            if (file is null) await terminal.Output.WriteAsync(text).ConfigureAwait(false);
+            file?.Write(Encoding.UTF8.GetBytes(text));
+            file?.Finish();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            await client.SendAsync(new Request(HttpMethod.Delete, $"{tokens}/{Uri.EscapeDataString(made.Id)}", []), cancel).ConfigureAwait(false);
+            throw;
+        }
+
         return await TellForceAsync(client, reply.Revision, $"{user} has the token {made.Id}", cancel).ConfigureAwait(false);
     }
+
+    /// <summary>Returns the text of a user's file.</summary>
+    /// <param name="user">The user's name.</param>
+    /// <param name="made">Its new token.</param>
+    /// <param name="at">The address of the node.</param>
+    /// <param name="login">The caller's own login file. The file for clients has the name of a key file.</param>
+    private static string CurlFile(string user, TokenJson made, string at, string login)
+    {
+        string head = $"# {user}, token {made.Id}: a secret.", line = $"user = \"{user}:{made.Token}\"";
+        if (made.Host is { } host)
+        {
+            return $"{head} curl -K THIS-FILE https://{Printable.Line(host)}{at[at.LastIndexOf(':')..]}/...\n{line}\n"
+                + "# The node shows its own certificate (--api-certificate). If your system does not trust its CA, add: cacert = \"FILE\"\n"
+                + "location-trusted\n";
+        }
+
+        string authority = login.EndsWith(".key", StringComparison.Ordinal) ? System.IO.Path.GetFileName(login[..^"key".Length] + "ca") : "cluster.ca";
+        return $"{head} In the folder with {authority}: curl -K THIS-FILE https://{at}/...\n{line}\ncacert = \"{authority}\"\nlocation-trusted\n";
+    }
+
+    private static string NoteOfKeptTokens(string user, string? path) =>
+        $"Note: {user} keeps its tokens, so {(path is null ? "nothing is printed" : $"{path} is not written")}. "
+        + $"For another one, type: gache access token {user} --out FILE";
 
     private async Task<int> ChangeAsync(ClusterClient client, HttpMethod method, string path, byte[]? body, string done, CancellationToken cancel)
     {
