@@ -9,6 +9,9 @@ internal static class BenchExitCode
     /// <summary>At least one answer was wrong.</summary>
     public const int WrongAnswers = 1;
 
+    /// <summary>The user did not agree to overwrite keys.</summary>
+    public const int Declined = 1;
+
     /// <summary>The command line is invalid.</summary>
     public const int Usage = 64;
 

@@ -85,6 +85,9 @@ internal sealed record BenchOptions
     /// <summary>True if the keys that a part reads are set first.</summary>
     public bool IsFilling { get; init; } = true;
 
+    /// <summary>True if keys may be overwritten without a question.</summary>
+    public bool IsAgreed { get; init; }
+
     /// <summary>The file for the figures, or null.</summary>
     public string? JsonFile { get; init; }
 

@@ -13,7 +13,6 @@ internal sealed class BenchRun
 
     private readonly BenchOptions options;
     private readonly AcknowledgedKeys acknowledged;
-    private readonly KeyWire wire;
     private readonly Owners owners;
 
     /// <exception cref="SocketException">A host name is unknown.</exception>
@@ -21,12 +20,18 @@ internal sealed class BenchRun
     {
         this.options = options;
         acknowledged = new AcknowledgedKeys(options.KeyCount);
-        wire = new KeyWire(new KeySpace(options.Addresses[0], options.Prefix, options.ValueBytes), options.Verification, options.Level);
+        Keys = new KeySpace(options.Addresses[0], options.Prefix, options.ValueBytes);
         owners = new Owners(options.Addresses, options.Login);
     }
 
-    /// <summary>Returns true if any of the addresses accepts connections.</summary>
-    public async Task<bool> AnyoneListensAsync()
+    /// <summary>The keys and their values.</summary>
+    public KeySpace Keys { get; }
+
+    /// <summary>True if the nodes are asked to forward requests instead of redirecting them.</summary>
+    public bool IsForwarded { get; set; }
+
+    /// <summary>Returns the first of the addresses that accepts connections, or null.</summary>
+    public async Task<string?> FindListeningAsync()
     {
         foreach (Endpoint endpoint in owners.All)
         {
@@ -35,7 +40,7 @@ internal sealed class BenchRun
             try
             {
                 await socket.ConnectAsync(endpoint.Address, patience.Token).ConfigureAwait(false);
-                return true;
+                return endpoint.Name;
             }
             catch (Exception fault) when (fault is SocketException or OperationCanceledException)
             {
@@ -43,7 +48,7 @@ internal sealed class BenchRun
             }
         }
 
-        return false;
+        return null;
     }
 
     /// <summary>Sets the keys that a part will read and that are not set yet. Returns null if there is nothing to do.</summary>
@@ -54,7 +59,7 @@ internal sealed class BenchRun
         var plan = new LoadPlan
         {
             Part = new Part("fill", 0, HasManyCallers: true),
-            Wire = wire,
+            Wire = new KeyWire(Keys, options.Verification, options.Level, IsForwarded),
             Acknowledged = acknowledged,
             KeysOf = _ => missing,
             Callers = Math.Min(BenchOptions.DefaultCallers, options.KeyCount),
@@ -70,7 +75,7 @@ internal sealed class BenchRun
         var plan = new LoadPlan
         {
             Part = part,
-            Wire = wire,
+            Wire = new KeyWire(Keys, options.Verification, options.Level, IsForwarded),
             Acknowledged = acknowledged,
             KeysOf = number => KeysOf(number, callers),
             Callers = callers,

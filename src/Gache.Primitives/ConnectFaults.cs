@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Security.Authentication;
 
 namespace Gache.Primitives;
 
@@ -13,11 +14,17 @@ public sealed class ConnectFaults(HttpMessageHandler inner) : DelegatingHandler(
     /// <summary>The message for a connection that was accepted but gave no HTTP answer. If that stays so, it is another port of the node.</summary>
     public const string NoHttpAnswer = "it accepted the connection but gave no HTTP answer: the node has just ended, or this is not its API port (-p)";
 
+    /// <summary>The beginning of the message for a certificate that this end did not accept.</summary>
+    public const string RefusedCertificate = "its certificate was refused";
+
+    /// <summary>Returns true if a request failed in the TLS handshake of a login.</summary>
+    public static bool IsOfTls(Exception failure) => failure is HttpRequestException { InnerException: AuthenticationException };
+
     /// <summary>Returns why a request failed, in words for a person.</summary>
     public static string Describe(HttpRequestException failure)
     {
         ArgumentNullException.ThrowIfNull(failure);
-        return HasConnected(failure) ? NoHttpAnswer : failure.InnerException?.Message ?? failure.Message;
+        return HasConnected(failure) && !IsOfTls(failure) ? NoHttpAnswer : failure.InnerException?.Message ?? failure.Message;
     }
 
     /// <summary>Returns true if a connection was made, but the other side closed it or did not speak HTTP.</summary>

@@ -806,6 +806,7 @@ public sealed class Replica : ITransportEvents
             observedConfiguration = core.ConfigurationIndex;
             members.ConfigurationChanged();
             RememberMembers();
+            Status = status.Describe(); // refusals name the leader from now on, and the node must find it here to forward them
         }
 
         if (store.SlotsVersion != observedSlots)

@@ -10,4 +10,5 @@ if (!OperatingSystem.IsWindows() && OtherProgram.For(args, AppContext.BaseDirect
     return Terminal.OfProcess().Refuse(ToolExitCode.NotFound, $"{other.Path} cannot be started: {Marshal.GetPInvokeErrorMessage(error)}. Install gache again");
 }
 
+InheritedSignals.Reset();
 return await ToolCommand.RunAsync(args, Terminal.OfProcess(), TimeProvider.System).ConfigureAwait(false);

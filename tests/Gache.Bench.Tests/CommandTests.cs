@@ -102,6 +102,33 @@ public sealed class CommandTests : IDisposable
         Assert.Equal("Set", figures.RootElement.GetProperty("parts")[0].GetProperty("name").GetString());
     }
 
+    [Theory]
+    [InlineData("an order", "n", true)]
+    [InlineData("an order", "Y", true)]
+    [InlineData("http://shop.test/key/77", "", true)]
+    [InlineData("http://another.test:1/key/7http://anot", "", false)]
+    [InlineData("an order", null, false)]
+    [InlineData("an order", "", false, "--yes")]
+    public async Task On_a_terminal_it_asks_before_it_overwrites_other_data(string value, string? typed, bool asks, params string[] more)
+    {
+        int writes = 0;
+        await using var server = new CannedServer();
+        server.Instead = (method, key) =>
+        {
+            if (method == "POST") Interlocked.Increment(ref writes);
+            return method == "GET" && key == "/key/7" ? CannedServer.Answer("200 OK", value) : null;
+        };
+        using var output = new StringWriter();
+        var terminal = new Terminal(new StringReader(typed ?? ""), output, TextWriter.Null, false, CanAsk: typed is not null, false);
+
+        int code = await BenchCommand.RunAsync(
+            ["bench", server.Address, "--only", "Set", "--keys", "20", "--seconds", "1", "--warm-up", "0", .. more], terminal);
+
+        bool runs = !asks || typed == "Y";
+        Assert.Equal(asks, $"{output}".Contains("/key/7 has a value that gache bench did not write", StringComparison.Ordinal));
+        Assert.Equal((runs ? 0 : 1, runs), (code, writes > 0));
+    }
+
     [Fact]
     public async Task A_wrong_answer_makes_it_end_with_1_and_is_shown()
     {

@@ -138,6 +138,17 @@ public sealed class OptionsTests
         Assert.Equal(Path.Combine(Environment.CurrentDirectory, "cluster.key"), options.ClusterKeyFile);
     }
 
+    [Theory]
+    [InlineData("127.0.0.1")]
+    [InlineData("::1", "--listen", "::1")]
+    [InlineData("::1", "--raft-addr", "[::1]:7001")]
+    [InlineData("127.0.0.2", "--listen", "127.0.0.2")]
+    [InlineData("127.0.0.1", "--listen", "::", "--advertise", "2001:db8::1")]
+    [InlineData("::", "--listen", "::", "--advertise", "db1.test", "--insecure-cluster")]
+    [InlineData("0.0.0.0", "--listen", "0.0.0.0", "--advertise", "db1.test", "--insecure-cluster")]
+    public void The_cluster_port_listens_where_the_node_is_advertised(string host, params string[] args) =>
+        Assert.Equal(new HostPort(host, 9001), Read(["--cluster-port", "9001", .. args]).ClusterListen);
+
     [Fact]
     public void An_unknown_option_is_named_with_where_to_look()
     {

@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using System.Net.Sockets;
 using Gache.Bench.Measure;
 using Gache.Bench.Report;
+using Gache.Primitives;
 using Gache.Tool.CommandLine;
 using Gache.Tool.Terminals;
 
@@ -51,8 +52,9 @@ internal static class BenchCommand
             return terminal.Refuse(BenchExitCode.Unreachable, $"{string.Join(", ", options.Addresses)}: {fault.Message}");
         }
 
-        if (!await run.AnyoneListensAsync().ConfigureAwait(false))
+        if (await run.FindListeningAsync().ConfigureAwait(false) is not { } at)
             return terminal.Refuse(BenchExitCode.Unreachable, $"no node answers at {string.Join(", ", options.Addresses)}: start one with gache, or check the address");
+        if (await PrepareAsync(options, run, at, terminal).ConfigureAwait(false) is { } code) return code;
 
         using var signals = new StopSignals();
         var results = new List<LoadResult>();
@@ -74,5 +76,32 @@ internal static class BenchCommand
         return results.Any(result => result.Wrong > 0) ? BenchExitCode.WrongAnswers
             : results.Any(result => result.Right == 0 && !signals.End.IsCancellationRequested) ? BenchExitCode.Unreachable
             : BenchExitCode.Done;
+    }
+
+    /// <summary>Chooses how requests reach their owners, and asks before other data is overwritten.</summary>
+    /// <returns>The exit code if the benchmark must not run.</returns>
+    private static async Task<int?> PrepareAsync(BenchOptions options, BenchRun run, string at, Terminal terminal)
+    {
+        using var preflight = new Preflight(options, at);
+        try
+        {
+            run.IsForwarded = !await preflight.ReachesAllAsync().ConfigureAwait(false);
+        }
+        catch (HttpRequestException failure)
+        {
+            return terminal.Refuse(BenchExitCode.Unreachable, $"{at}: {ConnectFaults.Describe(failure)}");
+        }
+
+        if (run.IsForwarded) terminal.Errors.WriteLine("Not all nodes can be asked at their own addresses, so requests are forwarded.");
+        bool writes = options.IsFilling || options.Parts.Any(part => part.ReadRatio < 1);
+        if (!terminal.CanAsk || options.IsAgreed || !writes) return null;
+        string? danger = await new ProgressLine(terminal).WhileAsync("check", null, _ => preflight.FindOthersKeyAsync(run.Keys))
+            .ConfigureAwait(false);
+        if (danger is null) return null;
+        terminal.Output.WriteLine(Printable.Line(danger));
+        terminal.Output.WriteLine($"The benchmark OVERWRITES {options.KeyCount} keys from /key/{options.Prefix}0 on.");
+        terminal.Output.Write("--prefix chooses other keys. Continue? [y/N] ");
+        if (terminal.Input.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes") return null;
+        return terminal.Refuse(BenchExitCode.Declined, "nothing was written");
     }
 }

@@ -39,6 +39,7 @@ internal sealed class BenchLine
     private readonly Option<bool> noFill = new("--no-fill") { Description = "does not set the keys before a part reads them; keys that do not exist count as missing" };
     private readonly Option<int?> seed = NumberOption.Create("--seed", "N", "seed of the random numbers [1]", 0, int.MaxValue);
     private readonly Option<int?> threads = NumberOption.Create(LoadThreads.OptionName, "N", "number of threads that send requests [one per processor]", 1, LoadThreads.Max);
+    private readonly Option<bool> yes = new("--yes", "-y") { Description = "does not ask on a terminal before it overwrites other data" };
     private readonly Option<string?> json = Text("--json", "FILE", "writes all figures to this file");
     private readonly Option<string?> plot = Text("--plot", "FOLDER", "draws plots into this folder, as SVG and PNG: latency over percentile, and throughput over time");
 
@@ -48,6 +49,7 @@ internal sealed class BenchLine
         Command = new Command("bench", "Measures a cluster as its clients see it, and verifies each answer.")
         {
             addresses, login, only, callers, seconds, warmUp, keys, prefix, valueSize, distribution, skew, ratio, rate, backOff, timeout, level, verify, noFill, seed, threads, json, plot,
+            yes,
         };
     }
 
@@ -110,6 +112,7 @@ internal sealed class BenchLine
             Level = stale,
             Verification = look.Value,
             IsFilling = !parse.GetValue(noFill),
+            IsAgreed = parse.GetValue(yes),
             JsonFile = parse.GetValue(json),
             PlotFolder = parse.GetValue(plot),
         };

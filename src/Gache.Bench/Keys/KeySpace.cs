@@ -7,6 +7,9 @@ namespace Gache.Bench.Keys;
 /// <remarks>A value is its key's URL, as in the original program's benchmark. A longer value repeats the URL, so every part of it shows which key it belongs to.</remarks>
 internal sealed class KeySpace
 {
+    /// <summary>So many bytes of a value are enough for <see cref="IsOfBenchmark"/>.</summary>
+    public const int StartBytes = 1_024;
+
     private readonly byte[] prefix;
     private readonly byte[] url;
     private readonly int? valueBytes;
@@ -63,6 +66,19 @@ internal sealed class KeySpace
         int length = ValueLength(number);
         Repeat(one, into[..length]);
         return length;
+    }
+
+    /// <summary>Returns true if a benchmark may have written a value that begins like this, also with another address or size.</summary>
+    public bool IsOfBenchmark(int number, ReadOnlySpan<byte> start)
+    {
+        if (start.IsEmpty) return valueBytes == 0;
+        Span<byte> own = stackalloc byte[MaxUrlBytes];
+        own = own[..WriteUrl(own, number)];
+        if (own.StartsWith(start)) return true;
+        ReadOnlySpan<byte> scheme = "http://"u8, path = own[(scheme.Length + own[scheme.Length..].IndexOf((byte)'/'))..];
+        int host = start.StartsWith(scheme) ? start[scheme.Length..].IndexOf((byte)'/') : -1;
+        if (host < 0 || !start[(scheme.Length + host)..].StartsWith(path)) return false;
+        return start.StartsWith(start[(scheme.Length + host + path.Length)..]); // the URL is repeated
     }
 
     /// <summary>Fills a span with copies of a pattern. The last copy may be cut.</summary>

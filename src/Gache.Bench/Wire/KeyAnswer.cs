@@ -19,7 +19,9 @@ internal sealed class KeyAnswer(KeySpace keys, Verification verification) : Http
     public bool IsLast => Closes;
 
     /// <inheritdoc/>
-    public string? Owner => Uri.TryCreate(Location, UriKind.Absolute, out Uri? to) && to.Scheme == Uri.UriSchemeHttp ? to.Authority : null;
+    public string? Owner => Uri.TryCreate(Location, UriKind.Absolute, out Uri? to) && to.Scheme is "http" or "https"
+        ? FormattableString.Invariant($"{to.Host}:{to.Port}")
+        : null;
 
     /// <inheritdoc/>
     public Verdict Verdict => Fault is not null ? Verdict.Wrong : Status switch

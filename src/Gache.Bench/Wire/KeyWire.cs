@@ -1,18 +1,22 @@
 using System.Buffers.Text;
 using Gache.Bench.Keys;
 using Gache.Bench.Load;
+using Gache.Primitives;
 using Gache.Store.Slots;
 
 namespace Gache.Bench.Wire;
 
 /// <summary>Writes GET and POST requests for <c>/key/{key}</c> over HTTP/1.1, with connections kept alive.</summary>
-internal sealed class KeyWire(KeySpace keys, Verification verification, string? level) : IWire
+internal sealed class KeyWire(KeySpace keys, Verification verification, string? level, bool isForwarded = false) : IWire
 {
     /// <summary>The space for those parts of a head that do not depend on key and host, in bytes.</summary>
-    private const int FixedBytes = 128;
+    private const int FixedBytes = 160;
 
     /// <summary>The maximum length of a host field: a DNS name and a port, and the login of a user.</summary>
     private const int MaxHostBytes = 262 + 256;
+
+    private readonly byte[] routing =
+        System.Text.Encoding.ASCII.GetBytes(isForwarded ? $"\r\n{NodeHttp.RoutingHeader}: {NodeHttp.Proxy}" : "");
 
     private readonly byte[] afterKeyOfGet = System.Text.Encoding.ASCII.GetBytes((level is null ? "" : $"?level={level}") + " HTTP/1.1\r\nHost: ");
 
@@ -26,6 +30,7 @@ internal sealed class KeyWire(KeySpace keys, Verification verification, string? 
         length += keys.WriteKey(into[length..], ask.Key);
         length = Append(into, length, ask.IsRead ? afterKeyOfGet : " HTTP/1.1\r\nHost: "u8);
         length = Append(into, length, to.HostField);
+        length = Append(into, length, routing);
         if (ask.IsRead) return Append(into, length, "\r\n\r\n"u8);
 
         length = Append(into, length, "\r\nContent-Length: "u8);

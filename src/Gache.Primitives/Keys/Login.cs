@@ -64,16 +64,32 @@ public sealed class Login
     /// <param name="connection">The connection. It is closed with the result.</param>
     /// <param name="host">The name or address of the node, without its port.</param>
     /// <param name="cancel">Ends the attempt.</param>
-    /// <exception cref="AuthenticationException">The node has another key, or its certificate is not trusted.</exception>
-    /// <exception cref="IOException">The connection ended.</exception>
+    /// <exception cref="AuthenticationException">TLS failed. The message tells users why.</exception>
     public async Task<Stream> SecureAsync(Stream connection, string host, CancellationToken cancel)
     {
         var tls = new SslStream(connection);
-        SslClientAuthenticationOptions options = key is not null
-            ? new PeerHandshake(key).ForDialler()
-            : new SslClientAuthenticationOptions { TargetHost = host, CertificateChainPolicy = PolicyOfClient() };
-        await tls.AuthenticateAsClientAsync(options, cancel).ConfigureAwait(false);
-        return tls;
+        PeerHandshake? handshake = key is null ? null : new PeerHandshake(key);
+        string? refusal = null;
+        SslClientAuthenticationOptions options = handshake?.ForDialler() ?? new SslClientAuthenticationOptions
+        {
+            TargetHost = host,
+            CertificateChainPolicy = PolicyOfClient(),
+            RemoteCertificateValidationCallback = (_, _, chain, errors) => (refusal = FindFault(host, chain, errors)) is null,
+        };
+        try
+        {
+            await tls.AuthenticateAsClientAsync(options, cancel).ConfigureAwait(false);
+            return tls;
+        }
+        catch (Exception failure) when (failure is AuthenticationException or IOException or OperationCanceledException)
+        {
+            await tls.DisposeAsync().ConfigureAwait(false);
+            if (failure is OperationCanceledException) throw;
+            string why = (handshake?.Fault ?? refusal) is { } reason
+                ? $"{ConnectFaults.RefusedCertificate}: {reason}"
+                : handshake?.Explain(failure) ?? "it does not speak TLS, or has just ended; it may run without --cluster-key";
+            throw new AuthenticationException(why, failure);
+        }
     }
 
     /// <summary>
@@ -84,9 +100,33 @@ public sealed class Login
     {
         ArgumentNullException.ThrowIfNull(handler);
         handler.AllowAutoRedirect = false;
-        if (key is not null) return new Sender(PeerHttp.Secure(handler, () => key, allowsClearText: false), "http", null);
-        handler.SslOptions.CertificateChainPolicy = PolicyOfClient();
-        return new Sender(handler, "https", AuthenticationHeaderValue.Parse(Authorization!));
+        Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect = handler.ConnectCallback ?? PeerHttp.ConnectAsync;
+        handler.ConnectCallback = async (context, cancel) =>
+        {
+            Stream clear = await connect(context, cancel).ConfigureAwait(false);
+            return await SecureAsync(clear, context.DnsEndPoint.Host.Trim('[', ']'), cancel).ConfigureAwait(false);
+        };
+        return new Sender(handler, Authorization is { } header ? AuthenticationHeaderValue.Parse(header) : null);
+    }
+
+    /// <summary>Returns why a user does not accept a node's certificate, or null.</summary>
+    private string? FindFault(string host, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (errors == SslPolicyErrors.None) return null;
+        if (chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable)) return "it showed none";
+        if (errors == SslPolicyErrors.RemoteCertificateNameMismatch)
+        {
+            // A node cannot know the IP address of a published port. It signs any name that a client asks for, so the name proves nothing.
+            bool isOfCluster = authorities.Count > 0
+                && chain.ChainElements[^1].Certificate.Subject.StartsWith("CN=gache cluster ", StringComparison.Ordinal);
+            return isOfCluster ? null : $"it is not made for {host}; use a name that it has";
+        }
+
+        if (chain.ChainStatus.All(status => status.Status == X509ChainStatusFlags.NotTimeValid))
+            return "it has expired, or is not valid yet; check the clocks of both machines";
+        return authorities.Count > 0
+            ? "the file that the login names as cacert did not sign it; get the present one (cluster.ca)"
+            : "no authority that this machine trusts has signed it; add a line cacert = \"cluster.ca\" to the login";
     }
 
     /// <summary>Returns the rules for the certificates that a user's file names; null for those of the system.</summary>
@@ -140,7 +180,7 @@ public sealed class Login
         return fault is null;
     }
 
-    private sealed class Sender(HttpMessageHandler inner, string scheme, AuthenticationHeaderValue? authorization) : DelegatingHandler(inner)
+    private sealed class Sender(HttpMessageHandler inner, AuthenticationHeaderValue? authorization) : DelegatingHandler(inner)
     {
         private const int MostRedirects = 5;
 
@@ -148,7 +188,7 @@ public sealed class Login
         {
             for (int turn = 0; ; turn++)
             {
-                request.RequestUri = new UriBuilder(request.RequestUri!) { Scheme = scheme }.Uri;
+                request.RequestUri = new UriBuilder(request.RequestUri!) { Scheme = Uri.UriSchemeHttp }.Uri; // the connection speaks TLS
                 request.Headers.Authorization = authorization;
                 HttpResponseMessage answer = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
                 if (answer.StatusCode != HttpStatusCode.TemporaryRedirect || answer.Headers.Location is not { } next || turn == MostRedirects) return answer;

@@ -31,13 +31,11 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// <summary>Stands in <c>/cluster</c> for the cluster of a shard whose nodes are unknown.</summary>
     private static readonly string UnknownCluster = default(ClusterId).ToString();
 
-    private readonly HttpClient http = new(new ConnectFaults(Connecting(login)))
-    {
-        Timeout = Timeout.InfiniteTimeSpan, // each request has a limit of its own
-    };
-
+    private readonly HttpClient http = NodeHttp.CreateClient(login);
+    private readonly HashSet<string> probed = [];
     private readonly List<string> known = [at]; // first the node that the user named, then all that it has named
     private readonly Dictionary<string, ulong> indexes = []; // for each shard: an entry that comes after all writes before the backup
+    private bool usesRelay; // true once a member could not be reached at its own address
 
     /// <summary>The cluster's id; empty if no node has answered yet.</summary>
     public string Cluster { get; private set; } = "";
@@ -76,8 +74,8 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         limit.CancelAfter(LongestSilence);
         try
         {
-            using var head = new HttpRequestMessage(HttpMethod.Head, new Uri($"http://{asked}/backup?shard={shard.Shard}"));
-            using HttpResponseMessage answer = await http.SendAsync(head, limit.Token).ConfigureAwait(false);
+            using HttpResponseMessage answer = await AskAsync(HttpMethod.Head, asked, $"shard={shard.Shard}", limit.Token)
+                .ConfigureAwait(false);
             if (answer.IsSuccessStatusCode && answer.Headers.TryGetValues(Headers.Index, out IEnumerable<string>? values)
                 && ulong.TryParse(values.First(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong index)) return indexes[shard.Shard] = index;
             if (answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden) // only the answer to GET names the right
@@ -99,8 +97,8 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// <exception cref="BackupFailedException">The login is not valid, or lacks a right.</exception>
     public async Task<HttpResponseMessage?> OpenAsync(string shard, string member, SlotSet wanted, ulong index, CancellationToken cancel)
     {
-        var address = new Uri(string.Create(CultureInfo.InvariantCulture, $"http://{member}/backup?shard={shard}&slots={wanted}&min-index={index}"));
-        HttpResponseMessage answer = await http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, cancel).ConfigureAwait(false);
+        string query = string.Create(CultureInfo.InvariantCulture, $"shard={shard}&slots={wanted}&min-index={index}");
+        HttpResponseMessage answer = await AskAsync(HttpMethod.Get, member, query, cancel).ConfigureAwait(false);
         if (answer.IsSuccessStatusCode) return answer;
         Trouble = $"{member} refuses: {DetailOf(await answer.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false)) ?? $"HTTP {(int)answer.StatusCode}"}";
         answer.Dispose();
@@ -131,6 +129,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// <summary>Remembers why a node could not be used.</summary>
     public void Note(string node, Exception failure) => Trouble = failure switch
     {
+        HttpRequestException tls when ConnectFaults.IsOfTls(tls) => $"{node}: {ConnectFaults.Describe(tls)}",
         HttpRequestException { InnerException: not IOException } request => $"{node} does not answer: {ConnectFaults.Describe(request)}",
         OperationCanceledException => $"{node} was silent for {LongestSilence.TotalSeconds:0} s",
         _ => $"{node} broke off",
@@ -138,6 +137,36 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
 
     /// <summary>Remembers that a node ended its answer as usual, but within a slot.</summary>
     public void NoteUnfinishedSlot(string node) => Trouble = $"{node} gave up a slot that moved, or changed too fast; a faster target may help";
+
+    /// <summary>
+    /// Sends <c>/backup</c> to a member: directly, which costs no other node anything, or else through the node that the user named.
+    /// </summary>
+    private async Task<HttpResponseMessage> AskAsync(HttpMethod method, string member, string query, CancellationToken cancel)
+    {
+        if (!usesRelay && probed.Add(member)) usesRelay = !await NodeHttp.ReachesAsync(http, member, Cluster, cancel).ConfigureAwait(false);
+        try
+        {
+            if (usesRelay)
+            {
+                HttpResponseMessage answer = await SendAsync($"{at}/backup?{query}&node={Uri.EscapeDataString(member)}")
+                    .ConfigureAwait(false);
+                if (answer.StatusCode is not (HttpStatusCode.BadRequest or HttpStatusCode.NotFound)) return answer;
+                answer.Dispose(); // that node is too old for this, or does not know the member
+            }
+        }
+        catch (HttpRequestException)
+        {
+            // That node may have ended, and the member may still be reached.
+        }
+
+        return await SendAsync($"{member}/backup?{query}").ConfigureAwait(false);
+
+        async Task<HttpResponseMessage> SendAsync(string target)
+        {
+            using var request = new HttpRequestMessage(method, new Uri($"http://{target}"));
+            return await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel).ConfigureAwait(false);
+        }
+    }
 
     private async Task<List<BackupSource>> GetClusterAsync(string node, CancellationToken stop)
     {
@@ -173,18 +202,6 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         }
 
         return shards;
-    }
-
-    private static HttpMessageHandler Connecting(Login? login)
-    {
-        var handler = new SocketsHttpHandler
-        {
-            UseProxy = false,
-            UseCookies = false,
-            ConnectTimeout = TimeSpan.FromSeconds(2),
-            MaxAutomaticRedirections = 3,
-        };
-        return login?.Over(handler) ?? handler;
     }
 
     private BackupSource Read(JsonElement shard)

@@ -101,7 +101,7 @@ internal sealed class ApiHost : IAsyncDisposable
         WebApplication app = builder.Build();
         HttpClient joinClient = JoinClient.CreateHttpClient(security?.Keys, security?.AllowsNodesWithoutKey is true);
         var page = new MetricsPage(app);
-        var dispatcher = new Dispatcher(settings, new JoinHop(joinClient), counters, page, log.CreateLogger<Dispatcher>(), microseconds);
+        var dispatcher = new Dispatcher(settings, joinClient, counters, page, log.CreateLogger<Dispatcher>(), microseconds);
         redis = new RedisServer(settings, dispatcher, meter);
         var tracing = RequestTracing.Open(settings.OtlpEndpoint, settings, log: log.CreateLogger<RequestTracing>());
         RequestDelegate answer = tracing is null ? dispatcher.AnswerAsync : RequestTracing.Around(dispatcher.AnswerAsync);

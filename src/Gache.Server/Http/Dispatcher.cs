@@ -44,7 +44,7 @@ internal sealed partial class Dispatcher
     private readonly ManyEndpoints many;
     private readonly HelpPage help;
     private readonly WatchEndpoint watch;
-    private readonly BackupEndpoint backups = new();
+    private readonly BackupEndpoint backups;
     private readonly OpenApiPage openApi;
     private readonly DocsPage docs;
     private readonly AccessGate? gate;
@@ -56,7 +56,8 @@ internal sealed partial class Dispatcher
     private volatile bool isStopping;
 
     /// <summary>Creates the dispatcher. It refuses keys until <see cref="Serve"/>.</summary>
-    public Dispatcher(ApiSettings settings, JoinHop joins, HttpCounters counters, MetricsPage metrics, ILogger<Dispatcher> log, Func<long>? microseconds = null)
+    public Dispatcher(ApiSettings settings, HttpClient peers, HttpCounters counters, MetricsPage metrics, ILogger<Dispatcher> log,
+        Func<long>? microseconds = null)
     {
         (this.settings, this.metrics, this.log) = (settings, metrics, log);
         if (settings.Access is { } options)
@@ -71,8 +72,9 @@ internal sealed partial class Dispatcher
         origins = new OriginRule(settings);
         router = new RequestRouter(settings.Routing);
         keys = new KeyEndpoint(settings, new ByteBudget(BodyLimits.MaxBytesOfAll), router);
-        cluster = new ClusterPage(settings);
-        join = new JoinEndpoint(joins);
+        cluster = new ClusterPage(settings, Access);
+        join = new JoinEndpoint(new JoinHop(peers));
+        backups = new BackupEndpoint(new BackupRelay(peers, router));
         operators = new OperatorEndpoints(router);
         many = new ManyEndpoints(settings, router, () => watches?.Invoke());
         help = new HelpPage(settings);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using Gache.Primitives;
 using Gache.Server.Http;
 
@@ -39,7 +40,9 @@ internal static class OptionsCheck
         bool hasCluster = draft.ClusterPort is not null || draft.ClusterSlots is not null || draft.ClusterMembers.Count > 0;
         if (draft.Routing == RoutingMode.Proxy && !hasCluster && draft.RaftAddress is null)
             return "--routing proxy needs --cluster-port or --raft-addr: requests are forwarded over them";
-        HostPort? clusterListen = hasCluster ? new HostPort(ClusterHost(draft), draft.ClusterPort ?? OptionTable.DefaultClusterPort) : null;
+        HostPort? clusterListen = hasCluster
+            ? new HostPort(ClusterHost(draft, host), draft.ClusterPort ?? OptionTable.DefaultClusterPort)
+            : null;
         if (clusterListen is { } port && (port.Port == draft.Port || port.Port == draft.RaftAddress?.Port))
             return $"--cluster-port {port.Port} is already another port of this node; choose a different one";
 
@@ -93,8 +96,13 @@ internal static class OptionsCheck
 
     /// <summary>Returns the host that the cluster port listens on. It is loopback, unless other machines are let in. Then it is the host of the raft port, or all
     /// addresses if there is none.</summary>
-    private static string ClusterHost(OptionsDraft draft) =>
-        !LetsOthersIn(draft) ? "127.0.0.1" : draft.RaftAddress is { } raft ? raft.Host : "0.0.0.0";
+    private static string ClusterHost(OptionsDraft draft, string advertised)
+    {
+        _ = IPAddress.TryParse(advertised, out IPAddress? literal);
+        if (!LetsOthersIn(draft)) return literal is not null && IPAddress.IsLoopback(literal) ? advertised : "127.0.0.1";
+        if (draft.RaftAddress is { } raft) return raft.Host;
+        return draft.Listen.Append(literal).Any(address => address?.AddressFamily == AddressFamily.InterNetworkV6) ? "::" : "0.0.0.0";
+    }
 
     /// <summary>Returns the host that other nodes are told, or null if only a wildcard is known.</summary>
     private static string? AdvertisedHost(OptionsDraft draft)

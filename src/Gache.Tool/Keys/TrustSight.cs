@@ -13,7 +13,7 @@ namespace Gache.Tool.Keys;
 /// <param name="Words">The same for people.</param>
 internal sealed record NodeTrust(string Address, bool TrustsAll, bool UsesOld, string Words);
 
-/// <summary>Asks all nodes of a cluster which keys they trust. A node says so at the beginning of each TLS connection.</summary>
+/// <summary>Asks all nodes of a cluster which keys they trust.</summary>
 internal static class TrustSight
 {
     private const string OldConnections = "gache_network_old_key_connections";
@@ -33,13 +33,22 @@ internal static class TrustSight
 
     private static async Task<NodeTrust> AskAsync(ClusterClient client, string node, ClusterKey key, CancellationToken cancel)
     {
+        if (await client.RelayViewAsync(node, cancel).ConfigureAwait(false) is { Source: { TrustedKeys: { } told } member })
+            return Describe(node, key, [.. key.Digits.Intersect(told)], member.OldKeyConnections ?? 0);
+
+        // An older node tells its keys only in a handshake. So does one that the other nodes cannot reach.
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(LongestLook);
         (IReadOnlyList<string>? trusted, string? fault) = await PeerHttp.AskTrustAsync(node, key, limit.Token).ConfigureAwait(false);
         if (trusted is null) return new NodeTrust(node, false, false, $"could not be asked: {fault}");
+        return Describe(node, key, trusted, trusted.Count > 1 ? await CountOldAsync(client, node, limit.Token).ConfigureAwait(false) : 0);
+    }
+
+    private static NodeTrust Describe(string node, ClusterKey key, IReadOnlyList<string> trusted, int oldConnections)
+    {
         string[] missing = [.. key.Digits.Except(trusted)];
         if (missing.Length > 0) return new NodeTrust(node, false, false, $"does not trust {string.Join(", ", missing)} yet");
-        int old = trusted.Count > 1 ? await CountOldAsync(client, node, limit.Token).ConfigureAwait(false) : 0;
+        int old = trusted.Count > 1 ? oldConnections : 0;
         return new NodeTrust(node, true, old > 0, $"trusts {string.Join(", ", trusted)}{(old > 0 ? $", and still uses {trusted[0]} for {old} connections" : "")}");
     }
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using Gache.Primitives;
-using Gache.Primitives.Keys;
 using Gache.Tool.Operate.Api;
 
 namespace Gache.Tool.Locking;
@@ -43,10 +42,7 @@ internal sealed class LockClient(LockOptions options) : IDisposable
     private static readonly byte[] Holder = Encoding.UTF8.GetBytes($"{Environment.MachineName}:{Environment.ProcessId}\n");
 
     private readonly string path = $"/key/{Uri.EscapeDataString(options.Name)}";
-    private readonly HttpClient http = new(new ConnectFaults(Connecting(options.Login)))
-    {
-        Timeout = Timeout.InfiniteTimeSpan,
-    };
+    private readonly HttpClient http = NodeHttp.CreateClient(options.Login, handler => handler.ConnectCallback = ConnectAsync);
 
     private int turn;
 
@@ -133,19 +129,6 @@ internal sealed class LockClient(LockOptions options) : IDisposable
     private static string Tag(ulong token) => string.Create(CultureInfo.InvariantCulture, $"\"{token}\"");
 
     private static string Milliseconds(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{Math.Max(1, (long)time.TotalMilliseconds)}ms");
-
-    private static HttpMessageHandler Connecting(Login? login)
-    {
-        var handler = new SocketsHttpHandler
-        {
-            UseProxy = false,
-            UseCookies = false,
-            MaxAutomaticRedirections = 5,
-            ConnectTimeout = TimeSpan.FromSeconds(2),
-            ConnectCallback = ConnectAsync,
-        };
-        return login?.Over(handler) ?? handler;
-    }
 
     /// <summary>Connects with TCP keep-alive. A waiting request is silent for minutes, and only these probes notice that the other machine is gone.</summary>
     private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancel)

@@ -13,6 +13,21 @@ public sealed class MemberTests
 {
     private const int ElectionTicks = 60;
 
+    /// <summary>A node forwards a request only to a leader that it finds in its status.</summary>
+    [Fact]
+    public void The_status_of_a_new_member_has_the_members_as_soon_as_its_log_has()
+    {
+        using Room room = Room.OfVoters(2);
+        Seat fresh = room.AddSeat();
+        fresh.StartAs(room.Answered(fresh.AskToJoin(room.Leader)));
+
+        room.Until("it votes", () =>
+        {
+            Assert.Equal(fresh.Core.Configuration.Members.Length, fresh.Replica.Status.Members.Count);
+            return fresh.Core.Configuration.IsVoter(fresh.Node);
+        });
+    }
+
     [Fact]
     public void A_removed_follower_no_longer_counts_learns_that_and_ends()
     {

@@ -49,6 +49,21 @@ public sealed class LeftRunningTests
         await LockNode.UntilAsync("the inner command has ended", () => !Directory.Exists(inner));
     }
 
+    /// <summary>The runtime ignores SIGPIPE. With SIGCHLD ignored or blocked, it would not notice the end of the command.</summary>
+    [Theory]
+    [InlineData("--default-signal")]
+    [InlineData("--ignore-signal=CHLD")]
+    [InlineData("--block-signal=CHLD")]
+    public async Task A_broken_pipe_ends_the_command_whatever_the_caller_did_with_signals(string inherited)
+    {
+        await using LockNode node = await LockNode.StartAsync();
+        string[] line = [inherited, "setsid", BuiltPrograms.Tool, "lock", "a", "--server", node.At, "--", "sh", "-c", "kill -PIPE $$"];
+        var start = new ProcessStartInfo("env", line) { Environment = { ["DOTNET_ROOT"] = LockNode.DotnetRoot } };
+        using Process holder = Process.Start(start)!;
+        await holder.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Deadline, TestContext.Current.CancellationToken);
+        Assert.Equal(128 + 13, holder.ExitCode);
+    }
+
     private static Process Start(LockNode node, string script) => Process.Start(new ProcessStartInfo(
         "setsid", [BuiltPrograms.Tool, "lock", "a", "--server", node.At, "--", "sh", "-c", script]) // detached from the terminal in which the tests run
     {

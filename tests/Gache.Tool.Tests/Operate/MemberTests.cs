@@ -236,16 +236,13 @@ public sealed partial class MemberTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_is_added_to_another_shard_at_its_leader()
+    public async Task A_member_is_added_to_another_shard_through_the_given_node()
     {
-        using var leader = new CannedNode();
-        leader.Answers("POST /cluster/members", 202, "{}");
-        node.Answers("GET /cluster", 200, ThreeShards.Replace("\"leader\":\"127.0.0.1:8104\"", $"\"leader\":\"{leader.At}\"", StringComparison.Ordinal));
+        node.Answers("POST /cluster/members", 202, "{}");
 
         Assert.Equal(0, (await TypeAsync("add", "127.0.0.1:7010", "--to", "abbb", "--yes")).ExitCode);
 
-        Assert.Empty(node.Changes);
-        Assert.Equal(["""POST /cluster/members {"add":"127.0.0.1:7010"}"""], leader.Changes);
+        Assert.Equal([$$"""POST /cluster/members {"add":"127.0.0.1:7010","shard":"{{B}}"}"""], node.Changes);
     }
 
     [Fact]

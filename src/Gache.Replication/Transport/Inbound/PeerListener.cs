@@ -39,6 +39,7 @@ internal sealed class PeerListener : IDisposable
         socket = new Socket(ip.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
+            if (ip.Equals(IPAddress.IPv6Any)) socket.DualMode = true; // :: means all addresses, as at the other ports
             socket.Bind(new IPEndPoint(ip, address.Port));
             socket.Listen(Backlog);
         }

@@ -14,7 +14,7 @@ namespace Gache.Server.Http.Backups;
 /// Nothing is written to the disk, and only one page is in memory. A member copies from its own state. The leader is asked only for the index that
 /// the others must have reached. If the node cannot continue, it cuts the answer off: a backup without its end does not count.
 /// </remarks>
-internal sealed class BackupEndpoint
+internal sealed class BackupEndpoint(BackupRelay relay)
 {
     private const int MostAtOnce = 2;
 
@@ -53,6 +53,13 @@ internal sealed class BackupEndpoint
 
     private async Task AnswerAsync(HttpContext context, Permit permit, IShard shard, BackupQuery query)
     {
+        ReplicaStatus own = shard.Status;
+        if (query.Node is { } node && !own.Members.Any(member => member.Node == own.Node && member.ApiAddress == node))
+        {
+            await RunAsync(context, permit, () => relay.SendAsync(context, permit, query)).ConfigureAwait(false);
+            return;
+        }
+
         if (!query.Shard.IsNone && query.Shard != shard.Status.Shard)
         {
             await ProblemAnswer.SendAsync(context, ProblemTable.NotServing, $"this node does not belong to shard {query.Shard}; GET /cluster lists the members of that shard").ConfigureAwait(false);
@@ -71,6 +78,12 @@ internal sealed class BackupEndpoint
         context.Response.Headers[Headers.Index] = reached.Seen.ToString(CultureInfo.InvariantCulture);
         context.Response.Headers.ContentType = Headers.OctetStream;
         if (context.Request.Method == HttpMethods.Head) return;
+        await RunAsync(context, permit, () => SendAsync(context, permit, shard, query)).ConfigureAwait(false);
+    }
+
+    /// <summary>Sends a backup if there is capacity. Cuts it off when the right to it ends, or when the node stops.</summary>
+    private async Task RunAsync(HttpContext context, Permit permit, Func<Task> send)
+    {
         if (!TryBegin(context))
         {
             await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, $"{MostAtOnce} backups are read from this node already: ask another member", TimeSpan.FromSeconds(1)).ConfigureAwait(false);
@@ -81,7 +94,7 @@ internal sealed class BackupEndpoint
         using CancellationTokenRegistration end = permit.Ended.UnsafeRegister(static backup => ((HttpContext)backup!).Abort(), context);
         try
         {
-            await SendAsync(context, permit, shard, query).ConfigureAwait(false);
+            await send().ConfigureAwait(false);
         }
         finally
         {

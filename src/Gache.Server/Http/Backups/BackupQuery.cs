@@ -11,6 +11,9 @@ namespace Gache.Server.Http.Backups;
 /// <param name="MinIndex">The entry that a member must have applied to answer; null if the leader must answer.</param>
 internal readonly record struct BackupQuery(SlotSet Slots, ShardId Shard, ulong? MinIndex)
 {
+    /// <summary>The API address of the node that is meant; null for this one.</summary>
+    public string? Node { get; init; }
+
     /// <summary>Reads a query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
     public static Problem? Parse(ReadOnlySpan<char> raw, out BackupQuery query, out string detail)
@@ -20,6 +23,7 @@ internal readonly record struct BackupQuery(SlotSet Slots, ShardId Shard, ulong?
         while (parameters.Read())
         {
             if (parameters.Parameter == QueryParameters.MinIndex) query = query with { MinIndex = (ulong)parameters.Number };
+            else if (parameters.Parameter == QueryParameters.ShownBy) query = query with { Node = parameters.Text.ToString() };
             else if (parameters.Parameter == QueryParameters.BackedUpShard)
             {
                 if (ShardId.TryParse(parameters.Text.ToString(), out ShardId shard)) query = query with { Shard = shard };

@@ -2,8 +2,8 @@ using System.Buffers;
 using System.Text.Json;
 using Gache.Cluster;
 using Gache.Cluster.Calls;
-using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Server.Access;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
@@ -12,7 +12,7 @@ using Gache.Store.Slots;
 namespace Gache.Server.Http.Cluster;
 
 /// <summary>Answers <c>/cluster</c> with an array that has one object a shard. The five fields of the original program come first.</summary>
-internal sealed class ClusterPage(ApiSettings settings)
+internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
 {
     private static readonly string NodeIs = $"{QueryParameters.ShownBy.Name}=";
 
@@ -20,9 +20,11 @@ internal sealed class ClusterPage(ApiSettings settings)
     public Task AnswerAsync(HttpContext context, Permit permit, IShard? shard, RequestRouter router, ReadOnlySpan<char> query)
     {
         // All other parameters are ignored, as they always were here.
-        if (!query.StartsWith(NodeIs, StringComparison.Ordinal)) return AnswerAsync(context, shard?.Status, router.Cluster);
+        if (!query.StartsWith(NodeIs, StringComparison.Ordinal)) return AnswerAsync(context, shard, router.Cluster);
         string node = Uri.UnescapeDataString(query[NodeIs.Length..].ToString());
-        return node == settings.AdvertisedApi ? AnswerAsync(context, shard?.Status, router.Cluster) : Page.RefuseUnlessRead(context) ?? AskAsync(context, permit, router, node);
+        return node == settings.AdvertisedApi
+            ? AnswerAsync(context, shard, router.Cluster)
+            : Page.RefuseUnlessRead(context) ?? AskAsync(context, permit, router, node);
     }
 
     private static async Task AskAsync(HttpContext context, Permit permit, RequestRouter router, string node)
@@ -42,7 +44,7 @@ internal sealed class ClusterPage(ApiSettings settings)
     }
 
     /// <summary>Sends the page. The array is empty while the node is in no shard and knows none.</summary>
-    private Task AnswerAsync(HttpContext context, ReplicaStatus? status, ClusterNode? cluster)
+    private Task AnswerAsync(HttpContext context, IShard? own, ClusterNode? cluster)
     {
         if (Page.RefuseUnlessRead(context) is { } refused) return refused;
 
@@ -50,7 +52,7 @@ internal sealed class ClusterPage(ApiSettings settings)
         using (var json = new Utf8JsonWriter(body))
         {
             json.WriteStartArray();
-            foreach (ShardPicture shard in ShardPicture.All(status, cluster, settings)) WriteShard(json, shard);
+            foreach (ShardPicture shard in ShardPicture.All(own?.Status, cluster, settings)) WriteShard(json, shard, own);
             json.WriteEndArray();
         }
 
@@ -58,7 +60,7 @@ internal sealed class ClusterPage(ApiSettings settings)
         return Page.SendAsync(context, Headers.Json, body.WrittenMemory);
     }
 
-    private static void WriteShard(Utf8JsonWriter json, ShardPicture shard)
+    private void WriteShard(Utf8JsonWriter json, ShardPicture shard, IShard? own)
     {
         json.WriteStartObject();
         json.WriteString("apiAddr", shard.ApiAddress);
@@ -74,7 +76,7 @@ internal sealed class ClusterPage(ApiSettings settings)
         json.WritePropertyName("slots");
         WriteSlots(json, shard.Slots.Select(range => (range.First, range.Last)));
         json.WriteStartArray("members");
-        foreach (MemberPicture member in shard.Members) WriteMember(json, member);
+        foreach (MemberPicture member in shard.Members) WriteMember(json, member, own);
         json.WriteEndArray();
         json.WriteEndObject();
     }
@@ -96,7 +98,7 @@ internal sealed class ClusterPage(ApiSettings settings)
         json.WriteEndArray();
     }
 
-    private static void WriteMember(Utf8JsonWriter json, MemberPicture member)
+    private void WriteMember(Utf8JsonWriter json, MemberPicture member, IShard? own)
     {
         json.WriteStartObject();
         json.WriteString("id", member.Node.ToString());
@@ -110,8 +112,20 @@ internal sealed class ClusterPage(ApiSettings settings)
         else json.WriteNull("reachable");
         if (member.IsMissing) json.WriteBoolean("missing", true);
         if (member.Fill is { } fill) WriteFill(json, fill);
+        if (member.Fill?.Version is not null) WriteTrust(json, own);
         if (member.FeatureLevel is { } level) json.WriteNumber("featureLevel", level);
         json.WriteEndObject();
+    }
+
+    /// <summary>Writes what <c>gache key</c> and <c>gache access</c> must know of each node.</summary>
+    private void WriteTrust(Utf8JsonWriter json, IShard? own)
+    {
+        if (settings.Access is not { } options || access is null) return;
+        json.WriteStartArray("trustedKeys");
+        foreach (string digits in options.Key().Digits) json.WriteStringValue(digits);
+        json.WriteEndArray();
+        json.WriteNumber("oldKeyConnections", own?.Peers?.OldKeyConnections ?? 0);
+        json.WriteNumber("accessRevision", access.Revision);
     }
 
     private static void WriteFill(Utf8JsonWriter json, NodeFill fill)

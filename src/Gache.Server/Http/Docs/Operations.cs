@@ -144,6 +144,9 @@ internal static class Operations
         new("keys", "integer", "the number of keys in its store, if this node knows it"), new("storeBytes", "integer", "the memory of its store, if this node knows it"),
         new("maxStoreBytes", "integer", "the limit of that memory; this field and all below are given only for the node that you ask"), new("freeDiskBytes", "integer", "the free space where its data folder is"),
         new("late", "boolean", "true if it has not yet applied what was committed a second ago"), new("version", "string", "the version of its program"),
+        new("trustedKeys", "array", "the first digits of the cluster's keys that it trusts"),
+        new("oldKeyConnections", "integer", "its connections to members that still use an older key"),
+        new("accessRevision", "integer", "the revision of its list of users"),
         new("featureLevel", "integer", "the latest feature level that its program knows, if that is known here"),
     ];
 
@@ -326,7 +329,8 @@ internal static class Operations
         .. Read("/backup", AccessGate.ToBackUp, Cluster, "Copy the slots of this node's shard, for a backup",
             QueryParameters.OfBackup,
             [new(200, "the slots that the shard serves, each of them complete; an answer without its end was cut off", new Content(Bytes, "what ./gache backup joins to one file, and ./gache restore reads"), (Headers.Index, "the entry of the log that it has at least")), Elsewhere],
-            [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, RevisionNotReached, NoLeader, NoQuorum, ShuttingDown, QueueTimeout, Overloaded], "-L -o part.gache ADDRESS/backup"),
+            [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, RevisionNotReached, NoLeader, NoQuorum,
+                ShuttingDown, QueueTimeout, Overloaded, NodeUnknown, NodeSilent], "-L -o part.gache ADDRESS/backup"),
         new("POST", "/cluster/move", Rights.Operate, Cluster, "Move slots to a shard, online")
         {
             Body = OperatorForms.ToMove,

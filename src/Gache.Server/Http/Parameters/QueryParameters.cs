@@ -121,7 +121,7 @@ internal static class QueryParameters
     public static IReadOnlyList<Parameter> OfWatch { get; } = [WatchedKey, WatchedPrefix, From];
 
     /// <summary>The parameters of <c>/backup</c>.</summary>
-    public static IReadOnlyList<Parameter> OfBackup { get; } = [BackedUpSlots, BackedUpShard, MinIndex];
+    public static IReadOnlyList<Parameter> OfBackup { get; } = [BackedUpSlots, BackedUpShard, MinIndex, ShownBy];
 
     /// <summary>The parameters of <c>/cluster/moves</c>.</summary>
     public static IReadOnlyList<Parameter> OfMoves { get; } = [MovesOf];

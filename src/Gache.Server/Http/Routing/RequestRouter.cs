@@ -1,6 +1,7 @@
 using Gache.Cluster;
 using Gache.Cluster.Routing;
 using Gache.Cluster.Slots;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Server.Http.Bodies;
@@ -70,7 +71,10 @@ internal sealed class RequestRouter(RoutingMode mode)
 
     /// <summary>Sends the request to the leader of this node's own shard.</summary>
     public Task SendToLeaderAsync(HttpContext context, Permit permit, string leaderApi, ReadOnlyMemory<byte>? body, PassedTxn? txn = null) =>
-        NodeAt(leaderApi) is { } leader ? SendAsync(context, permit, leader, body, txn) : Redirect.SendAsync(context, leaderApi);
+        NodeAt(leaderApi) is { } leader ? SendAsync(context, permit, leader, body, txn)
+        : Forwarding is not null && MustPassOn(context)
+            ? ProblemAnswer.SendAsync(context, ProblemTable.NoLeader, $"this node cannot forward to {leaderApi} yet", MovingRetry)
+            : Redirect.SendAsync(context, leaderApi);
 
     /// <summary>Sends the request to the owner of its slot. If no owner or leader is known, waits for one for up to a second.</summary>
     /// <param name="context">The request.</param>
@@ -112,7 +116,9 @@ internal sealed class RequestRouter(RoutingMode mode)
     /// (<c>Origin: null</c>), and the next node would refuse it. A request that another node forwarded is forwarded again.
     /// </remarks>
     public bool MustPassOn(HttpContext context) =>
-        mode == RoutingMode.Proxy || ForwardedHop.CountOf(context) > 0 || Redirect.IsStreamed(context.Request) || IsOfPage(context.Request.Headers);
+        mode == RoutingMode.Proxy || ForwardedHop.CountOf(context) > 0 || Redirect.IsStreamed(context.Request)
+        || IsOfPage(context.Request.Headers)
+        || string.Equals(context.Request.Headers[NodeHttp.RoutingHeader], NodeHttp.Proxy, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns the node of the cluster or of this node's own shard with this API address; null if requests cannot be forwarded to it.</summary>
     public ClusterPeer? NodeAt(string api) => PeerAt(api) ?? MemberAt(api);

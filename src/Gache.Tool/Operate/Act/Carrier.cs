@@ -24,20 +24,20 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
             return ToolExitCode.Done;
         }
 
-        using ClusterClient? other = intention.At is { } at && at != client.At ? client.To(at) : null;
-        ClusterClient target = other ?? client;
         Explain(intention);
         if (isDryRun)
         {
-            foreach (Request request in intention.Requests.Concat(intention.Upgrades.Select(upgrade => upgrade.Request))) terminal.Output.WriteLine($"would send: {Curl(target, request)}");
-            if (intention.Removal is { } removal) terminal.Output.WriteLine($"would send: {Curl(target, removal.Request)}");
-            if (intention.Replacement is { } replacement) terminal.Output.WriteLine($"would send, when the new member votes: {Curl(target, replacement.Removal)}");
+            foreach (Request request in intention.Requests.Concat(intention.Upgrades.Select(upgrade => upgrade.Request)))
+                terminal.Output.WriteLine($"would send: {Curl(client, request)}");
+            if (intention.Removal is { } removal) terminal.Output.WriteLine($"would send: {Curl(client, removal.Request)}");
+            if (intention.Replacement is { } replacement)
+                terminal.Output.WriteLine($"would send, when the new member votes: {Curl(client, replacement.Removal)}");
             return ToolExitCode.Done;
         }
 
         if (!isAgreed && AskConsent() is { } code) return code;
         using var signals = new StopSignals();
-        (Reply? last, int? failed) = await SendAsync(target, intention, signals.End).ConfigureAwait(false);
+        (Reply? last, int? failed) = await SendAsync(client, intention, signals.End).ConfigureAwait(false);
         return failed ?? await FollowAsync(client, intention, last, signals.End).ConfigureAwait(false);
     }
 

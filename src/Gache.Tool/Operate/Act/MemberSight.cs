@@ -13,10 +13,13 @@ internal static class MemberSight
     public static async Task<ClusterView> AddAsync(ClusterClient named, ClusterView view)
     {
         using var patience = new CancellationTokenSource(LongestLook);
-        string[] others = [.. view.Members.Where(pair => IsToBeAsked(pair.Member)).Select(pair => pair.Member.Api!).Where(api => api != named.At).Distinct()];
-        ShardJson[]?[] pages = await Task.WhenAll(others.Select(api => LookAsync(named.To(api), patience.Token))).ConfigureAwait(false);
+        string source = view.Source?.Api ?? named.At;
+        string[] others =
+            [.. view.Members.Where(pair => IsToBeAsked(pair.Member)).Select(pair => pair.Member.Api!)
+                .Where(api => api != source).Distinct()];
+        ShardJson[]?[] pages = await Task.WhenAll(others.Select(api => LookAsync(named, api, patience.Token))).ConfigureAwait(false);
         Dictionary<string, ShardJson[]> told = others.Zip(pages).Where(pair => pair.Second is not null).ToDictionary(pair => pair.First, pair => pair.Second!);
-        told[named.At] = [.. view.Shards]; // it may be a member, and then knows more about itself than its leader does
+        told[source] = [.. view.Shards]; // it may be a member, and then knows more about itself than its leader does
         return new ClusterView([.. view.Shards.Select(shard => Add(shard, told))]);
     }
 
@@ -39,13 +42,11 @@ internal static class MemberSight
             Version = own.Version,
         };
 
-    private static async Task<ShardJson[]?> LookAsync(ClusterClient client, CancellationToken end)
+    private static async Task<ShardJson[]?> LookAsync(ClusterClient named, string api, CancellationToken end)
     {
-        using ClusterClient asking = client;
         try
         {
-            Reply reply = await asking.GetAsync("/cluster", end).ConfigureAwait(false);
-            return reply.IsSuccess ? reply.Read(Wire.Default.ShardJsonArray) : null;
+            return (await named.ViewAtAsync(api, end).ConfigureAwait(false))?.Shards.ToArray();
         }
         catch (OperationCanceledException)
         {

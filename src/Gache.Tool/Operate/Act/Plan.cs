@@ -29,9 +29,6 @@ internal sealed record Intention
     /// <summary>The requests, in the order in which they are sent.</summary>
     public required IReadOnlyList<Request> Requests { get; init; }
 
-    /// <summary>The node that gets the requests, if it is not the one that the user named.</summary>
-    public string? At { get; init; }
-
     /// <summary>The target shard of each slot. Empty if nothing moves.</summary>
     public IReadOnlyDictionary<int, string> Goal { get; init; } = new Dictionary<int, string>();
 

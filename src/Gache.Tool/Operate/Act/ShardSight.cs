@@ -1,4 +1,5 @@
 using Gache.Tool.Operate.Api;
+using Gache.Tool.Operate.View;
 
 namespace Gache.Tool.Operate.Act;
 
@@ -24,9 +25,11 @@ internal sealed class ShardSight(ClusterClient named, string shard, IReadOnlyLis
 
         if (seen is null) return (null, last);
         from = last.From;
-        if (seen.Leader.Length == 0 || seen.Leader == from) return (seen, last);
+        if (seen.Leader.Length == 0 || seen.Leader == (new ClusterView([seen]).Source?.Api ?? from)) return (seen, last);
         // Only the leader knows which members it hears from, and how far each is behind.
-        (ShardJson? led, _) = await LookAtAsync(seen.Leader, end).ConfigureAwait(false);
+        using ClusterClient client = named.To(from);
+        ShardJson? led = (await client.ViewAtAsync(seen.Leader, end).ConfigureAwait(false))
+            ?.Shards.FirstOrDefault(one => one.Shard == shard);
         return (led?.Leader == seen.Leader ? led : seen, last);
     }
 

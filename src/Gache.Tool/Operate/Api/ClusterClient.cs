@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net.Http.Headers;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Tool.Operate.View;
 
 namespace Gache.Tool.Operate.Api;
 
@@ -16,11 +17,10 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
     /// <summary>Larger than the longest answer of a cluster whose slots are all moving.</summary>
     private const int MaxAnswerBytes = 16 * 1024 * 1024;
 
-    private readonly HttpClient http = new(new ConnectFaults(Connecting(login)))
-    {
-        Timeout = Timeout,
-        MaxResponseContentBufferSize = MaxAnswerBytes,
-    };
+    /// <summary>How long a node may take to ask another one.</summary>
+    private static readonly TimeSpan RelayTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly HttpClient http = CreateHttp(login);
 
     /// <summary>The address of the node.</summary>
     public string At => at;
@@ -31,23 +31,46 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
     /// <summary>Sends a GET request.</summary>
     public Task<Reply> GetAsync(string path, CancellationToken cancel) => SendAsync(HttpMethod.Get, path, null, cancel);
 
+    /// <summary>Returns the cluster as another node sees it. This node asks it, because the tool may not reach its address.</summary>
+    /// <returns>Null if that node does not answer in time, or if one of the two is too old for this.</returns>
+    public async Task<ClusterView?> RelayViewAsync(string other, CancellationToken cancel)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(RelayTimeout);
+        try
+        {
+            ClusterView? view = ViewOf(await GetAsync($"/cluster?node={Uri.EscapeDataString(other)}", limit.Token).ConfigureAwait(false));
+            return view?.Source?.Api == other ? view : null;
+        }
+        catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns the cluster as another node sees it, or null. Asks that node directly if this one cannot.</summary>
+    public async Task<ClusterView?> ViewAtAsync(string other, CancellationToken cancel)
+    {
+        if (await RelayViewAsync(other, cancel).ConfigureAwait(false) is { } relayed) return relayed;
+        using ClusterClient direct = To(other);
+        return ViewOf(await direct.GetAsync("/cluster", cancel).ConfigureAwait(false));
+    }
+
     /// <summary>Sends a request that changes something.</summary>
     public Task<Reply> SendAsync(Request request, CancellationToken cancel) => SendAsync(request.Method, request.Path, request.Body, cancel);
 
     /// <inheritdoc/>
     public void Dispose() => http.Dispose();
 
-    private static HttpMessageHandler Connecting(Login? login)
+    private static ClusterView? ViewOf(Reply reply) =>
+        reply.IsSuccess && reply.Read(Wire.Default.ShardJsonArray) is { } shards ? new ClusterView(shards) : null;
+
+    private static HttpClient CreateHttp(Login? login)
     {
-        var handler = new SocketsHttpHandler
-        {
-            UseProxy = false,
-            UseCookies = false,
-            ConnectTimeout = TimeSpan.FromSeconds(2),
-            MaxAutomaticRedirections = 2,
-            PooledConnectionLifetime = TimeSpan.Zero, // on a reused connection, HttpClient may send a request twice
-        };
-        return login?.Over(handler) ?? handler;
+        // On a reused connection, HttpClient may send a request twice.
+        HttpClient client = NodeHttp.CreateClient(login, handler => handler.PooledConnectionLifetime = TimeSpan.Zero);
+        (client.Timeout, client.MaxResponseContentBufferSize) = (Timeout, MaxAnswerBytes);
+        return client;
     }
 
     private async Task<Reply> SendAsync(HttpMethod method, string path, byte[]? body, CancellationToken cancel)

@@ -76,6 +76,15 @@ internal sealed record MemberJson
     /// <summary>The version of its program. Null in the same cases as <see cref="MaxStoreBytes"/>.</summary>
     public string? Version { get; init; }
 
+    /// <summary>The digits of the keys that it trusts. Only a node with a key reports it, and not in older versions.</summary>
+    public string[]? TrustedKeys { get; init; }
+
+    /// <summary>Its connections that still use an older key. Null in the same cases as <see cref="TrustedKeys"/>.</summary>
+    public int? OldKeyConnections { get; init; }
+
+    /// <summary>The revision of its list of users. Null in the same cases as <see cref="TrustedKeys"/>.</summary>
+    public ulong? AccessRevision { get; init; }
+
     /// <summary>The latest feature level that its program knows, or null if unknown.</summary>
     public uint? FeatureLevel { get; init; }
 }

@@ -14,6 +14,9 @@ internal sealed record ClusterView(IReadOnlyList<ShardJson> Shards)
     /// <summary>All members, each with its shard.</summary>
     public IEnumerable<(ShardJson Shard, MemberJson Member)> Members => Shards.SelectMany(shard => shard.Members.Select(member => (shard, member)));
 
+    /// <summary>The member whose view this is: only it has a version. Null for a node without a shard, and for an old one.</summary>
+    public MemberJson? Source => Members.Select(pair => pair.Member).FirstOrDefault(member => member.Version is not null);
+
     /// <summary>Returns the first digits of an id.</summary>
     public static string Short(string id) => id.Length > ShownDigits ? id[..ShownDigits] : id;
 

@@ -211,6 +211,8 @@ internal sealed class AccessWord
         {
             bool[] each = await Task.WhenAll(nodes.Select(async node =>
             {
+                if (await client.RelayViewAsync(node, cancel).ConfigureAwait(false) is { Source.AccessRevision: { } has })
+                    return has >= wanted;
                 using ClusterClient one = client.To(node);
                 return await RevisionAsync(one, cancel).ConfigureAwait(false) >= wanted;
             })).ConfigureAwait(false);

@@ -38,15 +38,15 @@ internal static class MemberWords
     private static Plan Add(ClusterView view, string at, string address, string? to)
     {
         string where = $"the shard of the node at {at}";
-        string? leader = null;
+        string? named = null;
         ShardJson shard;
         if (to is not null)
         {
             if (view.Find(to, out shard) is { } unknown) return Plan.Refused(unknown);
             if (shard.Leader.Length == 0) return Plan.Refused($"shard {ClusterView.Name(shard)} has no leader now, so it cannot add a member: start its nodes, or wait until it has a leader");
-            (where, leader) = ($"shard {ClusterView.Name(shard)}", shard.Leader);
+            (where, named) = ($"shard {ClusterView.Name(shard)}", shard.Shard);
         }
-        else if (view.Find(at, out shard) is null)
+        else if (view.Find(view.Source?.Api ?? at, out shard) is null)
         {
             where = $"shard {ClusterView.Name(shard)}";
         }
@@ -57,8 +57,7 @@ internal static class MemberWords
         {
             Does = [$"adds the node at {address} to {where} as a learner; it becomes a voter when it has caught up"],
             Needs = [WaitingNode, "a majority of the current voters, to commit the change"],
-            Requests = [Request.Post(Path, new MembersRequest(Add: address), Wire.Default.MembersRequest)],
-            At = leader,
+            Requests = [Request.Post(Path, new MembersRequest(Add: address, Shard: named), Wire.Default.MembersRequest)],
         };
     }
 

@@ -1,0 +1,67 @@
+using Gache.Primitives;
+using Gache.Replication.Node;
+using Gache.Server.Http.Problems;
+using Gache.Server.Http.Routing;
+
+namespace Gache.Server.Http.Backups;
+
+/// <summary><c>GET /backup?node=</c>: passes the backup of another node through, for a client that can reach only this one.</summary>
+/// <remarks>It asks that node's API port, because a call between nodes keeps its whole answer in memory.</remarks>
+internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
+{
+    private const int PieceBytes = 64 * 1024;
+
+    /// <summary>Asks the node that the query names, and answers as it does. That node does not check the client's rights again.</summary>
+    public async Task SendAsync(HttpContext context, Permit permit, BackupQuery query)
+    {
+        if (router.NodeAt(query.Node!) is not { ApiAddress: var node })
+        {
+            await ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, "no known node has this API address; see GET /cluster")
+                .ConfigureAwait(false);
+            return;
+        }
+
+        try
+        {
+            string shard = query.Shard.IsNone ? "" : $"&shard={query.Shard}";
+            string index = query.MinIndex is { } least ? FormattableString.Invariant($"&min-index={least}") : "";
+            var address = new Uri($"http://{node}/backup?slots={query.Slots}{shard}{index}");
+            using var request = new HttpRequestMessage(HttpMethod.Parse(context.Request.Method), address);
+            using HttpResponseMessage answer = await peers
+                .SendAsync(request, HttpCompletionOption.ResponseHeadersRead, context.RequestAborted).ConfigureAwait(false);
+            await PassBackAsync(context, permit, node, answer).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is HttpRequestException or IOException or OperationCanceledException)
+        {
+            string why = failure is HttpRequestException refused ? ConnectFaults.Describe(refused) : "it broke off, or was silent";
+            if (context.Response.HasStarted || context.RequestAborted.IsCancellationRequested) context.Abort();
+            else await ProblemAnswer.SendAsync(context, ProblemTable.NodeSilent, $"{node} could not be asked: {why}").ConfigureAwait(false);
+        }
+    }
+
+    private static async Task PassBackAsync(HttpContext context, Permit permit, string node, HttpResponseMessage answer)
+    {
+        string? index = answer.Headers.TryGetValues(Headers.Index, out IEnumerable<string>? values) ? values.First() : null;
+        if (index is null && answer.Content.Headers.ContentType?.MediaType != ProblemAnswer.ContentType)
+        {
+            await ProblemAnswer.SendAsync(context, ProblemTable.NoLeader, $"{node} does not lead its shard").ConfigureAwait(false);
+            return;
+        }
+
+        context.Response.StatusCode = (int)answer.StatusCode;
+        context.Response.Headers.ContentType = index is null ? ProblemAnswer.ContentType : Headers.OctetStream;
+        context.Response.Headers[Headers.Index] = index;
+        Stream body = await answer.Content.ReadAsStreamAsync(context.RequestAborted).ConfigureAwait(false);
+        byte[] piece = new byte[PieceBytes];
+        for (int count; (count = await body.ReadAsync(piece, context.RequestAborted).ConfigureAwait(false)) > 0;)
+        {
+            if (!await permit.HoldsAsync().ConfigureAwait(false))
+            {
+                context.Abort();
+                return;
+            }
+
+            await context.Response.Body.WriteAsync(piece.AsMemory(0, count), context.RequestAborted).ConfigureAwait(false);
+        }
+    }
+}
