@@ -15,7 +15,8 @@ public sealed class ForeignClusterTests
     {
         await using ShardedCluster own = await ShardedCluster.StartAsync(replicas: 1);
         await using ShardedCluster other = isReleased
-            ? await ReleasedProgram.StartAsync(() => ShardedCluster.StartAsync(replicas: 1)) : await ShardedCluster.StartAsync(replicas: 1);
+            ? await ReleasedProgram.Named(ReleasedProgram.First).StartAsync(() => ShardedCluster.StartAsync(replicas: 1))
+            : await ShardedCluster.StartAsync(replicas: 1);
         await own.WriteAsync(own.Nodes[0], "a", "own");
         foreach (Node node in other.Nodes) await other.WriteAsync(node, "a", "other");
         foreach (Node node in other.Nodes.Skip(1)) await node.Process.KillAsync();

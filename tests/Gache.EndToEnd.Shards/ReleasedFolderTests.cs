@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
@@ -8,11 +9,11 @@ using Gache.EndToEnd.Harness;
 namespace Gache.EndToEnd.Shards;
 
 /// <summary>
-/// Checks that data folders of the released version open completely. Every key has its value and revision, at the first start and at the
-/// next.
+/// Checks that data folders and backups of the released versions open completely. Every key has its value and revision, at the first start
+/// and at the next.
 /// </summary>
 /// <remarks>
-/// The folders are packed in <c>Released/</c>, with the list of their keys. A folder contains the raft and cluster addresses of its shard's
+/// They are packed in <c>Released/</c>, with the list of their keys. A folder contains the raft and cluster addresses of its shard's
 /// members. These packed folders use addresses that nothing else uses: 127.50.193.1 to 127.50.193.3, and ports 19501 to 19503.
 /// </remarks>
 public sealed class ReleasedFolderTests : IDisposable
@@ -21,27 +22,49 @@ public sealed class ReleasedFolderTests : IDisposable
 
     private readonly TestFolder folder = new();
 
-    [Fact]
-    public Task A_node_by_itself() => OpensWholeAsync("one", [Node(1)]);
+    [Theory]
+    [InlineData(ReleasedProgram.First)]
+    [InlineData(ReleasedProgram.Second)]
+    public Task A_node_by_itself(string version) => OpensWholeAsync(version, "one", [Node(1)]);
 
-    [Fact]
-    public async Task Three_nodes_of_one_shard()
+    [Theory]
+    [InlineData(ReleasedProgram.First)]
+    [InlineData(ReleasedProgram.Second)]
+    public async Task Three_nodes_of_one_shard(string version)
     {
         // The raft addresses are fixed, so two runs of this test on one machine take turns.
         using TcpListener turn = await Wait.ForAsync("no other run has the addresses", TakeTurn, TimeSpan.FromMinutes(3));
-        await OpensWholeAsync("three", [.. Enumerable.Range(1, 3).Select(n => Node(n, "--raft-addr", $"127.50.193.{n}:7001", "--advertise", "127.0.0.1"))]);
+        await OpensWholeAsync(version, "three",
+            [.. Enumerable.Range(1, 3).Select(n => Node(n, "--raft-addr", $"127.50.193.{n}:7001", "--advertise", "127.0.0.1"))]);
     }
 
-    [Fact]
-    public Task Three_shards_of_one_node()
+    [Theory]
+    [InlineData(ReleasedProgram.First)]
+    [InlineData(ReleasedProgram.Second)]
+    public Task Three_shards_of_one_node(string version)
     {
         int[] ports = [Ports.Free(), Ports.Free(), Ports.Free()];
-        return OpensWholeAsync("shards",
+        return OpensWholeAsync(version, "shards",
         [
             Node(1, "--cluster-port", $"{ports[0]}"),
             Node(2, "--cluster-port", $"{ports[1]}", "--cluster-members", ShardedCluster.Local(ports[0])),
             Node(3, "--cluster-port", $"{ports[2]}", "--cluster-members", ShardedCluster.Local(ports[0])),
         ]);
+    }
+
+    [Fact]
+    public async Task A_backup_of_three_shards()
+    {
+        string backup = folder["backup.gache"];
+        await using (var packed = new GZipStream(File.OpenRead(Packed(ReleasedProgram.Second, "backup.gache.gz")), CompressionMode.Decompress))
+        await using (FileStream file = File.Create(backup))
+        {
+            await packed.CopyToAsync(file, TestContext.Current.CancellationToken);
+        }
+
+        await RunAsync(ServerBinary.Path, "backup", "--verify", backup);
+        await RunAsync(ServerBinary.Path, "restore", backup, "--raft-dir", folder["tmp/node1"]);
+        await ServesAllAsync(ReleasedProgram.Second, "shards", [Node(1)]);
     }
 
     public void Dispose() => folder.Dispose();
@@ -65,12 +88,25 @@ public sealed class ReleasedFolderTests : IDisposable
     private Node Node(int number, params string[] extra) =>
         new($"node{number}", folder[$"tmp/node{number}"], null, extra) { HasRaft = false, From = folder.Path };
 
-    private async Task OpensWholeAsync(string name, Node[] nodes)
+    private static string Packed(string version, string file) => Path.Combine(ServerBinary.Root, "tests/Gache.EndToEnd/Released", version, file);
+
+    private static JsonDocument Read(string version, string file) => JsonDocument.Parse(File.ReadAllBytes(Packed(version, file)));
+
+    private async Task RunAsync(string program, params string[] arguments)
     {
-        string packed = Path.Combine(ServerBinary.Root, "tests/Gache.EndToEnd/Released");
-        // `tar` keeps the holes of the log files, which are 64 MiB long each.
-        await using (var tar = new ChildProcess("tar", "tar", ["-xzf", Path.Combine(packed, $"{name}.tar.gz")], folder.Path)) Assert.Equal(0, await tar.ExitAsync());
-        using JsonDocument all = JsonDocument.Parse(await File.ReadAllBytesAsync(Path.Combine(packed, "expected.json"), TestContext.Current.CancellationToken));
+        await using var process = new ChildProcess(Path.GetFileName(program), program, arguments, folder.Path);
+        Assert.True(await process.ExitAsync() == 0, process.Log.ToString());
+    }
+
+    private async Task OpensWholeAsync(string version, string name, Node[] nodes)
+    {
+        await RunAsync("tar", "-xzf", Packed(version, $"{name}.tar.gz")); // `tar` keeps the holes of the log files, which are 64 MiB long each
+        await ServesAllAsync(version, name, nodes);
+    }
+
+    private static async Task ServesAllAsync(string version, string name, Node[] nodes)
+    {
+        using JsonDocument all = Read(version, "expected.json");
         JsonElement expected = all.RootElement.GetProperty(name);
         try
         {
@@ -79,6 +115,7 @@ public sealed class ReleasedFolderTests : IDisposable
                 foreach (Node node in nodes) node.Start();
                 foreach (Node node in nodes) await node.ReadyAsync(query: "?scope=cluster");
                 foreach (Node node in nodes) await HasAllAsync(node, expected);
+                if (version != ReleasedProgram.First) await HasAllOfRedisAsync(nodes[^1], version);
                 Answer added = await Wait.ForAnswerAsync(() => nodes[0].Client.FollowAsync(HttpMethod.Post, nodes[0].Key("starts") + "?add=1", [], ("Idempotency-Key", $"start{start}")));
                 Assert.Equal($"{start}", added.Text);
                 foreach (Node node in nodes) Assert.Equal(0, await node.StopAsync());
@@ -104,6 +141,17 @@ public sealed class ReleasedFolderTests : IDisposable
         }
 
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
+    }
+
+    private static async Task HasAllOfRedisAsync(Node node, string version)
+    {
+        using JsonDocument commands = Read(version, "redis.json");
+        using RespClient client = await RespClient.OpenAsync(node.Port);
+        foreach (JsonElement command in commands.RootElement.EnumerateArray())
+        {
+            string[] words = [.. command.GetProperty("command").EnumerateArray().Select(word => word.GetString()!)];
+            Assert.Equal(command.GetProperty("reply").GetString(), await client.RepeatAsync(words));
+        }
     }
 
     private static string? Differs(Answer answer, JsonElement expected)

@@ -55,7 +55,7 @@ public sealed class ScatteredSlotsTests
         await Wait.UntilAsync("all deletions are reported", () => Task.FromResult(watching.Changes.Count() == 2 * Keys));
     }
 
-    /// <summary>The released version does not skip slots of other shards, and its watch ids have the old format.</summary>
+    /// <summary>The first released version does not skip slots of other shards, and its watch ids have the old format.</summary>
     [Fact]
     public async Task Scans_and_watch_ids_work_together_with_a_node_of_the_released_version()
     {
@@ -64,7 +64,7 @@ public sealed class ScatteredSlotsTests
         await using Node released = Of("node1", folder, port, 0);
         await using Node present = Of("node2", folder, Ports.Free(), 1, "--cluster-members", ShardedCluster.Local(port));
         Node[] both = [released, present];
-        await ReleasedProgram.StartAsync(() => Task.FromResult(released.Start()));
+        await ReleasedProgram.Named(ReleasedProgram.First).StartAsync(released);
         present.Start();
         foreach (Node node in both) await node.ReadyAsync(TimeSpan.FromSeconds(60), "?scope=cluster");
         for (int i = 0; i < 40; i++) Assert.Equal(200, (await Wait.ForAnswerAsync(() => present.Client.FollowAsync(HttpMethod.Post, present.Key($"user:{i}"), "v"u8.ToArray()))).Status);

@@ -7,7 +7,7 @@ using Gache.EndToEnd.Harness;
 namespace Gache.EndToEnd.Shards;
 
 /// <summary>
-/// Checks that a rolling upgrade from the released version, and back, loses no write and applies none twice. Replicas of both versions keep
+/// Checks that a rolling upgrade from each released version, and back, loses no write and applies none twice. Replicas of both versions keep
 /// the same state (P5).
 /// </summary>
 public sealed partial class UpgradeTests
@@ -22,47 +22,37 @@ public sealed partial class UpgradeTests
     /// <summary>How often all nodes change to the present version and back.</summary>
     private static readonly int Rounds = int.TryParse(Environment.GetEnvironmentVariable("GACHE_UPGRADES"), CultureInfo.InvariantCulture, out int rounds) ? rounds : 1;
 
+    /// <summary>True in the long form, which compares the replicas after each node's change. The short form does so once each way.</summary>
+    private static bool IsLong => Rounds > 1;
+
     [Fact]
     public async Task A_shard_changes_to_the_present_version_and_back_node_by_node_under_load()
     {
-        await using Shard shard = await ReleasedProgram.StartAsync(() => Shard.StartAsync());
-        string[] members = await MembersAsync(shard);
-        await using var writers = new Writers(shard.Nodes, count: 2);
-        await using var load = new MixedLoad(shard.Nodes, clients: 4);
-        await load.GoOnAsync();
+        var released = ReleasedProgram.Named(ReleasedProgram.First);
+        await using Shard shard = await released.StartAsync(() => Shard.StartAsync());
+        await ChangeThereAndBackAsync(shard, released, users: null);
+    }
 
-        try
-        {
-            for (int round = 0; round < Rounds; round++)
-            {
-                await ChangeAllAsync(shard, load, node => node.StartReadyAsync());
-                await ChangeAllAsync(shard, load, ReleasedProgram.StartReadyAsync);
-            }
-
-            await load.GoOnAsync();
-        }
-        catch (Exception e) when (Differences(shard) is { Length: > 0 } differences)
-        {
-            // The shard keeps replacing a replica that differs. The first error of the test may only be a result of that.
-            throw new InvalidOperationException(differences, e);
-        }
-
-        await writers.StopAsync();
-        await load.StopAsync();
-        // A replica that differs from a majority would start again as a new member.
-        Assert.Equal(members, await MembersAsync(shard));
-        await JudgeAsync(shard, writers, load);
-        TestContext.Current.SendDiagnosticMessage(
-            $"{writers.Acknowledged.Count} writes and {load.Rounds} rounds of mixed writes, {load.Repeats} requests repeated: all there, each once");
+    [Fact]
+    public async Task A_shard_changes_to_the_present_version_and_back_with_a_key_users_hashes_and_lists()
+    {
+        var released = ReleasedProgram.Named(ReleasedProgram.Second);
+        using var users = new UpgradeUsers();
+        await using Shard shard = Shard.NotStarted(size: 3, users.Options);
+        foreach (Node node in shard.Nodes) await released.StartReadyAsync(node);
+        await users.CreateAsync(shard.Nodes);
+        await shard.VotersAsync(shard.Nodes.Count);
+        await ChangeThereAndBackAsync(shard, released, users);
     }
 
     /// <summary>
-    /// Members of the released version could not apply such a command, and an operator may still want to return to that version.
+    /// Members of the first released version could not apply such a command, and an operator may still want to return to that version.
     /// </summary>
     [Fact]
     public async Task New_features_are_refused_until_all_members_are_upgraded_and_an_operator_turns_them_on()
     {
-        await using Shard shard = await ReleasedProgram.StartAsync(() => Shard.StartAsync());
+        var released = ReleasedProgram.Named(ReleasedProgram.First);
+        await using Shard shard = await released.StartAsync(() => Shard.StartAsync());
         await shard.WriteAsync(shard.First, "{s}session", "data");
         byte[] touch = """{"then":[{"op":"touch","key":"{s}session","ttl":"1h"},{"op":"get","key":"{s}session"}]}"""u8.ToArray();
         foreach (Node node in shard.Nodes)
@@ -81,7 +71,7 @@ public sealed partial class UpgradeTests
         await IsRefusedAsync(shard, "/txn", touch, "type ./gache cluster upgrade");
         Node last = shard.Nodes[^1];
         Assert.Equal(0, await last.StopAsync());
-        await ReleasedProgram.StartReadyAsync(last);
+        await released.StartReadyAsync(last);
         Assert.Equal(0, await last.StopAsync());
         await last.StartReadyAsync();
 
@@ -94,21 +84,26 @@ public sealed partial class UpgradeTests
         Assert.Equal("data", await shard.ReadAsync(shard.First, "{s}session"));
     }
 
-    [Fact]
-    public async Task Slots_move_between_nodes_of_the_released_and_the_present_version_under_load()
+    [Theory]
+    [InlineData(ReleasedProgram.First, false)]
+    [InlineData(ReleasedProgram.Second, true)]
+    public async Task Slots_move_between_nodes_of_a_released_and_the_present_version_under_load(string version, bool hasUsers)
     {
-        await using ShardedCluster cluster = ShardedCluster.NotStarted(replicas: 1);
-        foreach (Node node in cluster.Nodes) await ReleasedProgram.StartAsync(() => Task.FromResult(node.Start()));
+        var released = ReleasedProgram.Named(version);
+        using UpgradeUsers? users = hasUsers ? new UpgradeUsers() : null;
+        await using ShardedCluster cluster = ShardedCluster.NotStarted(replicas: 1, users?.Options ?? []);
+        foreach (Node node in cluster.Nodes) await released.StartAsync(node);
         await cluster.ReadyAsync();
+        if (users is not null) await users.CreateAsync(cluster.Nodes);
         string[] shards = await cluster.ShardIdsAsync();
-        await using var writers = new Writers(cluster.Nodes, count: 2);
-        await using var load = new MixedLoad(cluster.Nodes, clients: 4);
+        await using var load = new UpgradeLoad(cluster.Nodes, users);
         await load.GoOnAsync();
 
         // The first node has the present version, and the others do not.
         Assert.Equal(0, await cluster.Nodes[0].StopAsync());
         await cluster.Nodes[0].StartReadyAsync();
         await load.GoOnAsync();
+        await load.ChangeUsersAsync();
         await MoveAsync(cluster, 10_001, shards[0]);
         await MoveAsync(cluster, 0, shards[1]);
         await load.GoOnAsync();
@@ -117,16 +112,45 @@ public sealed partial class UpgradeTests
         Assert.Equal(0, await cluster.Nodes[1].StopAsync());
         await cluster.Nodes[1].StartReadyAsync();
         await cluster.Nodes[0].Process.KillAsync();
-        await ReleasedProgram.StartReadyAsync(cluster.Nodes[0]);
+        await released.StartReadyAsync(cluster.Nodes[0]);
         await load.GoOnAsync();
+        await load.ChangeUsersAsync();
         await MoveAsync(cluster, 10_001, shards[1]);
         await MoveAsync(cluster, 0, shards[0]);
         await load.GoOnAsync();
 
         await load.StopAsync();
-        await writers.StopAsync();
         await cluster.ReadyAsync();
-        IsAllThere(await StoredAsync(cluster.Nodes[2]), writers, load);
+        load.IsAllThere(await StoredAsync(cluster.Nodes[2]));
+    }
+
+    private static async Task ChangeThereAndBackAsync(Shard shard, ReleasedProgram released, UpgradeUsers? users)
+    {
+        string[] members = await MembersAsync(shard);
+        await using var load = new UpgradeLoad(shard.Nodes, users);
+        await load.GoOnAsync();
+
+        try
+        {
+            for (int round = 0; round < Rounds; round++)
+            {
+                await ChangeAllAsync(shard, load, node => node.StartReadyAsync());
+                await ChangeAllAsync(shard, load, released.StartReadyAsync);
+            }
+
+            await load.GoOnAsync();
+        }
+        catch (Exception e) when (Differences(shard) is { Length: > 0 } differences)
+        {
+            // The shard keeps replacing a replica that differs. The first error of the test may only be a result of that.
+            throw new InvalidOperationException(differences, e);
+        }
+
+        await load.StopAsync();
+        // A replica that differs from a majority would start again as a new member.
+        Assert.Equal(members, await MembersAsync(shard));
+        await JudgeAsync(shard, load);
+        TestContext.Current.SendDiagnosticMessage($"{load}: all there, each once");
     }
 
     /// <summary>Waits until the first node refuses a request as the leader. It has the present version, and a leader of the released one answers otherwise.</summary>
@@ -143,7 +167,7 @@ public sealed partial class UpgradeTests
     /// Changes the program of every node. Each node leads once beside nodes of the other version, and one gets a snapshot from a leader of
     /// the other version.
     /// </summary>
-    private static async Task ChangeAllAsync(Shard shard, MixedLoad load, Func<Node, Task> start)
+    private static async Task ChangeAllAsync(Shard shard, UpgradeLoad load, Func<Node, Task> start)
     {
         Node last = await shard.LeaderAsync();
         Node[] others = [.. shard.Nodes.Where(node => node != last)];
@@ -157,7 +181,8 @@ public sealed partial class UpgradeTests
         await start(others[0]);
         await Wait.UntilAsync("it loads a snapshot of a leader of the other version", async () => await FigureAsync(others[0], "gache_snapshot_installed_total") > 0);
         await LeadAsync(shard, others[0], load);
-        await CompareAsync(shard, load);
+        await load.ChangeUsersAsync();
+        if (IsLong) await CompareAsync(shard, load);
 
         // The others start from snapshots and logs that their old version wrote.
         await LeadAsync(shard, others[1], load);
@@ -165,13 +190,15 @@ public sealed partial class UpgradeTests
         await load.GoOnAsync();
         await start(others[1]);
         await LeadAsync(shard, others[1], load);
-        await CompareAsync(shard, load);
+        await load.ChangeUsersAsync();
+        await CompareAsync(shard, load); // both versions still run, and the checksums cover all earlier steps
 
         await LeadAsync(shard, last, load);
         Assert.Equal(0, await last.StopAsync());
         await load.GoOnAsync();
         await start(last);
-        await CompareAsync(shard, load);
+        await load.ChangeUsersAsync();
+        if (IsLong) await CompareAsync(shard, load);
     }
 
     /// <summary>
@@ -187,7 +214,7 @@ public sealed partial class UpgradeTests
     /// <summary>
     /// Writes until every node has passed another index at which replicas compare their states, and checks that none found a difference.
     /// </summary>
-    private static async Task CompareAsync(Shard shard, MixedLoad load)
+    private static async Task CompareAsync(Shard shard, UpgradeLoad load)
     {
         ulong next = ((await FigureAsync(await shard.LeaderAsync(), "gache_raft_last_index") / ChecksumEvery) + 1) * ChecksumEvery;
         await Wait.UntilAsync($"all apply index {next}", async () =>
@@ -213,7 +240,7 @@ public sealed partial class UpgradeTests
     private static string Large(int key) => new((char)('a' + key), LargeBytes);
 
     /// <summary>Hands the leadership to <paramref name="node"/> and waits until writes succeed under it.</summary>
-    private static async Task LeadAsync(Shard shard, Node node, MixedLoad? load = null)
+    private static async Task LeadAsync(Shard shard, Node node, UpgradeLoad? load = null)
     {
         await Wait.UntilAsync($"{node.Name} leads", async () =>
         {
@@ -237,14 +264,14 @@ public sealed partial class UpgradeTests
     /// <summary>
     /// Lets each replica lead once and return all that it stores. All must have the same state, and it must match what the clients know.
     /// </summary>
-    private static async Task JudgeAsync(Shard shard, Writers writers, MixedLoad load)
+    private static async Task JudgeAsync(Shard shard, UpgradeLoad load)
     {
         Dictionary<string, StoredKey>? first = null;
         foreach (Node node in shard.Nodes)
         {
             await LeadAsync(shard, node);
             Dictionary<string, StoredKey> stored = await StoredAsync(node);
-            IsAllThere(stored, writers, load);
+            load.IsAllThere(stored);
             for (int i = 0; i < LargeKeys; i++) Assert.True(stored[$"large-{i}"].Value == Large(i), $"large-{i} has another value");
             first ??= stored;
             Assert.Empty(stored.Except(first));
@@ -258,19 +285,6 @@ public sealed partial class UpgradeTests
         Dictionary<string, StoredKey> stored = await StoredKeys.ScanAsync(node);
         return stored.Keys.Any(key => key.StartsWith("brief-", StringComparison.Ordinal)) ? null : stored;
     });
-
-    private static void IsAllThere(Dictionary<string, StoredKey> stored, Writers writers, MixedLoad load)
-    {
-        Assert.NotEmpty(writers.Acknowledged);
-        string[] wrong =
-        [
-            .. writers.Acknowledged.Where(write => stored.GetValueOrDefault(write.Key)?.Value != write.Value).Select(write => $"{write.Key} was acknowledged, and is lost"),
-            .. writers.NotApplied.Where(write => stored.ContainsKey(write.Key)).Select(write => $"{write.Key} was answered {write.Value}, and is there"),
-            .. load.Expected.Where(write => stored.GetValueOrDefault(write.Key)?.Value != write.Value)
-                .Select(write => $"{write.Key} should be {write.Value ?? "gone"}, and is {stored.GetValueOrDefault(write.Key)?.Value ?? "gone"}"),
-        ];
-        Assert.True(wrong.Length == 0, string.Join('\n', wrong));
-    }
 
     /// <summary>Returns the ids of the members with their addresses.</summary>
     private static async Task<string[]> MembersAsync(Shard shard) =>

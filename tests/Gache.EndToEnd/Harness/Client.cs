@@ -16,7 +16,8 @@ internal sealed class Client : IDisposable
     /// The timeout of one request. The default is longer than the server's own, so that the client gets the server's answer.
     /// </param>
     /// <param name="key">The cluster's key, if it has one.</param>
-    public Client(TimeSpan? timeout = null, ClusterKey? key = null)
+    /// <param name="token">The token of a user, to log in with.</param>
+    public Client(TimeSpan? timeout = null, ClusterKey? key = null, string? token = null)
     {
         var handler = new SocketsHttpHandler
         {
@@ -26,6 +27,7 @@ internal sealed class Client : IDisposable
             PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan, // a full node accepts no new connection
         };
         http = new HttpClient(key is null ? handler : PeerHttp.Secure(handler, () => key, allowsClearText: false)) { Timeout = timeout ?? TimeSpan.FromSeconds(10) };
+        if (token is not null) http.DefaultRequestHeaders.Authorization = new("Bearer", token);
     }
 
     /// <summary>Sends one request and returns its answer, whatever the status is.</summary>

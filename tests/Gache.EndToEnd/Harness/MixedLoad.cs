@@ -16,15 +16,17 @@ internal sealed class MixedLoad : IAsyncDisposable
     private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(60);
 
     private readonly CancellationTokenSource stop = new();
-    private readonly Client client = new(TimeSpan.FromMilliseconds(1_500)); // a short timeout, so that some answers are missed and some requests repeated
+    private readonly Client client;
     private readonly ConcurrentDictionary<string, string?> expected = new();
     private readonly IReadOnlyList<Node> nodes;
     private readonly Task[] tasks;
     private int rounds;
     private int repeats;
 
-    public MixedLoad(IReadOnlyList<Node> nodes, int clients)
+    public MixedLoad(IReadOnlyList<Node> nodes, int clients, string? token = null)
     {
+        // The timeout is short, so that some answers are missed and some requests repeated.
+        client = new Client(TimeSpan.FromMilliseconds(1_500), token: token);
         this.nodes = nodes;
         tasks = [.. Enumerable.Range(0, clients).Select(number => Task.Run(() => RunAsync(number)))];
     }

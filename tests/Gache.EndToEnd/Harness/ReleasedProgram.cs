@@ -3,94 +3,120 @@ using System.Formats.Tar;
 
 namespace Gache.EndToEnd.Harness;
 
-/// <summary>
-/// The released version that upgrades start from. Its own <c>./gache</c> builds it once from the commit, in a folder outside the clone.
-/// </summary>
-internal static class ReleasedProgram
+/// <summary>The server of a released version. It is built once on a machine, from the commit, in a folder outside the clone.</summary>
+internal sealed class ReleasedProgram
 {
-    /// <summary>The commit that counts as released.</summary>
-    public const string Commit = "50c1a7186f9769d86caa0bca8208b0589e6be4a3";
+    /// <summary>The name of the first released version. It has no cluster key, no users and no Redis protocol.</summary>
+    public const string First = "50c1a71";
 
-    private static readonly Lazy<string> Built = new(Build);
+    /// <summary>The name of the second released version.</summary>
+    public const string Second = "a04fc7d";
 
-    /// <summary>
-    /// The commit's <c>./gache</c>, which replaces itself with the server. The first call on a machine takes some minutes.
-    /// </summary>
-    public static string Path => Built.Value;
+    private static readonly ReleasedProgram[] All =
+    [
+        new("50c1a7186f9769d86caa0bca8208b0589e6be4a3"),
+        new("a04fc7d4b10ddc73b7f77ecfbfdb664a716b643a"),
+    ];
+
+    private static readonly string[] Sources =
+        ["src", "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "global.json"];
+
+    // Only the server, for the runtime. Analyzers and native code would take most of the time, and change no format.
+    private static readonly string[] BuildArguments =
+    [
+        "build", "src/Gache.Server", "-c", "Release", "-o", "built", "-nologo", "-m:1", "-nodeReuse:false",
+        "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false", "-p:NuGetAudit=false",
+        "-p:DebugType=none", "-p:TieredPGO=false",
+    ];
+
+    private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(15);
+
+    private readonly string commit;
+    private readonly Lazy<Task<string>> server;
+
+    private ReleasedProgram(string commit)
+    {
+        this.commit = commit;
+        server = new(FindOrBuildAsync);
+    }
+
+    /// <summary>Returns the version whose commit begins with <paramref name="name"/>.</summary>
+    public static ReleasedProgram Named(string name) => All.Single(version => version.commit.StartsWith(name, StringComparison.Ordinal));
 
     /// <summary>Starts a node with the released program, and waits until it is ready.</summary>
-    public static async Task StartReadyAsync(Node node)
+    public async Task StartReadyAsync(Node node)
     {
-        await StartAsync(() => Task.FromResult(node.Start()));
+        await StartAsync(node);
         await node.ReadyAsync();
     }
 
+    /// <summary>Starts a node with the released program.</summary>
+    public Task StartAsync(Node node) => StartAsync(() => Task.FromResult(node.Start()));
+
     /// <summary>Runs <paramref name="start"/>. Every node that it starts runs the released program.</summary>
-    public static async Task<T> StartAsync<T>(Func<Task<T>> start)
+    public async Task<T> StartAsync<T>(Func<Task<T>> start)
     {
-        ServerBinary.Instead.Value = Path; // only here and in what is called from here
+        ServerBinary.Instead.Value = await server.Value; // only here and in what is called from here
         return await start();
     }
 
-    private static string Build()
+    private async Task<string> FindOrBuildAsync()
     {
-        string kept = System.IO.Path.Combine(CacheFolder(), "gache", "released");
-        string sources = System.IO.Path.Combine(kept, Commit);
-        if (!Directory.Exists(sources)) Extract(kept, sources);
+        string kept = Directory.CreateDirectory(Path.Combine(CacheFolder(), "gache", "released")).FullName;
+        string built = Path.Combine(kept, $"{commit}-server");
+        string program = Path.Combine(built, "gache");
+        await using FileStream turn = await Wait.ForAsync($"no other test process builds {commit}", () => Lock($"{built}.lock"), BuildTimeout);
+        if (Directory.Exists(built)) return program;
 
-        // The script takes a lock while it builds, moves a finished build to its place, and builds again on another processor.
-        string script = System.IO.Path.Combine(sources, "gache");
-        using Process build = Start(script, "--version");
-        Task<string> output = build.StandardOutput.ReadToEndAsync();
-        string errors = build.StandardError.ReadToEnd();
-        build.WaitForExit();
-        if (build.ExitCode != 0) throw new InvalidOperationException($"{script} --version exited with {build.ExitCode}\n{output.Result}{errors}");
-        return script;
+        string work = $"{built}.sources";
+        if (Directory.Exists(work)) Directory.Delete(work, recursive: true); // left by a build that failed or was killed
+        Directory.CreateDirectory(work);
+        string tar = Path.Combine(work, "sources.tar");
+        await RunAsync(
+            $"The released version, commit {commit}, is not in this clone. Type `git fetch --unshallow`, then run the tests again.",
+            ServerBinary.Root, "git", ["-c", "safe.directory=*", "archive", "-o", tar, commit, .. Sources]);
+        await TarFile.ExtractToDirectoryAsync(tar, work, overwriteFiles: true);
+        await RunAsync($"The released version could not be built in {work}.", work, "dotnet", BuildArguments);
+        Directory.Move(Path.Combine(work, "built"), built); // the folder appears complete or not at all
+        Directory.Delete(work, recursive: true);
+        return program;
     }
 
-    private static void Extract(string kept, string sources)
+    private static Task<FileStream?> Lock(string path)
     {
-        // Moving the folder makes it appear complete or not at all, even with two test processes or after a kill.
-        string unfinished = System.IO.Path.Combine(kept, $".{Commit}-{Environment.ProcessId}");
-        Directory.CreateDirectory(unfinished);
         try
         {
-            using Process archive = Start("git", "-c", "safe.directory=*", "-C", ServerBinary.Root, "archive", "--format=tar", Commit);
-            Task<string> errors = archive.StandardError.ReadToEndAsync();
-            using var tar = new MemoryStream();
-            archive.StandardOutput.BaseStream.CopyTo(tar);
-            archive.WaitForExit();
-            if (archive.ExitCode != 0)
-            {
-                throw new InvalidOperationException(
-                    $"The released version, commit {Commit}, is not in this clone. Type `git fetch --unshallow`, then run the tests again. (git: {errors.Result.Trim()})");
-            }
-
-            tar.Position = 0;
-            TarFile.ExtractToDirectory(tar, unfinished, overwriteFiles: true);
-            Directory.Move(unfinished, sources);
+            return Task.FromResult<FileStream?>(new FileStream(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.None));
         }
-        catch (IOException) when (Directory.Exists(sources))
+        catch (IOException) when (File.Exists(path))
         {
-            // Another test process was faster.
-        }
-        finally
-        {
-            if (Directory.Exists(unfinished)) Directory.Delete(unfinished, recursive: true);
+            return Task.FromResult<FileStream?>(null);
         }
     }
 
     private static string CacheFolder() =>
-        Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } folder && System.IO.Path.IsPathFullyQualified(folder)
+        Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } folder && Path.IsPathFullyQualified(folder)
             ? folder
-            : System.IO.Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify), ".cache");
+            : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify), ".cache");
 
-    private static Process Start(string file, params string[] arguments)
+    private static async Task RunAsync(string failure, string folder, string file, string[] arguments)
     {
-        var start = new ProcessStartInfo(file, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo(file, arguments) { WorkingDirectory = folder, RedirectStandardOutput = true, RedirectStandardError = true };
         // `dotnet test` sets these variables for its own build, and a git hook sets GIT_DIR. Another build must not see them.
         foreach (string variable in start.Environment.Keys.Where(IsOfAnotherBuild).ToArray()) start.Environment.Remove(variable);
-        return Process.Start(start)!;
+        using Process process = Process.Start(start)!;
+        Task<string[]> output = Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        try
+        {
+            await process.WaitForExitAsync().WaitAsync(BuildTimeout);
+        }
+        catch (TimeoutException)
+        {
+            process.Kill(entireProcessTree: true);
+            throw new TimeoutException($"{failure} {file} has not ended after {BuildTimeout.TotalMinutes} minutes.");
+        }
+
+        if (process.ExitCode != 0) throw new InvalidOperationException($"{failure}\n{string.Concat(await output)}");
     }
 
     private static bool IsOfAnotherBuild(string variable) =>

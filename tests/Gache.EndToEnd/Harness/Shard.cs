@@ -41,6 +41,9 @@ internal sealed class Shard : IAsyncDisposable
     public static Task<Shard> StartWithClusterPortsAloneAsync(int size, params string[] extra) =>
         StartAsync(new Shard(size, extra, hasCluster: true, namesMembers: false), size);
 
+    /// <summary>Returns nodes with cluster ports that are not started.</summary>
+    public static Shard NotStarted(int size, params string[] extra) => new(size, extra, hasCluster: true);
+
     private static async Task<Shard> StartAsync(Shard shard, int size)
     {
         try

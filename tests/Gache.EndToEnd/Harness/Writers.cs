@@ -8,7 +8,7 @@ namespace Gache.EndToEnd.Harness;
 internal sealed class Writers : IAsyncDisposable
 {
     private readonly CancellationTokenSource stop = new();
-    private readonly Client client = new();
+    private readonly Client client;
     private readonly Stopwatch clock = Stopwatch.StartNew();
     private readonly IReadOnlyList<Node> nodes;
     private readonly Task[] tasks;
@@ -16,8 +16,9 @@ internal sealed class Writers : IAsyncDisposable
     private long longestGapTicks;
     private int attempts;
 
-    public Writers(IReadOnlyList<Node> nodes, int count = 6, int valueBytes = 100)
+    public Writers(IReadOnlyList<Node> nodes, int count = 6, int valueBytes = 100, string? token = null)
     {
+        client = new Client(token: token);
         this.nodes = nodes;
         tasks = [.. Enumerable.Range(0, count).Select(writer => Task.Run(() => RunAsync(writer, valueBytes)))];
     }

@@ -5,10 +5,10 @@ using Gache.EndToEnd.Harness;
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>
-/// Checks that everything that programs and people use of the released version still exists: options, words, variables, routes, parameters,
-/// fields, error codes, metric names.
+/// Checks that everything that programs and people use of the released versions still exists: options, words, variables, routes, parameters,
+/// fields, error codes, metric names, Redis commands.
 /// </summary>
-/// <remarks><c>Released/surface.json</c> lists it. The present version may have more.</remarks>
+/// <remarks><c>Released/surface.json</c> lists it for all of them together. The present version may have more.</remarks>
 public sealed partial class ReleasedSurfaceTests
 {
     private static readonly JsonElement Released =
@@ -17,13 +17,12 @@ public sealed partial class ReleasedSurfaceTests
     [Fact]
     public async Task Every_word_has_its_options()
     {
-        string built = ServerBinary.Tool; // builds what ./gache starts, if needed
         foreach (JsonProperty word in Released.GetProperty("options").EnumerateObject())
         {
-            string program = word.Name == "bench" ? ServerBinary.Bench : Path.Combine(ServerBinary.Root, "gache");
+            string program = word.Name switch { "" => ServerBinary.Path, "bench" => ServerBinary.Bench, _ => ServerBinary.Tool };
             string[] typed = word.Name.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             await using var help = new ChildProcess("help", program, [.. typed, "--help"], Path.GetTempPath());
-            Assert.True(await help.ExitAsync() == 0, $"{built}, {word.Name} --help: {help.Log}");
+            Assert.True(await help.ExitAsync() == 0, $"{program} {word.Name} --help: {help.Log}");
             IsThere(word.Value, OptionsIn(help.Output.Lines), $"./gache {word.Name}");
         }
     }
@@ -42,7 +41,7 @@ public sealed partial class ReleasedSurfaceTests
     }
 
     [Fact]
-    public async Task Routes_fields_codes_and_metrics_are_there()
+    public async Task Routes_fields_codes_metrics_and_Redis_commands_are_there()
     {
         await using Shard shard = await Shard.StartOfClusterAsync(size: 1);
         Answer problem = await shard.Client.SendAsync(HttpMethod.Get, shard.First.Key("no-such-key"));
@@ -57,6 +56,9 @@ public sealed partial class ReleasedSurfaceTests
         IsThere(Released.GetProperty("api"), api.Json.GetProperty("paths").EnumerateObject().SelectMany(path => path.Value.EnumerateObject()
             .SelectMany(operation => PartsOf($"{operation.Name} {path.Name}", operation.Value))), "/openapi.json");
         IsThere(Released.GetProperty("metrics"), MetricType().Matches(metrics.Text).Select(type => type.Groups[1].Value), "/metrics");
+
+        using RespClient redis = await RespClient.OpenAsync(shard.First.Port);
+        IsThere(Released.GetProperty("redis"), RedisCommand().Matches(await redis.AskAsync("COMMAND")).Select(name => name.Groups[1].Value), "COMMAND");
     }
 
     private static void IsThere(JsonElement released, IEnumerable<string> present, string where)
@@ -120,4 +122,8 @@ public sealed partial class ReleasedSurfaceTests
 
     [GeneratedRegex(@"(?m)^# TYPE (\S+)")]
     private static partial Regex MetricType();
+
+    /// <summary>Matches the beginning of a command's description: its name and its number of arguments.</summary>
+    [GeneratedRegex(@"\[""([a-z]+)"" :")]
+    private static partial Regex RedisCommand();
 }
