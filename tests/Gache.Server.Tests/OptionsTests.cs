@@ -12,6 +12,17 @@ namespace Gache.Server.Tests;
 /// <summary>Checks the defaults and the parsing of options.</summary>
 public sealed class OptionsTests
 {
+    [Theory]
+    [InlineData(null, null, "127.0.0.1:8000")]
+    [InlineData(" 8001\r", "", "127.0.0.1:8001")]
+    [InlineData("8001", "10.0.0.1", "10.0.0.1:8001")]
+    [InlineData(null, "10.0.0.1, ::1", "[::1]:8000")]
+    [InlineData(null, "0.0.0.0", "127.0.0.1:8000")]
+    [InlineData(null, "::", "127.0.0.1:8000")]
+    [InlineData("tcp://10.0.0.1:80", null, "127.0.0.1:8000")]
+    public void The_variables_of_a_node_tell_where_it_is_reached_on_its_machine(string? port, string? listen, string address) =>
+        Assert.Equal(address, LocalNode.Address(new Hashtable { ["GACHE_PORT"] = port, ["GACHE_LISTEN"] = listen }).ToString());
+
     [Fact]
     public void Without_options_one_durable_node_serves_loopback()
     {

@@ -28,8 +28,6 @@ internal static class BackupCommand
     /// <summary>The exit code if slots are missing, or if a signal stopped the program.</summary>
     public const int NotDone = 1;
 
-    private const string DefaultAddress = "127.0.0.1:8000";
-
     /// <summary>Runs one of the two commands.</summary>
     /// <param name="args">The arguments, with the word first.</param>
     /// <param name="output">Gets what to do next. A backup on stdout does not go through it.</param>
@@ -53,7 +51,12 @@ internal static class BackupCommand
     private static Command DescribeBackup(Action<int> end, TextWriter errors)
     {
         var file = new Argument<string>("FILE") { Description = "The file to write; - for stdout. An existing file is replaced when the new one is complete" };
-        var at = new Option<string>("--at") { Description = "The API address of any node of the cluster", HelpName = "HOST:PORT", DefaultValueFactory = _ => DefaultAddress };
+        var at = new Option<string>("--at")
+        {
+            Description = "The API address of any node of the cluster; the default follows GACHE_PORT and GACHE_LISTEN",
+            HelpName = "HOST:PORT",
+            DefaultValueFactory = _ => Options.LocalNode.Address(Environment.GetEnvironmentVariables()).ToString(),
+        };
         var login = new Option<string?>("--as") { Description = $"Your login, if the cluster has a key: the key file (cluster.key), or a user's file for curl [{Login.Variable}]", HelpName = "FILE" };
         var verify = new Option<bool>("--verify") { Description = "Takes no backup: reads FILE as a restore does, and says whether it is complete. Needs no cluster" };
         var command = new Command(Backup,
