@@ -3,9 +3,8 @@ name: gache
 
 x-node: &node
   image: gache:0.1.0
-  build:
-    context: ../..
-    dockerfile: deploy/docker/Dockerfile
+  # The image is in no registry. gache1 builds it for all three.
+  pull_policy: never
   command:
     - --listen
     - 0.0.0.0
@@ -41,6 +40,9 @@ x-node: &node
 services:
   gache1:
     <<: *node
+    build:
+      context: ../..
+      dockerfile: deploy/docker/Dockerfile
     environment:
       GACHE_ADVERTISE: gache1
       GACHE_INSECURE_CLUSTER: "true"

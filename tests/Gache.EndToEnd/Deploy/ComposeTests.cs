@@ -28,6 +28,18 @@ public sealed class ComposeTests
         Assert.Equal(3, Services.Values.Select(service => service["ports"].Texts[0]).Distinct().Count());
     }
 
+    /// <summary>Builds that run at the same time and make the same tag fail with some image stores.</summary>
+    [Fact]
+    public void One_service_builds_the_image_that_all_use_and_none_pulls_it()
+    {
+        Yaml build = Assert.Single(Services.Values, service => service.Fields.ContainsKey("build"))["build"];
+
+        Assert.True(System.IO.File.Exists(Path.Combine(ServerBinary.Root, build["dockerfile"].Text)));
+        Assert.Equal("../..", build["context"].Text);
+        Assert.Single(Services.Values.Select(service => service["image"].Text).Distinct());
+        Assert.All(Services.Values, service => Assert.Equal("never", service["pull_policy"].Text));
+    }
+
     [Fact]
     public void A_container_may_do_nothing_but_write_its_volume_and_has_time_to_stop()
     {
@@ -37,8 +49,6 @@ public sealed class ComposeTests
             Assert.Equal(["ALL"], service["cap_drop"].Texts);
             Assert.Equal(["no-new-privileges:true"], service["security_opt"].Texts);
             Assert.True(int.Parse(service["stop_grace_period"].Text.TrimEnd('s'), CultureInfo.InvariantCulture) > KubernetesTests.StopSeconds);
-            Assert.True(System.IO.File.Exists(Path.Combine(ServerBinary.Root, service["build"]["dockerfile"].Text)));
-            Assert.Equal("../..", service["build"]["context"].Text);
             string[] command = service["command"].Texts;
             Assert.StartsWith(service["volumes"].Texts[0].Split(':')[1] + "/", command[Array.IndexOf(command, "--raft-dir") + 1], StringComparison.Ordinal);
         }
