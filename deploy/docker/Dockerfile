@@ -7,6 +7,7 @@ WORKDIR /source
 COPY . .
 # Compiled ahead, as ./gache does it, so that a follower that becomes leader need not stop to compile.
 RUN dotnet publish src/Programs.proj -c Release -o /app -a $TARGETARCH -p:GacheCode=ahead -p:GacheInstalled=true -p:RunAnalyzers=false -p:GenerateDocumentationFile=false
+RUN cp LICENSE /app/ && bash deploy/notices >/app/THIRD-PARTY-NOTICES.txt
 
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 # A volume mounted at /data starts with its owner. Nothing else is written to, so the root file system may be read-only.

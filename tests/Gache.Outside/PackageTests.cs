@@ -55,6 +55,28 @@ public sealed class PackageTests : IClassFixture<PackageTests.Made>
         """);
 
     [Fact]
+    public Task Each_package_has_the_manual_and_the_licences() => RunAsync("""
+        tar -tzf /packages/*x64.tar.gz >/tmp/archive
+        dpkg-deb -c /packages/*.deb >/tmp/debian
+        python3 -m zipfile -l /packages/*.nupkg >/tmp/tool
+        for package in archive debian tool; do
+            for file in LICENSE THIRD-PARTY-NOTICES.txt docs/ui.png deploy/systemd/README.md; do grep -F $file /tmp/$package; done
+        done
+        """);
+
+    /// <summary>Real packages get all checks. The programs of the other tests are not built as those of a package are.</summary>
+    [Fact]
+    public async Task Lintian_finds_no_error_in_the_Debian_package()
+    {
+        const string Checks = "debian/changelog,debian/copyright,debian/copyright/apache-notice,fields/mail-address,libraries/embedded";
+        string package = Directory.GetFiles(made.Folder, "*.deb").Single();
+        string[] only = Environment.GetEnvironmentVariable("GACHE_PACKAGES") is { Length: > 0 } ? [] : ["--check-part", Checks];
+        await using var lintian = new ChildProcess("lintian", "/usr/bin/lintian", [.. only, "--fail-on", "error", package], made.Folder);
+
+        Assert.True(await lintian.ExitAsync(TimeSpan.FromMinutes(5)) == 0, lintian.Log.ToString());
+    }
+
+    [Fact]
     public async Task The_dotnet_tool_is_installed_from_the_folder_and_runs()
     {
         using var folder = new TestFolder();
