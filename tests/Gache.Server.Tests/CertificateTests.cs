@@ -143,7 +143,8 @@ public sealed class CertificateTests : IDisposable
         X509Certificate2 expired = Make("ours", null, -30, -5);
         (SecurityFiles files, ServerCertificates certificates) = Open(Pem(expired), null);
 
-        foreach (string text in (string[])[Pem(Make("ours", null, secret: expired.GetECDsaPrivateKey())), Pem(expired) + Pem(Make("new", null))])
+        string renewed = Pem(Make("ours", null, secret: expired.GetECDsaPrivateKey()));
+        foreach (string text in (string[])[renewed, Pem(expired) + Pem(Make("new", null))])
         {
             Write("cluster.key", text);
             files.Look();
@@ -154,11 +155,13 @@ public sealed class CertificateTests : IDisposable
     private (SecurityFiles Files, ServerCertificates Certificates) Open(string key, string? own)
     {
         string[] certificate = own is null ? [] : ["--api-certificate", Write("api.pem", own)];
-        ServerOptions options = CommandLine.Read(["--cluster-key", Write("cluster.key", key), .. certificate], new Hashtable(), "1").Options!;
+        ServerOptions options = CommandLine.Read(
+            ["--cluster-key", Write("cluster.key", key), .. certificate], new Hashtable(), "1").Options!;
         Assert.True(ClusterKey.TryParse(key, out ClusterKey? read, out string? fault), fault);
         var keys = new ClusterKeys(read);
         var certificates = new ServerCertificates(keys, [], clock);
-        var files = new SecurityFiles(options, new ApiSecurity(keys, certificates, AllowsNodesWithoutKey: false), NullLogger.Instance, clock);
+        var files = new SecurityFiles(
+            options, new ApiSecurity(keys, certificates, AllowsNodesWithoutKey: false), NullLogger.Instance, clock);
         opened.Add(files);
         return (files, certificates);
     }
@@ -175,17 +178,20 @@ public sealed class CertificateTests : IDisposable
 
     /// <summary>Makes a certificate with its private key. The days count from now.</summary>
     private X509Certificate2 Make(
-        string name, X509Certificate2? issuer, int from = -1, int to = 60, bool isAuthority = true, bool hasUsage = true, ECDsa? secret = null)
+        string name, X509Certificate2? issuer, int from = -1, int to = 60,
+        bool isAuthority = true, bool hasUsage = true, ECDsa? secret = null)
     {
         secret ??= ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name}", secret, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(isAuthority, false, 0, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        if (isAuthority && hasUsage) request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
+        if (isAuthority && hasUsage)
+            request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         var signer = X509SignatureGenerator.CreateForECDsa(issuer?.GetECDsaPrivateKey() ?? secret);
         byte[] serial = [1, .. RandomNumberGenerator.GetBytes(8)];
         DateTimeOffset now = clock.Now.AddMinutes(-1);
-        return request.Create(issuer?.SubjectName ?? request.SubjectName, signer, now.AddDays(from), now.AddDays(to), serial).CopyWithPrivateKey(secret);
+        return request.Create(issuer?.SubjectName ?? request.SubjectName, signer, now.AddDays(from), now.AddDays(to), serial)
+            .CopyWithPrivateKey(secret);
     }
 
     /// <summary>A clock of which only the date moves, and only when the test sets it. Its timers never fire.</summary>

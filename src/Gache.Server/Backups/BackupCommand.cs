@@ -109,8 +109,8 @@ internal static class BackupCommand
             if (count is < 1 or > ClusterRestore.MaxShards) throw new BackupFailedException(ServerExitCode.Usage, $"--shards {count} is not possible: name a number from 1 to {ClusterRestore.MaxShards}");
             RestoredUsers users = await Task.Run(() => new RestoredUsers(parse.GetValue(key), parse.GetValue(retired))) // a FIFO may block
                 .WaitAsync(stop).ConfigureAwait(false);
-            return await RestoreRun.RunAsync(parse.GetRequiredValue(file), parse.GetRequiredValue(folder), count, users, output, errors, stop)
-                .ConfigureAwait(false);
+            return await RestoreRun.RunAsync(
+                parse.GetRequiredValue(file), parse.GetRequiredValue(folder), count, users, output, errors, stop).ConfigureAwait(false);
         }));
         return command;
     }

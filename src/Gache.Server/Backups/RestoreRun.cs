@@ -87,7 +87,8 @@ internal static class RestoreRun
     {
         foreach (string folder in locked)
         {
-            foreach (string inner in Directory.EnumerateDirectories(folder).Where(inner => Path.GetFileName(inner) != FolderLock.OfDisk)) Directory.Delete(inner, recursive: true);
+            foreach (string inner in Directory.EnumerateDirectories(folder).Where(inner => Path.GetFileName(inner) != FolderLock.OfDisk))
+                Directory.Delete(inner, recursive: true);
             foreach (string inner in Directory.EnumerateFiles(folder)) File.Delete(inner);
         }
 

@@ -46,7 +46,7 @@ internal sealed class RestoredUsers
     {
         if (key is null)
         {
-            Notes = [NameKey(document), "If the key was replaced since then (./gache key show), restore with --cluster-key FILE.", OldTokens];
+            Notes = [NameKey(document), "If the cluster has another key by now, restore with --cluster-key FILE.", OldTokens];
             return document;
         }
 
@@ -72,9 +72,11 @@ internal sealed class RestoredUsers
     }
 
     private RetiredKey? FindRetired(byte[] document) =>
-        AccessDocument.SignersOf(document).Select(digits => RetiredKey.PathBeside(keyFile!, digits)).Where(File.Exists).Select(Read).FirstOrDefault();
+        AccessDocument.SignersOf(document).Select(digits => RetiredKey.PathBeside(keyFile!, digits))
+            .Where(File.Exists).Select(Read).FirstOrDefault();
 
-    private static RetiredKey Read(string file) => RetiredKey.TryRead(file, out RetiredKey? key, out string? fault) ? key : throw Refuse(fault);
+    private static RetiredKey Read(string file) =>
+        RetiredKey.TryRead(file, out RetiredKey? key, out string? fault) ? key : throw Refuse(fault);
 
     private static BackupFailedException Refuse(string words) => new(ServerExitCode.Usage, words);
 }

@@ -76,7 +76,8 @@ internal sealed class ApiHost : IAsyncDisposable
 
         // A port with the cluster's key always checks who the client is, even if the caller of this method forgot to ask for that.
         if (security is not null && settings.Access is null) settings = settings with { Access = new AccessOptions(() => security.Keys.Current) { IsOpenAtFirst = security.AllowsNodesWithoutKey } };
-        if (security is not null) settings = settings with { Access = settings.Access! with { OwnHost = () => security.Certificates.Own?.Host } };
+        if (security is not null)
+            settings = settings with { Access = settings.Access! with { OwnHost = () => security.Certificates.Own?.Host } };
 
         // An empty builder reads no files and no environment variables. All our settings are in the options table.
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());

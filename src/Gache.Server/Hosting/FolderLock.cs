@@ -54,10 +54,11 @@ internal sealed class FolderLock : IDisposable
     }
 
     /// <summary>Returns a warning if other users can enter an existing data folder; else null.</summary>
-    public static string? WarningOf(string folder) =>
-        PrivateFiles.IsOpenToOthers(folder) ? $"other users of this machine can enter the data folder and may read it: chmod 700 {folder}" : null;
+    public static string? WarningOf(string folder) => PrivateFiles.IsOpenToOthers(folder)
+        ? $"other users of this machine can enter the data folder and may read it: chmod 700 {folder}"
+        : null;
 
-    /// <summary>Returns what is in a folder, except what a new disk has, and what a process leaves that is killed before it writes data.</summary>
+    /// <summary>Returns what is in a folder, except what a new disk has, and the files of the lock.</summary>
     public static IEnumerable<string> DataIn(string folder) => Directory.Exists(folder)
         ? Directory.EnumerateFileSystemEntries(folder).Where(path => Path.GetFileName(path) is not (OfDisk or LockName or HolderName))
         : [];

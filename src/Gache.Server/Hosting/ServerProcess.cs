@@ -218,7 +218,10 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
 
     private static ApiSecurity? SecurityOf(ServerOptions options, ClusterKeys? keys, OwnCertificate? own) => keys is null ? null : new ApiSecurity(
         keys,
-        new ServerCertificates(keys, [options.AdvertisedApi.Host, .. options.AllowedHosts, Dns.GetHostName()], TimeProvider.System) { Own = own },
+        new ServerCertificates(keys, [options.AdvertisedApi.Host, .. options.AllowedHosts, Dns.GetHostName()], TimeProvider.System)
+        {
+            Own = own,
+        },
         options.AllowsInsecureCluster);
 
     private static ApiSettings SettingsOf(ServerOptions options, ClusterKeys? keys, Func<IReadOnlyList<string>> warnings) => new()

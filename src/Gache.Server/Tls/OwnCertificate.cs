@@ -19,9 +19,10 @@ internal sealed record OwnCertificate(SslStreamCertificateContext Context, DateT
     /// <summary>The first DNS name that it is for.</summary>
     public string Host => Context.TargetCertificate.GetNameInfo(X509NameType.DnsName, forIssuer: false);
 
-    private IEnumerable<string> Thumbprints => Context.IntermediateCertificates.Prepend(Context.TargetCertificate).Select(one => one.Thumbprint);
+    private IEnumerable<string> Thumbprints =>
+        Context.IntermediateCertificates.Prepend(Context.TargetCertificate).Select(one => one.Thumbprint);
 
-    /// <summary>Returns true if its own dates are valid. Those of its chain do not count, because a client may find another chain.</summary>
+    /// <summary>Returns true if its own dates are valid. Those of its chain do not count: a client may find another chain.</summary>
     public bool IsValidAt(DateTimeOffset now) => Begins <= now && now <= Context.TargetCertificate.NotAfter;
 
     /// <summary>Returns true if both have the same certificate and the same chain.</summary>

@@ -86,10 +86,12 @@ internal sealed partial class SecurityFiles : IDisposable
         string meanwhile = keepsOld ? ". This node keeps the certificate that it has"
             : read.IsValidAt(now) ? ""
             : ". Meanwhile clients get a certificate that the cluster's key has signed";
-        return WordsOfDates(read.Begins, read.Ends) is { } dates ? $"the certificate {file} {dates}: put a new one into the file{meanwhile}" : null;
+        return WordsOfDates(read.Begins, read.Ends) is { } dates
+            ? $"the certificate {file} {dates}: put a new one into the file{meanwhile}"
+            : null;
     }
 
-    /// <summary>Returns why clients may refuse what a pair of the key signs. Only a key that another program has made causes this.</summary>
+    /// <summary>Returns why clients may refuse what a pair of the key signs. Only a key from another program causes this.</summary>
     private IEnumerable<string> WarningsOf(ClusterKey key)
     {
         foreach ((string digits, X509Certificate2 authority) in key.Digits.Zip(key.Authorities))
@@ -98,8 +100,8 @@ internal sealed partial class SecurityFiles : IDisposable
                 yield return $"the certificate of the cluster's key {digits} {dates}; clients take only a valid one: {Rotate}";
             if (!IsStrictlyValid(authority.Extensions))
             {
-                yield return $"strict clients, such as Python 3.13, refuse the cluster's key {digits}, because its certificate lacks keyUsage, "
-                    + $"subjectKeyIdentifier or critical basicConstraints: {Rotate}";
+                yield return $"strict clients, such as Python 3.13, refuse the cluster's key {digits}, because its certificate lacks "
+                    + $"keyUsage, subjectKeyIdentifier or critical basicConstraints: {Rotate}";
             }
         }
     }
@@ -116,7 +118,8 @@ internal sealed partial class SecurityFiles : IDisposable
         DateTimeOffset now = clock.GetUtcNow();
         if (now < begins) return $"is not valid before {AccessText.TimeOf(begins)}, by the clock of this machine";
         if (now > ends) return "has expired";
-        return ends - now > WarnBefore ? null : string.Create(CultureInfo.InvariantCulture, $"expires in {(int)(ends - now).TotalDays} days");
+        TimeSpan left = ends - now;
+        return left > WarnBefore ? null : string.Create(CultureInfo.InvariantCulture, $"expires in {left.Days} days");
     }
 
     [LoggerMessage(EventId = 507, Level = LogLevel.Warning, Message = "{Warning}")]

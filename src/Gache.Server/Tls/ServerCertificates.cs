@@ -17,7 +17,7 @@ internal sealed class ServerCertificates(ClusterKeys keys, IReadOnlyList<string>
     /// <summary>The most certificates that are kept.</summary>
     public const int Most = 256;
 
-    /// <summary>A certificate is replaced when the date has changed by this much, forwards or back. It begins a day before it is made.</summary>
+    /// <summary>A certificate is replaced when the date has moved this far, forwards or back. It is valid from the day before.</summary>
     private static readonly TimeSpan Renewal = TimeSpan.FromHours(12);
 
     /// <summary>The hosts of clients that come through a published port or a tunnel. A client does not send an address as a name.</summary>
@@ -43,7 +43,8 @@ internal sealed class ServerCertificates(ClusterKeys keys, IReadOnlyList<string>
         string name = Uri.CheckHostName(serverName) == UriHostNameType.Unknown ? "" : serverName!.ToLowerInvariant();
         if (address is { IsIPv4MappedToIPv6: true }) address = address.MapToIPv4();
         ClusterKey key = keys.Current;
-        if (made.TryGetValue((name, address), out Made? known) && known.Key == key && (now - known.At).Duration() < Renewal) return known.Context;
+        if (made.TryGetValue((name, address), out Made? known) && known.Key == key && (now - known.At).Duration() < Renewal)
+            return known.Context;
         if (made.Count >= Most) made.Clear();
         string[] all = name.Length > 0 ? [name, .. names] : [.. names];
         List<IPAddress> addresses = address is null ? [] : [address];

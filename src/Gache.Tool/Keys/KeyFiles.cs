@@ -36,7 +36,8 @@ internal static class KeyFiles
     public static string? Retire(string? path, RetiredKey? retired)
     {
         if (path is null || retired is null) return null;
-        if (UserFile.IsPlain(path) && ClusterKey.TryRead(path, out ClusterKey? other, out _) && other.Digits.Except(retired.Key.Digits).Any())
+        if (UserFile.IsPlain(path) && ClusterKey.TryRead(path, out ClusterKey? other, out _)
+            && other.Digits.Except(retired.Key.Digits).Any())
             return $"{path} has another key, which may still be needed: choose another name with --retired-key FILE";
         try
         {

@@ -105,7 +105,8 @@ internal static class KeyWord
             string? authority = parse.GetValue(ca) ?? KeyFiles.AuthorityOf(path);
             string? kept = step.Retired is null ? null
                 : parse.GetValue(retired) ?? (UserFile.IsPlain(path) ? RetiredKey.PathBeside(path, key.Digits[0]) : null);
-            if (kept is { Length: > 0 } && new[] { path, authority }.Any(other => other is { Length: > 0 } && Path.GetFullPath(other) == Path.GetFullPath(kept)))
+            if (kept is { Length: > 0 }
+                && new[] { path, authority }.Any(other => other is { Length: > 0 } && Path.GetFullPath(other) == Path.GetFullPath(kept)))
                 return terminal.Refuse(ToolExitCode.Usage, $"the retired key needs a file of its own: choose another name than {kept}");
 
             // The retired key comes first, so that it is not lost if the command ends in between.

@@ -34,7 +34,7 @@ internal sealed record RotationStep(ClusterKey Next, RetiredKey? Retired)
         yield return $"{path} has only the new key {Next.Digits[0]}. Copy it to every node, and ten seconds later {authority} to clients";
         if (Retired.IsStolen)
         {
-            yield return "A running node that gets this file ends all tokens and the rights of 'anyone', because a thief may have made them.";
+            yield return "A running node that gets this file ends all tokens and the rights of 'anyone': a thief may have made them.";
             yield return "Then look through gache access list, which must show no token, and make new ones with gache access token.";
         }
 

@@ -126,7 +126,8 @@ public sealed class KubernetesTests
         Dictionary<string, string> variables = secure["env"].Items.Where(one => one.Has("value"))
             .ToDictionary(one => one["name"].Text, one => one["value"].Text.Replace("$(POD_NAMESPACE)", "shop", StringComparison.Ordinal));
         Assert.Contains(secure["env"].Items, one => one["name"].Text == "POD_NAMESPACE");
-        Assert.Superset(new HashSet<string> { "gache-client", "gache-client.shop.svc" }, variables["GACHE_ALLOWED_HOSTS"].Split(',').ToHashSet());
+        Assert.Superset(
+            new HashSet<string> { "gache-client", "gache-client.shop.svc" }, variables["GACHE_ALLOWED_HOSTS"].Split(',').ToHashSet());
         Assert.StartsWith(secure["volumeMounts"].Items[0]["mountPath"].Text + "/", variables["GACHE_CLUSTER_KEY"], StringComparison.Ordinal);
 
         await using DeployedNodes nodes = Deploy(variables, variables["GACHE_CLUSTER_KEY"]);

@@ -48,10 +48,11 @@ public sealed class SecuredBackupTests : IDisposable
         await BackUpAsync(new AccessUser { Roles = Rights.Admin });
         ClusterKey next = ClusterKey.Create();
         string key = Write("cluster.key", next.ToSecretPem());
-        string retired = Write(isNamed ? "old.key" : $"cluster.retired-{Digits}.key", new RetiredKey(SecuredNode.Key, isStolen).ToSecretPem());
+        string retired = Write(
+            isNamed ? "old.key" : $"cluster.retired-{Digits}.key", new RetiredKey(SecuredNode.Key, isStolen).ToSecretPem());
+        string[] keys = isNamed ? ["--cluster-key", key, "--retired-key", retired] : ["--cluster-key", key];
 
-        (int code, string words) = await RunAsync(
-            ["restore", Backup, "--raft-dir", Target, "--shards", "2", "--cluster-key", key, .. isNamed ? (string[])["--retired-key", retired] : []]);
+        (int code, string words) = await RunAsync(["restore", Backup, "--raft-dir", Target, "--shards", "2", .. keys]);
 
         Assert.True(code == 0, words);
         Assert.Contains($"--cluster-key {key}", words, StringComparison.Ordinal);
@@ -116,7 +117,8 @@ public sealed class SecuredBackupTests : IDisposable
     private async Task<(int Code, string Words)> BackUpAsync(AccessUser user)
     {
         var keys = new ClusterKeys(SecuredNode.Key);
-        await using TestNode node = await TestNode.StartAsync(security: new ApiSecurity(keys, new ServerCertificates(keys, [], TimeProvider.System), false));
+        await using TestNode node = await TestNode.StartAsync(
+            security: new ApiSecurity(keys, new ServerCertificates(keys, [], TimeProvider.System), false));
         await SecuredNode.StoreAsync(node, SecuredNode.With(("ann", user)));
         node.Shard.LooksAtKeys = true;
         node.Shard.Status = MemoryShard.Leading() with

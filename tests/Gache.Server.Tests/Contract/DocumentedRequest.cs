@@ -98,7 +98,8 @@ internal sealed record DocumentedRequest(string What, string Method, string Path
                 case "--compressed": headers += "Accept-Encoding: gzip\r\n"; break;
                 default:
                     if (target.Length > 0 || words[i][0] == '-') throw new FormatException($"{what}: what is '{words[i]}'?");
-                    target = words[i][words[i].IndexOf('/', words[i].StartsWith("https://", StringComparison.Ordinal) ? "https://".Length : 0)..];
+                    string url = words[i].Replace("https://", "", StringComparison.Ordinal);
+                    target = url[url.IndexOf('/', StringComparison.Ordinal)..];
                     break;
             }
         }

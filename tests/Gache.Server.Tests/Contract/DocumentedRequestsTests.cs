@@ -65,7 +65,8 @@ public sealed class DocumentedRequestsTests
 
         Mark(shape, document, MoveText.List([new SlotMove(1, new ShardId(1), new ShardId(2), MoveState.Leaving)], 1, [new ShardId(3)]), wrong);
         Mark(shape, document, MoveText.OfShard(new MoveList([], [new SlotMove(1, new ShardId(1), new ShardId(2), MoveState.Importing)], 0)), wrong);
-        wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except([.. FieldsOfClusters, .. FieldsOfKeys]).Select(field => $"{field} is in the document, but in no answer"));
+        wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except([.. FieldsOfClusters, .. FieldsOfKeys])
+            .Select(field => $"{field} is in the document, but in no answer"));
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
     }
 
@@ -76,7 +77,8 @@ public sealed class DocumentedRequestsTests
         ServedDocument document = await ServedDocument.ReadAsync(node);
 
         Assert.Equal("https://node1.test:8001", document.Root.GetProperty("servers")[0].GetProperty("url").GetString());
-        string[] schemes = [.. document.Root.GetProperty("components").GetProperty("securitySchemes").EnumerateObject().Select(one => one.Name)];
+        string[] schemes =
+            [.. document.Root.GetProperty("components").GetProperty("securitySchemes").EnumerateObject().Select(one => one.Name)];
         Assert.Equal(["bearer", "basic"], schemes);
         Assert.Equal(schemes, LoginsOf("/keys"));
         Assert.Equal([.. schemes, ""], LoginsOf("/livez"));

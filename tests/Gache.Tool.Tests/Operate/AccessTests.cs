@@ -67,7 +67,8 @@ public sealed class AccessTests : IDisposable
     public async Task The_list_says_why_stored_users_are_missing()
     {
         node.Answers("GET /access", 200, """{"revision":7,"warning":"signed with another key","users":[]}""");
-        Assert.Contains("signed with another key", (await Words.TypeAsync("access", "list", "--at", node.At)).Errors, StringComparison.Ordinal);
+        Assert.Contains(
+            "signed with another key", (await Words.TypeAsync("access", "list", "--at", node.At)).Errors, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -126,7 +127,8 @@ public sealed class AccessTests : IDisposable
     {
         Said said = await Words.TypeAsync("access", "list", "--at", node.At);
         Assert.Equal(["ann  --read 'app/' --write 'app/' --write {\"base64\":\"/w==\"} --operate", "    token 77aa00bb, made at an unknown time",
-            "    token 3f9ac1d2, made 2026-12-20T08:00:00Z, until 2027-03-20T00:00:00Z"], said.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+            "    token 3f9ac1d2, made 2026-12-20T08:00:00Z, until 2027-03-20T00:00:00Z"],
+                said.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }
 
     [Fact]

@@ -45,7 +45,8 @@ internal sealed class AccessWord
         + "A change takes effect at all nodes within a second. Requests that use a right end when you take it away.\n"
         + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
     {
-        Word("list", "Lists the users with their rights and their tokens: id, and when each was made", (_, client, cancel) => ListAsync(client, cancel)),
+        Word("list", "Lists the users with their rights and their tokens: id, and when each was made",
+            (_, client, cancel) => ListAsync(client, cancel)),
         Add(),
         Word("token", "Makes another token for a user, and prints a file for curl -K and --as", TokenAsync, name, ttl, output),
         Revoke(),
@@ -72,7 +73,8 @@ internal sealed class AccessWord
                 foreach (string prefix in rights.Read.Concat(rights.Write).Distinct().Where(HasNoEnd))
                     await terminal.Errors.WriteLineAsync($"Note: '{Printable.Line(prefix)}' also allows keys such as '{Printable.Line(prefix)}2'. To allow one folder only, end the prefix with /").ConfigureAwait(false);
                 if (now.Tokens.Length == 0 && user != Anyone) return await TokenAsync(parse, client, cancel).ConfigureAwait(false);
-                if (user != Anyone) await terminal.Errors.WriteLineAsync(NoteOfKeptTokens(user, parse.GetValue(output))).ConfigureAwait(false);
+                if (user != Anyone)
+                    await terminal.Errors.WriteLineAsync(NoteOfKeptTokens(user, parse.GetValue(output))).ConfigureAwait(false);
                 return await TellForceAsync(client, made.Revision, $"{user} has {RightsOf(now) switch { "" => "no rights now", var all => $"only these rights now: {all}" }}", cancel).ConfigureAwait(false);
             },
             name, read, write, observe, operate, admin, ttl, output);
@@ -113,7 +115,8 @@ internal sealed class AccessWord
         Reply reply = await client.GetAsync(Path, cancel).ConfigureAwait(false);
         if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, reply.Words);
         if (reply.Read(Wire.Default.AccessJson) is not { } access) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
-        if (access.Warning is { } warning) await terminal.Errors.WriteLineAsync($"Warning: {Printable.Line(warning)}").ConfigureAwait(false);
+        if (access.Warning is { } warning)
+            await terminal.Errors.WriteLineAsync($"Warning: {Printable.Line(warning)}").ConfigureAwait(false);
         if (access.Users.Length == 0) await terminal.Output.WriteLineAsync("There are no users: only the cluster's key can log in").ConfigureAwait(false);
         foreach (UserJson user in access.Users)
         {
@@ -135,7 +138,8 @@ internal sealed class AccessWord
         try
         {
             // The file is opened first, because a token that cannot be written is lost.
-            using OutputFile? file = path is null ? null : await Task.Run(() => OutputFile.Open(path, isSecret: true)).WaitAsync(cancel).ConfigureAwait(false);
+            using OutputFile? file = path is null ? null
+                : await Task.Run(() => OutputFile.Open(path, isSecret: true)).WaitAsync(cancel).ConfigureAwait(false);
             return await TokenAsync(parse, client, file, cancel).ConfigureAwait(false);
         }
         catch (Exception failure) when (path is not null && failure is IOException or UnauthorizedAccessException)
@@ -150,7 +154,8 @@ internal sealed class AccessWord
         byte[] body = parse.GetValue(ttl) is { } time ? JsonSerializer.SerializeToUtf8Bytes(new TokenRequest(time), Wire.Default.TokenRequest) : [];
         Reply reply = await client.SendAsync(new Request(HttpMethod.Post, tokens, body), cancel).ConfigureAwait(false);
         if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, reply.Words);
-        if (reply.Read(Wire.Default.TokenJson) is not { Token: not null } made) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
+        if (reply.Read(Wire.Default.TokenJson) is not { Token: not null } made)
+            return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
         string text = CurlFile(user, made, client.At, parse.GetValue(login) ?? Environment.GetEnvironmentVariable(Login.Variable) ?? "");
         try
         {
@@ -160,7 +165,8 @@ internal sealed class AccessWord
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            await client.SendAsync(new Request(HttpMethod.Delete, $"{tokens}/{Uri.EscapeDataString(made.Id)}", []), cancel).ConfigureAwait(false);
+            var revoke = new Request(HttpMethod.Delete, $"{tokens}/{Uri.EscapeDataString(made.Id)}", []);
+            await client.SendAsync(revoke, cancel).ConfigureAwait(false);
             throw;
         }
 
@@ -182,8 +188,11 @@ internal sealed class AccessWord
                 + "location-trusted\n";
         }
 
-        string authority = login.EndsWith(".key", StringComparison.Ordinal) ? System.IO.Path.GetFileName(login[..^"key".Length] + "ca") : "cluster.ca";
-        return $"{head} In the folder with {authority}: curl -K THIS-FILE https://{at}/...\n{line}\ncacert = \"{authority}\"\nlocation-trusted\n";
+        string authority = login.EndsWith(".key", StringComparison.Ordinal)
+            ? System.IO.Path.GetFileName(login[..^"key".Length] + "ca")
+            : "cluster.ca";
+        return $"{head} In the folder with {authority}: curl -K THIS-FILE https://{at}/...\n"
+            + $"{line}\ncacert = \"{authority}\"\nlocation-trusted\n";
     }
 
     private static string NoteOfKeptTokens(string user, string? path) =>
