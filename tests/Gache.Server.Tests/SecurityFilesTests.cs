@@ -1,8 +1,10 @@
 using System.Collections;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Gache.Primitives.Keys;
 using Gache.Primitives.Tests.Files;
+using Gache.Server.Hosting;
 using Gache.Server.Options;
 using Gache.Server.Tls;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -57,6 +59,18 @@ public sealed class SecurityFilesTests : IDisposable
             () => new SecurityFiles(options, security, NullLogger.Instance, TimeProvider.System));
 
         Assert.Contains("expires in 9 days", Assert.Single(files.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_signal_stops_a_node_that_waits_for_its_key_at_a_pipe()
+    {
+        string pipe = Fifo.Make(folder);
+        using var notices = new ServiceNotices(null, TimeProvider.System, NullLogger<ServiceNotices>.Instance);
+        var node = new ServerProcess(Read(["--cluster-key", pipe]), TextWriter.Null, NullLoggerFactory.Instance, notices);
+
+        Assert.Equal(0, await Fifo.RunAsync(() => node.RunAsync(Task.FromResult(PosixSignal.SIGTERM)).GetAwaiter().GetResult()));
+
+        await Fifo.WriteAsync(pipe, ""); // ends the thread that still waits
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Gache.Cluster.Calls;
 using Gache.Primitives;
+using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -80,11 +81,16 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
     private async Task<int> RunHostAsync(Task<PosixSignal> stop)
     {
         ClusterKey? key = null;
-        string? fault = null;
-        if (options.ClusterKeyFile is { } file && !ClusterKey.TryRead(file, out key, out fault)) return Refuse(ServerExitCode.Usage, fault);
-        ClusterKeys? keys = key is null ? null : new ClusterKeys(key);
         OwnCertificate? own = null;
-        if (options.ApiCertificateFile is { } certificate && !OwnCertificate.TryRead(certificate, out own, out fault)) return Refuse(ServerExitCode.Usage, fault);
+        Task<string?> reading = Task.Run(() =>
+            options.ClusterKeyFile is { } file && !ClusterKey.TryRead(file, out key, out string? why) ? why
+            : options.ApiCertificateFile is { } certificate && !OwnCertificate.TryRead(certificate, out own, out why) ? why
+            : null);
+        string?[] names = [options.ClusterKeyFile, options.ApiCertificateFile];
+        bool mayWait = names.Any(file => file is not null && !UserFile.IsPlain(file));
+        if (mayWait && await Task.WhenAny(reading, stop).ConfigureAwait(false) == stop) return ServerExitCode.Stopped;
+        if (await reading.ConfigureAwait(false) is { } fault) return Refuse(ServerExitCode.Usage, fault);
+        ClusterKeys? keys = key is null ? null : new ClusterKeys(key);
         ApiSecurity? security = SecurityOf(options, keys, own);
         using var files = new SecurityFiles(options, security, events, TimeProvider.System);
         int most = security is null ? ClientConnections.Most : ClientConnections.MostOverTls(options.MaxMemoryBytes ?? MemoryBound.Default());
