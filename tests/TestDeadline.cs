@@ -1,0 +1,50 @@
+using System.Collections;
+using System.Globalization;
+using System.Reflection;
+using Xunit.Sdk;
+using Xunit.v3;
+
+[assembly: Xunit.TestFramework(typeof(Gache.Tests.TestDeadline))]
+
+#pragma warning disable IDE0130 // every test project compiles this file, so it has no project's namespace
+namespace Gache.Tests;
+
+/// <summary>Gives every test a timeout. A test that hangs fails with its name, and the others go on.</summary>
+internal sealed class TestDeadline(string? configFile) : XunitTestFramework(configFile)
+{
+    /// <summary>The variable that sets another deadline, in seconds. 0 means none.</summary>
+    public const string Variable = "GACHE_TEST_DEADLINE";
+
+    // The first end-to-end tests in a new clone also wait for a build, perhaps on a busy machine.
+    private static readonly TimeSpan Usual = TimeSpan.FromMinutes(10);
+
+    private readonly string? configFile = configFile;
+
+    /// <summary>Returns the time that a test may take; zero for no limit.</summary>
+    /// <param name="isExplicit">Whether the test runs only when it is named.</param>
+    /// <param name="environment">The variables of the process.</param>
+    public static TimeSpan For(bool isExplicit, IDictionary environment)
+    {
+        if (environment[Variable] is string { Length: > 0 } seconds) return TimeSpan.FromSeconds(int.Parse(seconds, CultureInfo.InvariantCulture));
+        return isExplicit || environment.Keys.Cast<string>().Any(ChoosesLongForm) ? TimeSpan.Zero : Usual;
+    }
+
+    protected override ITestFrameworkDiscoverer CreateDiscoverer(Assembly assembly) =>
+        new Discoverer(new XunitTestAssembly(assembly, configFile));
+
+    private static bool ChoosesLongForm(string variable) =>
+        variable.StartsWith("GACHE_", StringComparison.Ordinal) && !variable.StartsWith("GACHE_TEST_", StringComparison.Ordinal);
+
+    private sealed class Discoverer(IXunitTestAssembly assembly) : XunitTestFrameworkDiscoverer(assembly)
+    {
+        private readonly IDictionary environment = Environment.GetEnvironmentVariables();
+
+        protected override ValueTask<bool> FindTestsForMethod(
+            IXunitTestMethod testMethod, ITestFrameworkDiscoveryOptions discoveryOptions, Func<ITestCase, ValueTask<bool>> discoveryCallback)
+        {
+            foreach (var fact in testMethod.FactAttributes.OfType<Xunit.FactAttribute>().Where(fact => fact.Timeout == 0))
+                fact.Timeout = (int)For(fact.Explicit, environment).TotalMilliseconds;
+            return base.FindTestsForMethod(testMethod, discoveryOptions, discoveryCallback);
+        }
+    }
+}
