@@ -72,10 +72,22 @@ public sealed class CiScriptTests
         Assert.EndsWith("What failed:\nfailed Some.Test_with_a_reason (1s 2ms)\n  Expected 1, and it was 2\n8 passed, 1 failed\n", output, StringComparison.Ordinal);
     }
 
-    /// <summary>Returns the script with nothing to install, and with three passed tests that need outside programs.</summary>
-    private static Script Copy(string dotnet)
+    [Fact]
+    public async Task Analyzers_run_and_their_error_in_a_project_without_tests_is_a_failure()
     {
-        Script script = Script.Copy(".ci/run", $"#!/bin/bash\n{dotnet}");
+        const string Error = "bench/A.cs(1,1): error IDE0055: Fix formatting";
+        using Script script = Copy("[[ $RunAnalyzers == true ]] && cat outside\n", build: $"echo '{Error}'; exit 1");
+
+        (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
+
+        Assert.EndsWith($"What failed:\n{Error}\n6 passed, 1 failed\n", output, StringComparison.Ordinal);
+        Assert.Equal(1, exit);
+    }
+
+    /// <summary>Returns the script with nothing to install, and with three passed tests that need outside programs.</summary>
+    private static Script Copy(string dotnet, string build = "exit")
+    {
+        Script script = Script.Copy(".ci/run", $"#!/bin/bash\nif [[ $1 == build ]]; then {build}; fi\n{dotnet}");
         script.Write("tests/Gache.Outside/packages.txt", "");
         script.Write("outside", "Test run summary: Passed!\n  failed: 0\n  succeeded: 3\n");
         return script;
