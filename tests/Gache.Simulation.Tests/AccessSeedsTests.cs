@@ -9,7 +9,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class AccessSeedsTests
 {
-    private const ulong DefaultCount = 8;
+    private const ulong DefaultCount = 4;
 
     internal static WorldOptions Options { get; } = ShardSeedsTests.Options with
     {

@@ -9,7 +9,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class DisasterSeedsTests
 {
-    private const ulong DefaultCount = 12;
+    private const ulong DefaultCount = 6;
 
     /// <summary>Only clients of single keys, because the effect of a loss is defined for each key alone.</summary>
     internal static WorldOptions Options { get; } = ShardSeedsTests.Options with

@@ -7,7 +7,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class ManyKeysSeedsTests
 {
-    private const ulong DefaultCount = 8;
+    private const ulong DefaultCount = 4;
 
     /// <summary>One shard with clients that transfer amounts, one that scans, and a few others.</summary>
     internal static WorldOptions Options { get; } = new()

@@ -44,6 +44,8 @@ public class PlantedFaultsTests
             return;
         }
 
+        if (SeedVariables.Count is null && new World(LikelySeed(fault), options).Run().Violation is not null) return;
+
         IReadOnlyList<WorldReport> played =
             SeedRuns.Play(SeedVariables.Range(SeedVariables.Count ?? MostSeeds), options, Environment.ProcessorCount, SeedVariables.GoesOn);
         WorldReport? found = played.FirstOrDefault(r => r.Violation is not null);
@@ -51,5 +53,25 @@ public class PlantedFaultsTests
         TestContext.Current.TestOutputHelper?.WriteLine(
             $"{fault}: found {played.Count(r => r.Violation is not null)} times in {played.Count} seeds, first by seed {found.Seed}: {found.Violation}");
     }
+
+    /// <summary>
+    /// Returns the seed that is tried before the search. It only saves time. If a change of the simulation makes this test slow, take the
+    /// seed from the test's output.
+    /// </summary>
+    private static ulong LikelySeed(PlantedFault fault) => fault switch
+    {
+        PlantedFault.ReadConfirmedByEarlierRound => 2,
+        PlantedFault.RecoveredTailTrusted => 16,
+        PlantedFault.DamagedMemberVotes => 3,
+        PlantedFault.NotAppliedOnTruncation => 28,
+        PlantedFault.HandedSlotServed => 2,
+        PlantedFault.LateReleaseErases => 7,
+        PlantedFault.OlderStreamTakesOver => 5,
+        PlantedFault.RepeatNotScheduled => 3,
+        PlantedFault.RecoveredSlotsTaken => 4,
+        PlantedFault.HandedToLostStays => 7,
+        PlantedFault.RightsFromBeforePause => 5,
+        _ => 1,
+    };
 }
 #endif

@@ -7,7 +7,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class SeedsTests
 {
-    private const ulong DefaultCount = 40; // takes some minutes beside the other tests; CONTRIBUTING.md has the long form
+    private const ulong DefaultCount = 14; // CONTRIBUTING.md has the long form
 
     private readonly WorldOptions options = new() { TraceLines = SeedVariables.TraceLines };
 

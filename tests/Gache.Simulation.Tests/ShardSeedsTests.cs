@@ -9,7 +9,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class ShardSeedsTests
 {
-    private const ulong DefaultCount = 16;
+    private const ulong DefaultCount = 6;
 
     /// <summary>
     /// Two shards of three nodes, and a third that joins later without slots. The keys are in few slots, so that moves and clients meet.

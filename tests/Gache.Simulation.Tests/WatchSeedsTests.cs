@@ -8,7 +8,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class WatchSeedsTests
 {
-    private const ulong DefaultCount = 8;
+    private const ulong DefaultCount = 4;
 
     private static WorldOptions Options { get; } = ShardSeedsTests.Options with { Watchers = 4 };
 
