@@ -114,7 +114,7 @@ public sealed class BackupTests
         using var folder = new TestFolder();
         await using var old = new Node("old", folder["old"]) { HasRaft = false, From = folder.Path };
         await old.StartReadyAsync();
-        Answer locked = await old.Client.SendAsync(HttpMethod.Put, old.Key("lock?ttl=20s"), "me"u8.ToArray());
+        Answer locked = await old.Client.SendAsync(HttpMethod.Put, old.Key("lock?ttl=12s"), "me"u8.ToArray());
         Answer added = await old.Client.SendAsync(HttpMethod.Post, old.Key("count?add=5"), [], ("Idempotency-Key", "once"));
         Assert.Equal((201, 200), (locked.Status, added.Status));
         await RunAsync(folder, "backup", folder["file"], "--at", old.Api);
@@ -126,7 +126,7 @@ public sealed class BackupTests
 
         Answer held = await made.Client.SendAsync(HttpMethod.Get, made.Key("lock"));
         Assert.Equal(("me", locked.ETag), (held.Text, held.ETag));
-        Assert.InRange(int.Parse(held.Headers["Gache-Expires-In"], CultureInfo.InvariantCulture), 1, 20_000);
+        Assert.InRange(int.Parse(held.Headers["Gache-Expires-In"], CultureInfo.InvariantCulture), 1, 12_000);
         Answer again = await made.Client.SendAsync(HttpMethod.Post, made.Key("count?add=5"), [], ("Idempotency-Key", "once"));
         Assert.Equal("5", again.Text);
         await Wait.UntilAsync("the lock has expired there, too", async () => (await made.Client.SendAsync(HttpMethod.Get, made.Key("lock"))).Status == 404);

@@ -256,7 +256,7 @@ public sealed class ClusterAdminTests
     public async Task A_node_whose_api_and_raft_addresses_changed_is_found_again()
     {
         await using Shard shard = await Shard.StartAsync();
-        await using var writers = new Writers(shard.Nodes);
+        await using var writers = new Writers(shard.Nodes) { Rest = TimeSpan.FromMilliseconds(50) };
         await writers.GoOnAsync();
         Node old = shard.Nodes[2];
         string id = await NodeIdAsync(old);

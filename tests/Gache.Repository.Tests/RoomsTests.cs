@@ -58,6 +58,15 @@ public sealed class RoomsTests
         }
     }
 
+    [Fact]
+    public void The_quick_tests_are_all_test_projects_but_the_end_to_end_ones()
+    {
+        string quick = Repository.Read("tests/Quick.slnf");
+
+        Assert.All(Project.All, project => Assert.Equal(
+            project.Name.EndsWith(".Tests", StringComparison.Ordinal), quick.Contains($"\"{project.Path}\"", StringComparison.Ordinal)));
+    }
+
     /// <summary>This lets a reader follow a request from folder to folder. Each folder may use those before it in the list.</summary>
     [Fact]
     public void Folders_on_the_way_of_a_request_on_keys_import_each_other_in_one_direction()

@@ -30,7 +30,7 @@ public sealed class EventSinkTests
         values =>
         {
             Client client = SendAsync(values).GetAwaiter().GetResult();
-            Assert.Equal(values, client.Values());
+            AssertSame(values, client.Values());
             Assert.True(client.MostAtOnce <= WatchBounds.MaxTextBytes, $"{client.MostAtOnce} bytes at once");
         },
         iter: 200);
@@ -44,7 +44,7 @@ public sealed class EventSinkTests
         byte[][] values = [Encoding.ASCII.GetBytes(new string('\u0001', StoreLimits.MaxValueBytes)), new byte[StoreLimits.MaxValueBytes]];
         values[1].AsSpan().Fill(0xFF);
         Client client = await SendAsync(values);
-        Assert.Equal(values, client.Values());
+        AssertSame(values, client.Values());
         Assert.InRange(client.MostAtOnce, 1, WatchBounds.MaxTextBytes);
         Assert.InRange(client.NotedTaken, client.Text.Length / WatchBounds.MaxTextBytes, int.MaxValue);
     }
@@ -68,6 +68,14 @@ public sealed class EventSinkTests
         Client client = await SendAsync([.. Enumerable.Range(0, 50).Select(i => new[] { (byte)i })]);
         Assert.Equal(1, client.Flushes);
         Assert.Equal(50, client.Values().Length);
+    }
+
+    /// <summary>Compares each value as a span. Assert.Equal would compare nested arrays byte by byte, which takes seconds.</summary>
+    private static void AssertSame(IReadOnlyList<byte[]> sent, IEnumerable<byte[]> received)
+    {
+        byte[][] values = [.. received];
+        Assert.Equal(sent.Count, values.Length);
+        for (int i = 0; i < values.Length; i++) Assert.Equal(sent[i].AsSpan(), values[i].AsSpan());
     }
 
     private static async Task<Client> SendAsync(byte[][] values)

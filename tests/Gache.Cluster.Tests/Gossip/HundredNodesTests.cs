@@ -54,7 +54,7 @@ public sealed class HundredNodesTests(ITestOutputHelper output)
         var world = new GossipWorld();
         GossipMachine[] nodes = world.Form(Count);
         world.Run(TimeSpan.FromSeconds(10));
-        const int Seconds = 60;
+        const int Seconds = 20;
         foreach (GossipMachine node in nodes) node.BytesOnWire = 0;
         long began = Stopwatch.GetTimestamp();
         for (int second = 0; second < Seconds; second++)

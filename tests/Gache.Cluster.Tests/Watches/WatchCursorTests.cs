@@ -32,7 +32,7 @@ public sealed class WatchCursorTests
     public void Any_places_can_be_read_back_from_a_cursor() => Places.Sample(places =>
     {
         Assert.True(WatchCursor.TryParse(WatchCursor.Encode(Cluster, places), Cluster, Everything, out List<SlotPlace> read));
-        Assert.Equal(places.SelectMany(Slots), read.SelectMany(Slots));
+        Assert.True(places.SelectMany(Slots).SequenceEqual(read.SelectMany(Slots)));
     });
 
     [Fact]

@@ -35,6 +35,9 @@ internal sealed class Writers : IAsyncDisposable
     /// <summary>Keys whose write got no answer, or the answer "unknown".</summary>
     public ConcurrentDictionary<string, string> Unknown { get; } = new();
 
+    /// <summary>How long each writer rests after a write. A test that waits long saves the processors, and has fewer keys to check.</summary>
+    public TimeSpan Rest { get; set; }
+
     public int Attempts => Volatile.Read(ref attempts);
 
     /// <summary>The longest time between two acknowledgements, over all writers.</summary>
@@ -155,6 +158,7 @@ internal sealed class Writers : IAsyncDisposable
 
             // A stopped node refuses at once. Wait a little, so that the retries leave the processors to the others.
             if (answer.Outcome != RequestOutcome.Done) await Task.Delay(TimeSpan.FromMilliseconds(5));
+            await Task.Delay(Rest);
         }
     }
 

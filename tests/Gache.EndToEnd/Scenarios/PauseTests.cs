@@ -1,3 +1,4 @@
+using System.Text;
 using Gache.EndToEnd.Harness;
 
 namespace Gache.EndToEnd.Scenarios;
@@ -19,7 +20,11 @@ public sealed class PauseTests
             await shard.WriteAsync(old, "k", $"old {round}");
 
             old.Process.Send(UnixSignal.Stop);
-            await shard.WriteAsync(others[round % 2], "k", $"new {round}");
+            byte[] value = Encoding.UTF8.GetBytes($"new {round}");
+            // Follows no redirect: a request to the paused node would wait for the client's timeout.
+            await Wait.UntilAsync("another node acknowledges a write", async () =>
+                (await Task.WhenAll(others.Select(node => shard.Client.SendAsync(HttpMethod.Post, node.Key("k"), value))))
+                .Any(answer => answer.Status == 200));
             // Sent while the node is paused, so that it sees these requests first.
             Task<Answer>[] reads = [.. Enumerable.Range(0, ReadsAtOnce).Select(_ => patient.SendAsync(HttpMethod.Get, old.Key("k")))];
             old.Process.Send(UnixSignal.Continue);

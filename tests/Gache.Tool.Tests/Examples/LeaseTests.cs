@@ -8,6 +8,7 @@ using Xunit;
 namespace Gache.Tool.Tests.Examples;
 
 /// <summary>Checks the lease of <c>examples/</c> with a clock that jumps, as after a machine wakes up.</summary>
+[Trait("starts", "nodes")]
 public sealed class LeaseTests
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromMinutes(10);

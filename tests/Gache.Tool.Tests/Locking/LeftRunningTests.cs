@@ -4,6 +4,7 @@ using Xunit;
 namespace Gache.Tool.Tests.Locking;
 
 /// <summary>Checks processes that a command leaves running when it ends. The lock waits for them, but not for daemons.</summary>
+[Trait("starts", "nodes")]
 public sealed class LeftRunningTests
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);

@@ -3,6 +3,7 @@ using Xunit;
 namespace Gache.Tool.Tests.Locking;
 
 /// <summary>Checks <c>./gache lock</c> in a terminal. The command owns the terminal, and all keys work as without a lock.</summary>
+[Trait("starts", "nodes")]
 public sealed class TerminalTests
 {
     [Fact]

@@ -6,6 +6,7 @@ using Xunit;
 namespace Gache.Tool.Tests.Playground;
 
 /// <summary>Runs real processes: the tool and the server of this build.</summary>
+[Trait("starts", "nodes")]
 public sealed class PlaygroundTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

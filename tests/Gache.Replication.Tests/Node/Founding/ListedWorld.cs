@@ -177,7 +177,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
         for (; span > TimeSpan.Zero; span -= Step)
         {
             Time.Advance(Step);
-            await Task.Delay(1, TestContext.Current.CancellationToken); // gives the nodes' own threads some real time; a test that needs their work must wait for it
+            await PauseAsync(); // gives the nodes' own threads some real time; a test that needs their work must wait for it
             await AnsweredAsync();
         }
     }
@@ -189,7 +189,15 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
 
     private async Task AnsweredAsync()
     {
-        while (Volatile.Read(ref asking) > 0) await Task.Delay(1, TestContext.Current.CancellationToken);
+        while (Volatile.Read(ref asking) > 0) await PauseAsync();
+    }
+
+    /// <summary>Pauses for a millisecond. <c>Task.Delay</c> waits for the kernel's next tick, which takes up to ten times as long.</summary>
+    private static async Task PauseAsync()
+    {
+        TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
+        Thread.Sleep(1);
+        await Task.Yield(); // work that waits for this thread of the pool goes first
     }
 
     private ShardNode? At(int from, string address)
