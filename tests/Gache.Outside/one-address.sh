@@ -43,21 +43,22 @@ for name in a b; do far "$tool" lock $name --server $at $as -- true; done
 far "$bench" bench $at $as --only PGet --keys 50 -c 2 --seconds 1 --warm-up 0 --json /dev/stdout >figures
 grep '"redirected": 0' figures
 far "$server" backup /dev/stdout --at $at $as | "$server" backup --verify /dev/stdin 2>&1 | grep 'is whole'
-cluster upgrade --yes
+eventually cluster upgrade --yes
 if [ "$shards" = 2 ]; then cluster move 0-1 --to 127.0.0.1:8004 --yes; fi
 
 if [ -n "$key" ]; then
     far "$tool" access add ann --admin --at $at $as >ann.curl
     in_force() { far "$tool" access add ann --admin --at $at --as ann.curl 2>&1 | grep "in force at $nodes of $nodes"; }
     eventually in_force
-    far "$server" backup whole --at $at --as ann.curl
+    eventually far "$server" backup whole --at $at --as ann.curl
     "$tool" key new other.key
     sed s/cluster.ca/other.ca/ ann.curl >wrong.curl
+    refuses() { far "$@" 2>&1 | tee said | grep 'certificate was refused' || ! cat said; } # a handshake may time out first
     for login in wrong.curl other.key; do
-        far "$tool" cluster show --at $at --as $login 2>&1 | grep 'certificate was refused'
-        far "$tool" lock a --wait 0 --server $at --as $login -- true 2>&1 | grep 'certificate was refused'
-        far "$server" backup none --at $at --as $login 2>&1 | grep 'certificate was refused'
-        far "$bench" bench $at --as $login 2>&1 | grep 'certificate was refused'
+        eventually refuses "$tool" cluster show --at $at --as $login
+        eventually refuses "$tool" lock a --wait 0 --server $at --as $login -- true
+        eventually refuses "$server" backup none --at $at --as $login
+        eventually refuses "$bench" bench $at --as $login
     done
     "$tool" key rotate cluster.key
     eventually far "$tool" key show cluster.key --at $at
