@@ -71,7 +71,7 @@ public sealed partial class KeyValueStore : IDisposable
     }
 
     /// <summary>The native memory that is allocated and not yet freed, in bytes.</summary>
-    internal long NativeBytes => ledger.SlabBytes + ledger.ValueBytes;
+    internal long NativeBytes => ledger.SlabBytes + ledger.Values.Bytes;
 
     /// <summary>Returns the sum of the checksums of a slot's records: its keys and the answers that are kept for repeats.</summary>
     /// <param name="slot">0 to 16,383.</param>
@@ -93,6 +93,7 @@ public sealed partial class KeyValueStore : IDisposable
     {
         MoveTo(index);
         Invariant.Holds(Command.TryParse(command, out CommandView view), $"entry {index} of {command.Length} bytes is not a command");
+        if (ledger.Values.IsFragmented) ledger.Values.Compact(table); // first, while no code holds the address of a value
         time.Apply(view.StoreTimeMilliseconds);
         if (due.NextAt <= time.Applied) DeleteWhatIsOver(view.Kind == CommandKind.Time ? DeletedByATime : DeletedBesideACommand);
 

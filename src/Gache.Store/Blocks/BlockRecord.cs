@@ -53,7 +53,11 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
 
     public ulong Revision => Unsafe.ReadUnaligned<ulong>(at + sizeof(ushort));
 
-    public LargeBytes Large => new(Unsafe.ReadUnaligned<nint>(at + TailOffset));
+    public LargeBytes Large
+    {
+        get => new(Unsafe.ReadUnaligned<nint>(at + TailOffset));
+        set => Unsafe.WriteUnaligned(at + TailOffset, value.Address);
+    }
 
     /// <summary>The value, inside or outside the block.</summary>
     public ReadOnlySpan<byte> Value => IsLarge ? Large.Bytes : Tail;

@@ -1,9 +1,9 @@
 using System.IO.Hashing;
-using System.Runtime.InteropServices;
 
 namespace Gache.Store.Memory;
 
-/// <summary>A large value in native memory of its own: checksum, reference count, length, bytes. A record holds its address.</summary>
+/// <summary>A large value in native memory of its own: head, bytes, key. A record holds its address.</summary>
+/// <remarks>The key leads back to the record when <see cref="ValueHeap"/> moves the value.</remarks>
 internal readonly unsafe struct LargeBytes(nint address)
 {
     private const int HeadBytes = 32;
@@ -19,16 +19,37 @@ internal readonly unsafe struct LargeBytes(nint address)
 
     public Span<byte> Bytes => new((byte*)Address + HeadBytes, At->Length);
 
-    /// <summary>Returns the memory that a value of this length needs, in bytes.</summary>
+    /// <summary>The tree of the value's record.</summary>
+    public int Tree => At->Tree;
+
+    /// <summary>The key of the value's record.</summary>
+    public Span<byte> Key => new((byte*)Address + HeadBytes + At->Length, At->KeyLength);
+
+    /// <summary>The memory of head, bytes and key together, in bytes.</summary>
+    public int Size => HeadBytes + At->Length + At->KeyLength;
+
+    /// <summary>The distance from the beginning of the value's slab, in bytes. It is undefined for a value that is in no slab.</summary>
+    public int SlabOffset
+    {
+        get => At->SlabOffset;
+        set => At->SlabOffset = value;
+    }
+
+    public bool HasOneReference => Volatile.Read(ref At->References) == 1;
+
+    /// <summary>Returns the memory that a value of this length needs without its key, in bytes.</summary>
     public static long SizeOf(int length) => HeadBytes + (long)length;
 
     /// <summary>Allocates memory for a value. The caller has the only reference, writes the bytes and then calls <see cref="Seal"/>.</summary>
-    public static LargeBytes Allocate(int length, NativeLedger ledger)
+    public static LargeBytes Allocate(int tree, ReadOnlySpan<byte> key, int length, NativeLedger ledger)
     {
-        var made = new LargeBytes((nint)NativeMemory.Alloc((nuint)SizeOf(length)));
+        LargeBytes made = ledger.Values.Allocate(HeadBytes + length + key.Length);
         made.At->References = 1;
         made.At->Length = length;
-        ledger.AddValue(SizeOf(length));
+        made.At->Tree = (ushort)tree;
+        made.At->KeyLength = (ushort)key.Length;
+        key.CopyTo(made.Key);
+        ledger.AddValue(made.Size);
         return made;
     }
 
@@ -41,8 +62,17 @@ internal readonly unsafe struct LargeBytes(nint address)
     public void Release(NativeLedger ledger)
     {
         if (Interlocked.Decrement(ref At->References) != 0) return;
-        ledger.AddValue(-SizeOf(At->Length));
-        NativeMemory.Free((void*)Address);
+        ledger.AddValue(-Size);
+        ledger.Values.Free(this);
+    }
+
+    /// <summary>Copies the value to another place of its size, and passes its only reference there.</summary>
+    public void MoveTo(LargeBytes place)
+    {
+        int slabOffset = place.SlabOffset;
+        Buffer.MemoryCopy(At, place.At, Size, Size);
+        place.SlabOffset = slabOffset;
+        At->References = 0;
     }
 
     private struct Head
@@ -50,5 +80,8 @@ internal readonly unsafe struct LargeBytes(nint address)
         public UInt128 Checksum;
         public int References;
         public int Length;
+        public int SlabOffset;
+        public ushort Tree;
+        public ushort KeyLength;
     }
 }

@@ -6,6 +6,9 @@ internal sealed class NativeLedger
     private long slabBytes;
     private long valueBytes;
 
+    /// <summary>Allocates the large values.</summary>
+    public ValueHeap Values { get; } = new();
+
     /// <summary>The memory of slabs, which hold the blocks, in bytes.</summary>
     public long SlabBytes => Interlocked.Read(ref slabBytes);
 

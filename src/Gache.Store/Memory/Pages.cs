@@ -12,6 +12,7 @@ internal static unsafe partial class Pages
 
     private const int ProtectionReadWrite = 0x1 | 0x2;
     private const int PrivateAnonymous = 0x02 | 0x20;
+    private const int AdviseDiscard = 4;
     private const int AdviseHuge = 14;
     private const int Alignment = 64;
 
@@ -47,6 +48,14 @@ internal static unsafe partial class Pages
     {
         if (!OperatingSystem.IsLinux()) NativeMemory.AlignedFree(address);
         else if (Unmap((nint)address, (nuint)bytes) != 0) throw new Win32Exception(Marshal.GetLastPInvokeError());
+    }
+
+    /// <summary>Returns the whole pages within an area to the system. The area stays allocated, and its content is lost.</summary>
+    public static void Discard(byte* address, int bytes)
+    {
+        nint mask = Environment.SystemPageSize - 1;
+        nint first = ((nint)address + mask) & ~mask, end = ((nint)address + bytes) & ~mask;
+        if (OperatingSystem.IsLinux() && end > first) _ = Advise(first, (nuint)(end - first), AdviseDiscard); // if it fails, they stay
     }
 
     [LibraryImport("libc", EntryPoint = "mmap", SetLastError = true)]

@@ -8,7 +8,7 @@ using Gache.Store.Time;
 namespace Gache.Store.Slots;
 
 /// <summary>All records of the shard, by tree (<see cref="Trees"/>). It also keeps the count and the checksum of each tree.</summary>
-internal sealed class SlotTable(NativeLedger ledger)
+internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 {
     /// <summary>The memory of an empty table, in bytes: a root, a checksum and a count for each tree, and the slots' states.</summary>
     public const long EmptyBytes = Trees.Count * (8L + 16 + 8) + SlotOwnership.Bytes;
@@ -50,7 +50,7 @@ internal sealed class SlotTable(NativeLedger ledger)
     {
         if (key.Length + value.Length <= BlockRecord.InlineBytesMax) return Set(slot, new RecordDraft(key, 0, revision, value, due));
 
-        LargeBytes large = LargeBytes.Allocate(value.Length, ledger);
+        LargeBytes large = LargeBytes.Allocate(slot, key, value.Length, ledger);
         value.CopyTo(large.Bytes);
         large.Seal();
         return Set(slot, key, revision, large, due);
@@ -128,6 +128,17 @@ internal sealed class SlotTable(NativeLedger ledger)
             first.CopyTo(key);
             Remove(tree, key[..first.Length]);
         }
+    }
+
+    /// <inheritdoc/>
+    public bool Holds(LargeBytes value) =>
+        Blocks.TryFind(value.Tree, value.Key, out BlockRecord record) && record.IsLarge && record.Large.Address == value.Address;
+
+    /// <inheritdoc/>
+    public void Repoint(LargeBytes copy)
+    {
+        Blocks.TryFind(copy.Tree, copy.Key, out BlockRecord record);
+        record.Large = copy;
     }
 
     /// <summary>Removes all records and frees their memory.</summary>

@@ -84,7 +84,7 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
         lastKeyLength = keyLength;
         if (keyLength + (int)valueLength > BlockRecord.InlineBytesMax)
         {
-            unfinished = LargeBytes.Allocate((int)valueLength, ledger).Address;
+            unfinished = LargeBytes.Allocate(slot, key, (int)valueLength, ledger).Address;
             unfinishedRead = 0;
             ContinueValue(reader.ReadBytes(Math.Min((int)valueLength, reader.Remaining)));
             return;

@@ -59,6 +59,58 @@ public sealed class LargeValueTests
     }
 
     [Fact]
+    public void Memory_follows_the_data_when_the_sizes_of_values_change()
+    {
+        const int Full = 16 << 20;
+        using var store = new KeyValueStore();
+        var random = new Random(1);
+        var kept = new List<(byte[] Key, int Length, int Seed)>();
+        int number = 0;
+        foreach (int length in (int[])[2_500, 7_000, 30_000, 40_000, 900_000, 2_100])
+        {
+            var written = new List<(byte[] Key, int Length, int Seed)>();
+            for (; store.Bytes < Full; number++)
+            {
+                written.Add((BitConverter.GetBytes(number), length, number));
+                store.Set(written[^1].Key, StoreDriver.Value(length, number));
+            }
+
+            Assert.InRange(store.NativeBytes, store.ContentBytes, (Full * 9 / 8) + (6 << 20));
+            foreach ((byte[] Key, int Length, int Seed) one in written)
+            {
+                if (random.Next(8) == 0) kept.Add(one);
+                else store.Delete(one.Key);
+            }
+        }
+
+        Assert.All(kept, one => Assert.True(store.Get(one.Key).AsSpan().SequenceEqual(StoreDriver.Value(one.Length, one.Seed))));
+        store.Dispose();
+        Assert.Equal(0, store.NativeBytes);
+    }
+
+    [Fact]
+    public void Values_that_readers_hold_stay_in_place_while_their_neighbours_move()
+    {
+        using var store = new KeyValueStore();
+        var pinned = new List<(LargeValue Value, int Seed)>();
+        for (int i = 0; i < 2_000; i++)
+        {
+            store.Set(BitConverter.GetBytes(i), StoreDriver.Value(3_000, i));
+            if (i % 35 == 0 && store.TryGet(BitConverter.GetBytes(i), out ValueRef value)) pinned.Add((value.Pin(), i));
+        }
+
+        for (int i = 0; i < 2_000; i++)
+            if (i % 10 != 0) store.Delete(BitConverter.GetBytes(i));
+        for (int i = 2_000; i < 4_000; i++) store.Set(BitConverter.GetBytes(i), StoreDriver.Value(3_000, i));
+
+        Assert.All(pinned, one => Assert.True(one.Value.Memory.Span.SequenceEqual(StoreDriver.Value(3_000, one.Seed))));
+        for (int i = 0; i < 4_000; i += 10) Assert.True(store.Get(BitConverter.GetBytes(i)).AsSpan().SequenceEqual(StoreDriver.Value(3_000, i)));
+        pinned.ForEach(static one => one.Value.Release());
+        store.Dispose();
+        Assert.Equal(0, store.NativeBytes);
+    }
+
+    [Fact]
     public void A_small_value_cannot_be_pinned()
     {
         using var store = new KeyValueStore();
