@@ -15,6 +15,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} hears no leader"
           description: "Its /readyz names the members that cannot be reached. Without a majority there are no writes."
+      - alert: GacheLeaderServesNobody
+        expr: gache_server_leader_serves == 0 and gache_server_has_leader == 1
+        for: 10s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has a leader that carries out no writes"
+          description: "Its /readyz says why. No other member could do better, or the leader would have handed over."
       - alert: GacheMayNotServe
         expr: gache_server_may_serve == 0
         for: 1m

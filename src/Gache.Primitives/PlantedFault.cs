@@ -23,6 +23,15 @@ public enum PlantedFault
     /// <summary>A leader changes the voters before it has committed an entry of its own term (breaks thesis §4.1, as corrected in 2015).</summary>
     VotersChangedBeforeOwnEntry,
 
+    /// <summary>A leader sends unanswered entries again with each heartbeat, and so floods a slow link.</summary>
+    UnansweredEntriesRepeated,
+
+    /// <summary>A leader leads on, although another voter would be much faster.</summary>
+    SlowLeaderStays,
+
+    /// <summary>A slow leader hands over, although the other voters are as slow.</summary>
+    EquallySlowHeirTaken,
+
     /// <summary>A read is confirmed by a heartbeat round that was sent before the read arrived (breaks P6).</summary>
     ReadConfirmedByEarlierRound,
 

@@ -91,8 +91,9 @@ public sealed partial class RaftCore
         if (HasConflict(message)) return;
         if (message.LogIndex < commitIndex)
         {
-            // An old or repeated message. The leader has the same committed entries (leader completeness).
-            AcceptUpTo(message, commitIndex);
+            // An old or repeated message. The leader has the same committed entries (leader completeness). After an empty one it still
+            // sends them, so that a leader from old copies of the folders is found out.
+            AcceptUpTo(message, message.Entries.IsEmpty ? message.LogIndex : commitIndex);
             return;
         }
 

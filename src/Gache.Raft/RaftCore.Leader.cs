@@ -33,6 +33,9 @@ public sealed partial class RaftCore
     /// <summary>True if this node leads, is not handing over leadership, and is below the limit of uncommitted bytes.</summary>
     public bool TakesProposals => role == Role.Leader && transferTarget.IsNone && uncommittedBytes < options.MaxUncommittedBytes;
 
+    /// <summary>The size of this leader's entries that are not committed, in bytes.</summary>
+    public long UncommittedBytes => uncommittedBytes;
+
     /// <summary>True while this node is handing over leadership.</summary>
     public bool IsTransferring => !transferTarget.IsNone;
 
@@ -99,12 +102,29 @@ public sealed partial class RaftCore
         return true;
     }
 
+    /// <summary>
+    /// Ends the leadership at once and asks a voter to stand, although it may lack uncommitted entries. Then this node stands in no
+    /// election for a while, because its longer log would win.
+    /// </summary>
+    /// <returns>False if this node does not lead, or if the other voters that it hears are no majority without it.</returns>
+    public bool Resign(NodeId heir)
+    {
+        if (role != Role.Leader) return false;
+        VoteResult others = Majority.Count(
+            configurations.Latest, node => followers.TryGetValue(node, out Progress? f) && f.SilentTicks < options.MaxElectionTicks);
+        if (others != VoteResult.Won) return false;
+        Send(new Message { Kind = MessageKind.TransferNow, From = id, To = heir, Term = term });
+        BecomeFollower(term, leader: default);
+        abstainTicks = options.AbstainTicks;
+        return true;
+    }
+
     /// <summary>Tells the core that a connection to this peer is open again. Messages in flight may be lost.</summary>
     public void PeerConnected(NodeId peer)
     {
         if (!followers.TryGetValue(peer, out Progress? progress)) return;
         if (progress.State != ProgressState.Probe) progress.BecomeProbe(); // a snapshot may also have been lost with the peer's process
-        progress.IsProbeOut = false;
+        (progress.IsProbeOut, progress.IsCheckDue) = (false, true);
         progress.PatienceTicks = 0; // another version may now run there
         Rouse();
         SendHeartbeat(progress);
@@ -229,16 +249,9 @@ public sealed partial class RaftCore
 
     private void TakeHeartbeatAnswer(Progress follower, Message message)
     {
-        follower.IsProbeOut = false;
         follower.ConfirmedRound = Math.Max(follower.ConfirmedRound, message.Round);
         follower.PatienceTicks = message.RestTicks;
-        if (follower.State == ProgressState.Replicate && follower.Match < log.LastIndex && follower.Match == follower.MatchAtHeartbeat)
-        {
-            if (follower.Next <= log.BaseIndex) follower.BecomeProbe(); // the log no longer has the missing entries, and unanswered messages may fill the window
-            else SendEntries(follower, default); // an empty append: the follower rejects it if something was lost
-        }
-
-        follower.MatchAtHeartbeat = follower.Match;
+        if (follower.IsCheckDue) CheckForLoss(follower);
         if (follower.State == ProgressState.Snapshot && message.Commit >= follower.SnapshotFloor)
         {
             // It has what it needs. Only the answer that said so was lost, or it knew no leader to answer.
@@ -247,6 +260,18 @@ public sealed partial class RaftCore
         }
 
         ConfirmReads();
+    }
+
+    /// <summary>Asks with an empty append whether entries were lost. On a slow link they are still under way.</summary>
+    private void CheckForLoss(Progress follower)
+    {
+        bool isUnanswered = follower.IsProbeOut
+            || (follower.State == ProgressState.Replicate && follower.Match < log.LastIndex && follower.Match == follower.MatchAtCheck);
+        (follower.IsCheckDue, follower.MatchAtCheck) = (false, follower.Match);
+        if (!isUnanswered) return;
+        bool isCompacted = follower.Next <= log.BaseIndex; // it needs a snapshot, and unanswered messages may fill the window
+        if (isCompacted || Planted.Is(PlantedFault.UnansweredEntriesRepeated)) follower.BecomeProbe();
+        else SendEntries(follower, default);
     }
 
     private void TakeRejection(Progress follower, Message message)
@@ -323,7 +348,7 @@ public sealed partial class RaftCore
         if (HasCommittedInTerm && !GathersReads && reads.TryBegin(commitIndex))
         {
             Rouse();
-            SendHeartbeats();
+            foreach (Progress follower in followers.Values) SendHeartbeat(follower);
             ConfirmReads(); // a lone voter needs no answers
         }
 
@@ -342,7 +367,11 @@ public sealed partial class RaftCore
 
     private void SendHeartbeats()
     {
-        foreach (Progress follower in followers.Values) SendHeartbeat(follower);
+        foreach (Progress follower in followers.Values)
+        {
+            follower.IsCheckDue = true;
+            SendHeartbeat(follower);
+        }
     }
 
     private void SendHeartbeat(Progress follower) => Send(new Message

@@ -89,6 +89,7 @@ public sealed partial class RaftCore
     private int electionTicks;  // since the timer was last reset; counts down while the term or vote is being written
     private int electionTimeoutTicks;
     private int silentTicks;    // since the leader was last heard
+    private int abstainTicks;   // until this node may stand again after it has resigned
     private bool hasMetLeader;  // in this process; until then the terms that it knows may be those of an old copy
 
     /// <summary>Creates a core that starts as a follower.</summary>
@@ -144,6 +145,9 @@ public sealed partial class RaftCore
 
     /// <summary>The last index in this node's stable storage.</summary>
     public ulong DurableIndex => durableIndex;
+
+    /// <summary>The number of the last write that <see cref="Drain"/> returned.</summary>
+    public ulong LastWrite => lastWrite;
 
     /// <summary>The number of the last write that is durable.</summary>
     public ulong DurableWrite => durableWrite;
@@ -212,7 +216,8 @@ public sealed partial class RaftCore
 
         electionTicks = AfterHardState == 0 ? electionTicks + 1 : Math.Max(electionTicks - 1, -options.MaxVoteDelayTicks); // see DESIGN.md, "Elections"
         silentTicks++;
-        if (electionTicks >= electionTimeoutTicks && MayStand) StartPreVote();
+        if (abstainTicks > 0) abstainTicks--;
+        else if (electionTicks >= electionTimeoutTicks && MayStand) StartPreVote();
     }
 
     /// <summary>Processes one message. Changes only this object: <see cref="Drain"/> returns what must follow.</summary>
@@ -361,6 +366,7 @@ public sealed partial class RaftCore
         Invariant.Holds(leader.IsNone || leader == from, $"{leader} and {from} both lead in term {term}");
         if (role != Role.Follower || leader.IsNone) BecomeFollower(term, from);
         hasMetLeader = true;
+        abstainTicks = 0;
         electionTicks = 0;
         silentTicks = 0;
         restTicks = 0;

@@ -21,6 +21,9 @@ public sealed record RaftOptions
     /// <summary>After a lost vote, the next attempt follows after 1 to this many ticks.</summary>
     public int MaxRetryTicks { get; init; } = 10;
 
+    /// <summary>A leader that resigned does not stand for this time, unless it hears a new leader.</summary>
+    public int AbstainTicks { get; init; } = 150;
+
     /// <summary>An election waits longer if it took this node long to write its vote: by that time, but at most by this many ticks.</summary>
     public int MaxVoteDelayTicks { get; init; } = 300;
 

@@ -22,8 +22,11 @@ internal static partial class Events
     [LoggerMessage(EventId = 107, Level = LogLevel.Information, Message = "learner {Learner} has caught up and becomes a voter")]
     public static partial void Promotes(this ILogger log, NodeId learner);
 
-    [LoggerMessage(EventId = 108, Level = LogLevel.Warning, Message = "the disk is slow: the oldest sync has run for {Ticks} ticks of 10 ms. This node hands leadership over")]
-    public static partial void HandsOverSlowDisk(this ILogger log, long ticks);
+    [LoggerMessage(EventId = 108, Level = LogLevel.Warning, Message = "this node is slow, and hands leadership over: {Why}")]
+    public static partial void HandsOverSlow(this ILogger log, string why);
+
+    [LoggerMessage(EventId = 160, Level = LogLevel.Warning, Message = "this node leads, but {Condition}")]
+    public static partial void CommitsNothing(this ILogger log, string condition);
 
     [LoggerMessage(EventId = 146, Level = LogLevel.Information, Message = "the shard may use commands of level {Level} from now on, because an operator wants it and all members know them. Earlier versions of gache cannot run its members any more")]
     public static partial void SwitchesLevel(this ILogger log, uint level);

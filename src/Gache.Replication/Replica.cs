@@ -7,6 +7,7 @@ using Gache.Raft.Membership;
 using Gache.Raft.Messages;
 using Gache.Replication.Apply;
 using Gache.Replication.Checksums;
+using Gache.Replication.Health;
 using Gache.Replication.History;
 using Gache.Replication.Membership;
 using Gache.Replication.Node;
@@ -74,6 +75,8 @@ public sealed class Replica : ITransportEvents
     private readonly SnapshotInstaller installer;
     private readonly MemberKeeper members;
     private readonly LeadershipTransfer transfer;
+    private readonly Stall stall;
+    private readonly SlowLeader slow;
     private readonly MemberRequests requests;
     private readonly LevelSwitch levels;
     private readonly QuietTime quiet;
@@ -110,6 +113,8 @@ public sealed class Replica : ITransportEvents
         members = new MemberKeeper(core, parts.Transport, parts.Identity, parts.Logger, Post, () => state.IsLoading ? new SlotSet() : store.ServedSlots(), () => levels!.OfLog());
         levels = new LevelSwitch(state, members);
         transfer = new LeadershipTransfer(state, writes, answers, waits);
+        stall = new Stall(state, reads.Freshness);
+        slow = new SlowLeader(state, stall, transfer, parts.Time);
         requests = new MemberRequests(state, members, transfer, levels);
 
         taker = new SnapshotTaker(parts.Snapshots, parts.Background, Post) { LastSizeBytes = parts.SnapshotBytes };
@@ -122,12 +127,13 @@ public sealed class Replica : ITransportEvents
         snapshots = new SnapshotSchedule(state, parts.Snapshots, taker, files, space, comparison);
         supply = new FollowerSupply(state, parts.Snapshots, sender, taker, files, comparison);
         snapshots.NowTaken = supply.SnapshotTaken;
+        snapshots.FirstNeeded = supply.FirstNeeded;
         installer = new SnapshotInstaller(state, parts.Snapshots, new SnapshotIntake(parts.Snapshots, parts.Background, parts.FreeDiskBytes, Post), taker, snapshots, comparison, History, parts.Transport);
 
         proposer = new WriteProposer(state, writes, answers, waits, space, levels, parts.Pacer);
         applier = new Applier(state, writes, proposer, answers, Stages, snapshots, comparison, space, parts.RememberAdopted);
         quiet = new QuietTime(state, expiry);
-        status = new StatusSource(state, members, limits, waits, reads, space, comparison, files);
+        status = new StatusSource(state, members, limits, waits, reads, space, comparison, files, stall, slow);
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);
@@ -602,7 +608,7 @@ public sealed class Replica : ITransportEvents
         members.Tick(now);
         state.RunDue();
         sender.Tick(now, core.Term, state.IsLeader);
-        transfer.LookAtSync();
+        slow.Tick();
         if (core.HasCommittedInTerm) reads.Freshness.Hear(core.CommitIndex);
         reads.Freshness.Tick(now);
         if (now / StatusEveryTicks == before / StatusEveryTicks) return;
@@ -631,6 +637,7 @@ public sealed class Replica : ITransportEvents
                 case SnapshotChunk chunk when !members.Own.IsMute: installer.Take(chunk); break;
                 case SnapshotChunkAnswer answer: sender.Take(answer, state.NowTick); break;
                 case LostDataNotice notice: Take(notice); break;
+                case SpeedTestMessage test when members.Own.NotServing is null: slow.Take(test, arrival.From); break;
             }
         }
     }
@@ -641,6 +648,7 @@ public sealed class Replica : ITransportEvents
         if (message.To != parts.Identity.Node || message.From != from) return;
         if (members.Own.IsMute || !members.Lost.MayBeHeard(message, order, state.NowTick)) return;
         if (message.Kind is MessageKind.Append or MessageKind.Heartbeat) state.Clock.Hear(message.Term, arrived.StoreTimeMilliseconds);
+        if (message.Kind == MessageKind.Heartbeat) stall.Hear(message.Term, arrived.Condition);
         bool isAnswer = message.Kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;
         if (isAnswer && state.IsLeader && message.Term == core.Term)
         {
@@ -777,6 +785,7 @@ public sealed class Replica : ITransportEvents
         }
 
         if (state.IsLeader) (outgoing.StoreTimeMilliseconds, outgoing.ShardCommitIndex) = (state.Clock.Now(), core.HasCommittedInTerm ? core.CommitIndex : 0);
+        outgoing.Condition = stall.Leader;
         if (members.Own.IsMute) outputs.Messages.Clear();
         foreach (Message message in outputs.Messages) outgoing.Add(message, core.DurableWrite);
         foreach (ConfirmedReads confirmed in outputs.Reads) reads.Confirm(confirmed);
@@ -815,7 +824,9 @@ public sealed class Replica : ITransportEvents
             parts.Changed();
         }
 
+        stall.Observe();
         ObserveLeadership();
+        slow.Observe();
         EndIfRemoved();
     }
 
@@ -846,6 +857,7 @@ public sealed class Replica : ITransportEvents
     private void TakeLeadership()
     {
         supply.StartLeading();
+        slow.StartLeading();
         waits.StartLeading();
         expiry.Restart();
         comparison.StartLeading();

@@ -21,6 +21,9 @@ public sealed class ReplicaCounters
     /// <summary>Times this node was elected.</summary>
     public long ElectionsWon { get; internal set; }
 
+    /// <summary>Times this node handed leadership over because it was slow.</summary>
+    public long SlowLeaderHandovers { get; internal set; }
+
     /// <summary>Changes of the leader that this node saw.</summary>
     public long LeaderChanges { get; internal set; }
 

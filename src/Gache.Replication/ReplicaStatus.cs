@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Replication.Health;
 
 namespace Gache.Replication;
 
@@ -87,6 +88,12 @@ public sealed record ReplicaStatus
 
     /// <summary>True if the leader was heard within one election timeout. For the leader itself: true if a quorum was heard.</summary>
     public required bool IsLeaderHeard { get; init; }
+
+    /// <summary>The leader's own view of its work. It means nothing unless <see cref="IsLeaderHeard"/>.</summary>
+    public LeaderCondition LeaderCondition { get; init; }
+
+    /// <summary>True if this replica has applied nothing for two seconds, although entries wait.</summary>
+    public bool IsStalled { get; init; }
 
     /// <summary>The members in the current configuration.</summary>
     public required IReadOnlyList<MemberStatus> Members { get; init; }

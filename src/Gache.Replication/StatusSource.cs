@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Membership;
 using Gache.Replication.Checksums;
+using Gache.Replication.Health;
 using Gache.Replication.Membership;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
@@ -15,7 +16,8 @@ namespace Gache.Replication;
 
 /// <summary>Describes a replica for others. Owned by the step.</summary>
 internal sealed class StatusSource(
-    StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space, StateComparison comparison, KeptFiles files)
+    StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space,
+    StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
 
@@ -55,6 +57,8 @@ internal sealed class StatusSource(
             Leader = core.Leader,
             LeaderApi = state.LeaderApi,
             IsLeaderHeard = core.IsLeaderHeard,
+            LeaderCondition = stall.Leader,
+            IsStalled = stall.IsStalled,
             Members = [.. configuration.Members.Select(Describe)],
             FirstIndex = core.FirstIndex,
             LastIndex = core.LastIndex,
@@ -136,6 +140,7 @@ internal sealed class StatusSource(
         foreach (string alarm in members.Own.Alarms.Concat(members.Lost.Alarms)) yield return alarm;
         if (state.IsStopping) yield return "the node is stopping";
         if (state.NoWrites is { } stopped) yield return stopped.Detail;
+        if (slow.Alarm is { } handedOver) yield return handedOver;
         foreach (FollowerStatus follower in core.Followers)
         {
             if (follower.SilentTicks < MissingTicks || core.Configuration.Find(follower.Node) is not { } member) continue;

@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Health;
 using Xunit;
 
 namespace Gache.Server.Tests;
@@ -24,6 +25,21 @@ public sealed class HealthTests
         Assert.Equal(
             (503, "joining; nobody answers\n"),
             await ReadyAsync(status => status with { Shard = default, Role = ReplicaRole.Outside, IsLeaderHeard = false, MayServe = false, Alarms = ["joining; nobody answers"] }));
+    }
+
+    [Theory]
+    [InlineData(ReplicaRole.Leader, LeaderCondition.WaitsForMajority, false, 503, "this node leads, but has carried out no write", "MTU")]
+    [InlineData(ReplicaRole.Follower, LeaderCondition.WaitsForDisk, false, 503, "the leader at n1:8000 has carried out no write", "disk")]
+    [InlineData(ReplicaRole.Follower, LeaderCondition.RefusesWrites, false, 200, "ready\nwarning: the leader at n1:8000", "refuses writes")]
+    [InlineData(ReplicaRole.Follower, LeaderCondition.Serves, true, 503, "behind by", "has applied none")]
+    public async Task It_says_when_the_leader_or_this_member_gets_nowhere(
+        ReplicaRole role, LeaderCondition condition, bool isStalled, int expected, string begin, string cause)
+    {
+        (int code, string text) = await ReadyAsync(
+            status => status with { Role = role, LeaderApi = "n1:8000", LeaderCondition = condition, IsStalled = isStalled });
+        Assert.Equal(expected, code);
+        Assert.StartsWith(begin, text, StringComparison.Ordinal);
+        Assert.Contains(cause, text, StringComparison.Ordinal);
     }
 
     [Fact]

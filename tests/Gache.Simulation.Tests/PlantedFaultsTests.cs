@@ -35,6 +35,8 @@ public class PlantedFaultsTests
             : fault == PlantedFault.FirstCallerJoined ? ShardSeedsTests.Options with { Planted = fault }
             : fault is PlantedFault.RecoveredSlotsTaken or PlantedFault.HandedToLostStays ? DisasterSeedsTests.Options with { Planted = fault }
             : fault is PlantedFault.RevokedTokenWorks or PlantedFault.RightsFromBeforePause ? AccessSeedsTests.Options with { Planted = fault }
+            : fault is >= PlantedFault.UnansweredEntriesRepeated and <= PlantedFault.EquallySlowHeirTaken
+            ? SickLeaderSeedsTests.Options with { Planted = fault }
             : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
             : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
         if (SeedVariables.One is ulong one)

@@ -28,7 +28,7 @@ internal sealed class Progress(NodeId node, ulong next, InflightWindow inflight)
 
     public ProgressState State { get; private set; } = ProgressState.Probe;
 
-    /// <summary>True while a probe has no answer. The answer to a heartbeat allows the next probe.</summary>
+    /// <summary>True while a probe has no answer. The leader sends no more entries until it has one.</summary>
     public bool IsProbeOut { get; set; }
 
     /// <summary>True while older entries are being read from disk for this follower.</summary>
@@ -51,8 +51,11 @@ internal sealed class Progress(NodeId node, ulong next, InflightWindow inflight)
     /// <summary>The latest read round that the follower confirmed.</summary>
     public ulong ConfirmedRound { get; set; }
 
-    /// <summary><see cref="Match"/> at the last heartbeat answer. If it has not grown since although entries are missing, a message was lost.</summary>
-    public ulong MatchAtHeartbeat { get; set; }
+    /// <summary>True if the next answer to a heartbeat leads to a check for lost messages. Read rounds do not set this.</summary>
+    public bool IsCheckDue { get; set; }
+
+    /// <summary><see cref="Match"/> at the last such check. If it has not grown since, a message may be lost.</summary>
+    public ulong MatchAtCheck { get; set; }
 
     public void BecomeProbe()
     {

@@ -7,21 +7,23 @@ using Gache.Replication.Waiting;
 
 namespace Gache.Replication.Membership;
 
-/// <summary>Hands leadership over: because an operator wants it, because the node stops, or because its disk hangs. Owned by the step.</summary>
+/// <summary>Hands leadership over, because an operator wants it, or because the node stops or is slow. Owned by the step.</summary>
 internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Answers answers, ConditionWaits waits)
 {
     private const long WishTicks = 100;
-    private const long SlowSyncTicks = 100;
+    private const long OwnWishTicks = 300; // the queue takes no more writes than a slow leader can commit in this time
 
     private readonly RaftCore core = state.Core;
     private readonly HashSet<NodeId> formerHeirs = []; // who got the leadership since this node began to stop: if one gives it back, it is stopping as well
     private bool isHandingOver;
     private Wish? wish;
-    private (ulong Write, long SinceTick) oldestSync;
 
     /// <summary>True while new writes wait instead of being proposed. Writes that are proposed already commit first, because after a change of
     /// leaders their result would be unknown to the clients. The waiting writes are then sent to the next leader.</summary>
     public bool HoldsProposals => (isHandingOver || wish is not null) && !state.IsStopping && HasHeir;
+
+    /// <summary>True while this node hands leadership over, or would do so if it led.</summary>
+    public bool IsUnderWay => wish is not null || isHandingOver || core.IsTransferring;
 
     private bool HasHeir => core.IsTransferring || core.Followers.Any(IsHeir);
 
@@ -39,7 +41,7 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
         bool isVoter = to.IsNone || core.Configuration.IsVoter(to);
         MemberAnswer? refused =
             to == state.Identity.Node ? MemberAnswer.Done($"node {to} leads already")
-            : wish is not null || isHandingOver || core.IsTransferring ? MemberAnswer.ChangeUnderWay
+            : IsUnderWay ? MemberAnswer.ChangeUnderWay
             : !isVoter && core.Configuration.Find(to) is null ? MemberAnswer.No(MemberRefusal.UnknownNode, $"node {to} is not a member of shard {state.Identity.Shard}")
             : !isVoter ? MemberAnswer.No(MemberRefusal.NoVoter, $"node {to} cannot lead, because it does not vote yet. It becomes a voter by itself when it has caught up")
             : core.Configuration.Voters.Length == 1 ? MemberAnswer.No(MemberRefusal.LastVoter, $"shard {state.Identity.Shard} has no other voter that could lead")
@@ -49,7 +51,10 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
         else answer.SetResult(refused);
     }
 
-    /// <summary>Continues a transfer that an operator wants. Called in every step.</summary>
+    /// <summary>Starts a transfer that this node wants, because it is slow. If its writes do not commit in time, it resigns.</summary>
+    public void Begin(NodeId to) => wish = new Wish(to, state.NowTick + OwnWishTicks, answer: null);
+
+    /// <summary>Continues a transfer that was begun. Called in every step.</summary>
     public void Continue()
     {
         if (wish is not { } now) return;
@@ -59,6 +64,7 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
         }
         else if (state.NowTick >= now.UntilTick || (now.IsBegun && !core.IsTransferring))
         {
+            if (now.Answer is null) core.Resign(now.To);
             End(MemberAnswer.Not(Refusals.NoHeir));
         }
         else if (!now.IsBegun && writes.Proposed.Count == 0)
@@ -70,8 +76,7 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
     /// <summary>Answers the operator who waits for a transfer.</summary>
     public void End(MemberAnswer how)
     {
-        if (wish is not { } ended) return;
-        answers.AfterStep(() => ended.Answer.SetResult(how)); // after the step, when the status shows who leads now
+        if (wish?.Answer is { } answer) answers.AfterStep(() => answer.SetResult(how)); // then the status shows who leads now
         wish = null;
     }
 
@@ -97,19 +102,6 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
         bool isDone = isNow && (!state.IsLeader || !core.IsTransferring);
         if (isDone || state.NowTick >= untilTick || state.HasEnded) done.TrySetResult();
         else state.AtNextTick(() => HandOverWhenIdle(done, untilTick, isIdle));
-    }
-
-    /// <summary>Hands leadership over if a sync hangs here, and not at the others. Heartbeats need no disk, so no other member would notice.</summary>
-    public void LookAtSync()
-    {
-        if (!core.IsWriting || core.DurableWrite != oldestSync.Write)
-        {
-            oldestSync = (core.DurableWrite, state.NowTick);
-            return;
-        }
-
-        long ticks = state.Since(oldestSync.SinceTick);
-        if (state.IsLeader && ticks >= SlowSyncTicks && core.CommitIndex == core.LastIndex && core.TransferLeadership()) state.Logger.HandsOverSlowDisk(ticks);
     }
 
     private bool IsHeir(FollowerStatus follower) =>
@@ -139,14 +131,14 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
         state.AtNextTick(() => KeepHandingOver(done, untilTick));
     }
 
-    /// <summary>A transfer that an operator wants.</summary>
-    private sealed class Wish(NodeId to, long untilTick, TaskCompletionSource<MemberAnswer> answer)
+    /// <summary>A transfer that was begun. It has an answer if an operator wants it.</summary>
+    private sealed class Wish(NodeId to, long untilTick, TaskCompletionSource<MemberAnswer>? answer)
     {
         public NodeId To => to;
 
         public long UntilTick => untilTick;
 
-        public TaskCompletionSource<MemberAnswer> Answer => answer;
+        public TaskCompletionSource<MemberAnswer>? Answer => answer;
 
         public bool IsBegun { get; set; }
     }

@@ -17,6 +17,7 @@ internal sealed class FollowerSupply
     private const long RefusedTicks = 200; // each try costs a window of pieces
     private const long OvertakenTicks = 3_000; // a follower that has a whole snapshot needs no other, unless the log now begins after it
     private const long UnconfirmedAfterTicks = 200;
+    private const long GoneAfterTicks = 1_000;
 
     private readonly StepState state;
     private readonly SnapshotFolder snapshots;
@@ -26,6 +27,7 @@ internal sealed class FollowerSupply
     private readonly StateComparison comparison;
     private readonly RaftCore core;
     private readonly Dictionary<NodeId, long> retries = []; // when to try again, for each follower
+    private readonly Dictionary<NodeId, ulong> sentSnapshots = []; // the index of the last one in this term, for each follower
     private readonly List<Fetch> unreadable = []; // entries that followers wait for and that cannot be read: only the next snapshot has them
     private (ulong Index, long SinceTick) lastCommit;
     private long leadingSinceTick;
@@ -43,7 +45,19 @@ internal sealed class FollowerSupply
     }
 
     /// <summary>Starts to supply followers, because this node leads.</summary>
-    public void StartLeading() => leadingSinceTick = state.NowTick;
+    public void StartLeading()
+    {
+        leadingSinceTick = state.NowTick;
+        sentSnapshots.Clear();
+    }
+
+    /// <summary>Returns the first index in the log that a live follower still needs, perhaps after the snapshot that it receives.</summary>
+    public ulong FirstNeeded() => core.Followers
+        .Where(follower => follower.SilentTicks < GoneAfterTicks)
+        .Select(follower => Math.Max(follower.Match, sentSnapshots.GetValueOrDefault(follower.Node)) + 1)
+        .Where(index => index >= core.FirstIndex)
+        .DefaultIfEmpty(ulong.MaxValue)
+        .Min();
 
     /// <summary>Checks whether followers need a snapshot at any index. That is so if they wait for entries that cannot be read, and nothing leads to a fixed
     /// index, because no other follower is alive.</summary>
@@ -133,6 +147,7 @@ internal sealed class FollowerSupply
             return;
         }
 
+        sentSnapshots[follower] = snapshot.Index;
         state.Counters.SnapshotsSent++;
         state.Logger.SendsSnapshot(snapshot.Index, taker.LastSizeBytes, follower);
         sender.Start(follower, snapshot, term, state.NowTick);

@@ -4,36 +4,38 @@ namespace Gache.Replication.Snapshots;
 /// <param name="sampleEvery">A sample is taken at multiples of this index.</param>
 internal sealed class KeptEntries(ulong sampleEvery)
 {
-    private const int MaxSamples = 4_096;
+    private const int MaxSamples = 65_536;
 
     private readonly Queue<(ulong Index, long Bytes)> samples = new();
     private long bytes;
+    private ulong keepFrom;
 
     public void Add(ulong index, int entryBytes)
     {
         bytes += entryBytes;
         if (index % sampleEvery != 0) return;
         samples.Enqueue((index, bytes));
-        if (samples.Count > MaxSamples) samples.Dequeue();
+        if (samples.Count > MaxSamples) keepFrom = samples.Dequeue().Index + 1;
     }
 
     public void Restart()
     {
         samples.Clear();
-        bytes = 0;
+        (bytes, keepFrom) = (0, 0);
     }
 
-    /// <summary>Returns the first index to keep, so that at least <paramref name="keptBytes"/> of the latest entries stay. Returns null if all
-    /// entries must stay.</summary>
-    public ulong? KeepFrom(long keptBytes)
+    /// <summary>Returns the first index to keep, or 0 if all entries must stay. It is never lower than the one before.</summary>
+    /// <param name="leastBytes">At least this many bytes of the latest entries stay.</param>
+    /// <param name="needed">The entries from this index on stay, too.</param>
+    /// <param name="mostBytes">They stay only as far as this many bytes reach back.</param>
+    public ulong KeepFrom(long leastBytes, ulong needed, long mostBytes)
     {
-        ulong? from = null;
-        while (samples.TryPeek(out (ulong Index, long Bytes) first) && bytes - first.Bytes >= keptBytes)
+        while (samples.TryPeek(out (ulong Index, long Bytes) first))
         {
-            from = first.Index + 1;
-            samples.Dequeue();
+            if (bytes - first.Bytes < (first.Index < needed ? leastBytes : mostBytes)) break;
+            keepFrom = samples.Dequeue().Index + 1;
         }
 
-        return from;
+        return keepFrom;
     }
 }

@@ -58,6 +58,9 @@ internal sealed class SnapshotSchedule
     /// <summary>Called when a new snapshot is whole and synced.</summary>
     public Action NowTaken { get; set; } = static () => { };
 
+    /// <summary>Returns the first index that a member needs from this log to catch up.</summary>
+    public Func<ulong> FirstNeeded { get; set; } = static () => ulong.MaxValue;
+
     /// <summary>True if time entries should lead to the next fixed index, because a snapshot waits for it, here or at another member.</summary>
     public bool WantsFixedIndex => isDue || isFixedIndexDue;
 
@@ -188,6 +191,12 @@ internal sealed class SnapshotSchedule
     // A member that starts again with a large state must find the entries of that time in others' logs. Else it needs a whole snapshot.
     private long KeptBeforeBytes => Math.Max(options.KeptBeforeSnapshotBytes, taker.LastSizeBytes / 8);
 
+    /// <summary>Returns how many bytes of log are kept at most for a member that catches up. If its link is faster than the writes, less
+    /// than a snapshot's size is written while it receives one. The disk must have room for the log to grow on.</summary>
+    private long MostKeptBytes() => space.SpareBytes > 4 * LeastAfterBytes
+        ? Math.Max(KeptBeforeBytes, 2 * (taker.LastSizeBytes + LeastAfterBytes))
+        : KeptBeforeBytes;
+
     /// <summary>Returns how many bytes of log may follow a snapshot before the next one is due. Each member has a length of its own. So they do not
     /// all take a snapshot at once, and a majority is free to answer.</summary>
     private long AfterBytes()
@@ -217,7 +226,7 @@ internal sealed class SnapshotSchedule
         isOldToDelete = true;
 
         // The log reaches back to the previous snapshot, which is kept in case this one cannot be read. Without the log in between it would be useless.
-        ulong forFollowers = kept.KeepFrom(KeptBeforeBytes) ?? core.FirstIndex;
+        ulong forFollowers = Math.Max(kept.KeepFrom(KeptBeforeBytes, FirstNeeded(), MostKeptBytes()), core.FirstIndex);
         releaseBefore = space.IsOwnLow ? mark.Index + 1 : Math.Min(forFollowers, Math.Min(durableMark, mark.Index) + 1);
         core.SnapshotTaken(mark, releaseBefore);
         NowTaken();

@@ -5,11 +5,13 @@ using Gache.Replication.Transport;
 namespace Gache.Replication.Snapshots;
 
 /// <summary>Sends snapshot files to followers that are too far behind. It sends a window of chunks before it needs an answer.</summary>
+/// <remarks>A chunk without an answer may only be slow. So window and timeout follow the answers, and little is ever sent twice.</remarks>
 internal sealed class SnapshotSender(SnapshotFolder folder, IBackground background, ITransport transport, Action<Action> post, NodeId self)
 {
     private const int ChunkBytes = 256 << 10;
-    private const int WindowBytes = 8 * ChunkBytes;
-    private const long ResendAfterTicks = 100;
+    private const int MaxWindowBytes = 8 * ChunkBytes;
+    private const long MinTimeoutTicks = 100;
+    private const long MaxTimeoutTicks = 800;
     private const long GiveUpAfterTicks = 1_000;
 
     private readonly Dictionary<NodeId, Transfer> transfers = [];
@@ -23,7 +25,7 @@ internal sealed class SnapshotSender(SnapshotFolder folder, IBackground backgrou
     /// <summary>Starts a transfer.</summary>
     public void Start(NodeId follower, SnapshotFile file, ulong term, long tick)
     {
-        var transfer = new Transfer(follower, file, term) { ProgressTick = tick, ResendTick = tick + ResendAfterTicks };
+        var transfer = new Transfer(follower, file, term) { ProgressTick = tick, ResendTick = tick + MinTimeoutTicks };
         transfers[follower] = transfer;
         Pump(transfer);
     }
@@ -40,7 +42,13 @@ internal sealed class SnapshotSender(SnapshotFolder folder, IBackground backgrou
 
         if (answer.NextOffset == 0) (transfer.Acknowledged, transfer.Sent) = (0, 0); // the follower started over
         if (answer.NextOffset < transfer.Acknowledged) return;
-        if (answer.NextOffset > transfer.Acknowledged) (transfer.ProgressTick, transfer.ResendTick) = (tick, tick + ResendAfterTicks);
+        if (answer.NextOffset > transfer.Acknowledged)
+        {
+            transfer.ResendTick = tick + Math.Clamp(4 * (tick - transfer.ProgressTick), MinTimeoutTicks, MaxTimeoutTicks);
+            transfer.ProgressTick = tick;
+            transfer.WindowBytes = Math.Min(transfer.WindowBytes + ChunkBytes, MaxWindowBytes);
+        }
+
         transfer.Acknowledged = answer.NextOffset;
         transfer.Sent = Math.Max(transfer.Sent, answer.NextOffset);
         Pump(transfer);
@@ -59,7 +67,8 @@ internal sealed class SnapshotSender(SnapshotFolder folder, IBackground backgrou
             }
 
             if (tick < transfer.ResendTick) continue;
-            transfer.ResendTick = tick + ResendAfterTicks;
+            transfer.ResendTick = tick + (2 * (tick - transfer.ProgressTick));
+            transfer.WindowBytes = ChunkBytes;
             transfer.Sent = transfer.Acknowledged;
             Pump(transfer);
         }
@@ -82,7 +91,7 @@ internal sealed class SnapshotSender(SnapshotFolder folder, IBackground backgrou
     {
         if (transfer.IsReading) return;
         long from = transfer.Sent;
-        long to = transfer.Acknowledged + WindowBytes;
+        long to = transfer.Acknowledged + transfer.WindowBytes;
         if (from >= to || (transfer.Length != 0 && from >= transfer.Length)) return;
         transfer.IsReading = true;
         background.Run(() => ReadAndSend(transfer, from, to));
@@ -140,6 +149,8 @@ internal sealed class SnapshotSender(SnapshotFolder folder, IBackground backgrou
         public long Sent { get; set; }
 
         public long Acknowledged { get; set; }
+
+        public int WindowBytes { get; set; } = ChunkBytes;
 
         public long ProgressTick { get; set; }
 

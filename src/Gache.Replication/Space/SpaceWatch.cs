@@ -30,6 +30,9 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The free space of this node's disk, in bytes.</summary>
     public long FreeBytes { get; private set; }
 
+    /// <summary>The part of <see cref="FreeBytes"/> that neither the log's reserve nor the next snapshot needs.</summary>
+    public long SpareBytes { get; private set; }
+
     /// <summary>True if the disk of some voter is nearly full.</summary>
     public bool IsLow { get; private set; }
 
@@ -74,9 +77,9 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     {
         bytesSinceLook = 0;
         FreeBytes = freeDiskBytes();
-        long spareBytes = FreeBytes - options.ReservedDiskBytes - NextSnapshotBytes;
-        IsOwnLow = spareBytes < 0;
-        if (!state.IsLoading) history.Fit(spareBytes); // otherwise the background thread owns the store and its history
+        SpareBytes = FreeBytes - options.ReservedDiskBytes - NextSnapshotBytes;
+        IsOwnLow = SpareBytes < 0;
+        if (!state.IsLoading) history.Fit(SpareBytes); // otherwise the background thread owns the store and its history
         long logBytes = options.ReservedDiskBytes / 2;
         bool takesTheLogs = FreeBytes < logBytes && FreeBytes + taker.FilledBytes >= logBytes && !state.Log.HasNextSegment;
         if (takesTheLogs) taker.Abandon(NoRoomBesideTheLog); // the log's next segment comes first: without it the node ends

@@ -4,8 +4,8 @@ namespace Gache.Replication.Transport;
 
 /// <summary>Carries messages between the members of one shard, over TCP or in the simulation.</summary>
 /// <remarks>
-/// Sending never blocks. A message may be lost or late; the core repairs that. Appends with entries and snapshot chunks use the bulk connection, and
-/// everything else the control connection, so that large values never delay a heartbeat.
+/// Sending never blocks. A message may be lost or late; the core repairs that. Messages that may be large use a connection of their own
+/// (<see cref="PeerMessage.IsBulk"/>), so that they never delay a heartbeat.
 /// </remarks>
 public interface ITransport : IDisposable
 {

@@ -1,4 +1,5 @@
 using Gache.Raft.Messages;
+using Gache.Replication.Health;
 
 namespace Gache.Replication.Transport;
 
@@ -15,6 +16,9 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
 
     /// <summary>The shard's commit index that a leader's messages carry; 0 until the leader has committed an entry in its term.</summary>
     public ulong ShardCommitIndex { get; set; }
+
+    /// <summary>The condition that a leader's heartbeats carry.</summary>
+    public LeaderCondition Condition { get; set; }
 
     /// <summary>The report that a follower's answers carry.</summary>
     public MemberReport Report { get; set; }
@@ -62,6 +66,7 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
             To = message.To, Message = message,
             StoreTimeMilliseconds = isFromLeader ? StoreTimeMilliseconds : 0,
             ShardCommitIndex = isFromLeader ? ShardCommitIndex : 0,
+            Condition = message.Kind == MessageKind.Heartbeat ? Condition : default,
             Report = isAnswer ? Report : default,
         });
     }

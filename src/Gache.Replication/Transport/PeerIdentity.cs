@@ -18,6 +18,9 @@ public sealed record PeerIdentity(NodeId Node, ShardId Shard, ClusterId Cluster,
     /// </summary>
     public uint FeatureLevel { get; init; } = FeatureLevels.Latest;
 
+    /// <summary>False for a node of an earlier version. It would close the connection at a <see cref="SpeedTestMessage"/>.</summary>
+    public bool KnowsSpeedTests { get; init; } = true;
+
     /// <summary>Returns why these two nodes must not talk, in words that name both; null if nothing prevents it.</summary>
     /// <param name="other">The node at the other end.</param>
     /// <param name="expected">The node that one side wanted to meet at the address of <paramref name="other"/>; none if it accepts any.</param>

@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Raft.Messages;
+using Gache.Replication.Health;
 
 namespace Gache.Replication.Transport;
 
@@ -8,6 +9,10 @@ public abstract record PeerMessage
 {
     /// <summary>The receiver.</summary>
     public required NodeId To { get; init; }
+
+    /// <summary>True if the message uses the bulk connection. An empty append does, because it must not overtake earlier entries.</summary>
+    public bool IsBulk =>
+        this is SnapshotChunk or CoreMessage { Message.Kind: MessageKind.Append } or SpeedTestMessage { Kind: SpeedTestKind.Probe };
 }
 
 /// <summary>A message of the consensus core, together with what the replicas tell each other.</summary>
@@ -24,6 +29,9 @@ public sealed record CoreMessage : PeerMessage
     /// leader that does not know it yet.
     /// </summary>
     public ulong ShardCommitIndex { get; init; }
+
+    /// <summary>The leader's own view of its work; set in its heartbeats.</summary>
+    public LeaderCondition Condition { get; init; }
 
     /// <summary>The report of a follower; set in its answers.</summary>
     public MemberReport Report { get; init; }
@@ -108,4 +116,39 @@ public sealed record LostDataNotice : PeerMessage
 
     /// <summary>The API addresses of members at which to rejoin.</summary>
     public required IReadOnlyList<string> ApiAddresses { get; init; }
+}
+
+/// <summary>The four messages of a speed test, in their order. The test finds out how fast a follower would be as the leader.</summary>
+public enum SpeedTestKind : byte
+{
+    /// <summary>A slow leader asks a follower for a test. It names its bytes under way, and its best time in this term.</summary>
+    Request = 1,
+
+    /// <summary>The follower sends padding to another voter, as it would send entries.</summary>
+    Probe = 2,
+
+    /// <summary>That voter confirms the probe, and names the time that its disk needs for a write.</summary>
+    Echo = 3,
+
+    /// <summary>The follower tells the leader how long it would need for a commit.</summary>
+    Result = 4,
+}
+
+/// <summary>A message of a speed test. It is not sent to nodes of versions that do not know it.</summary>
+public sealed record SpeedTestMessage : PeerMessage
+{
+    /// <summary>The most padding in one probe: 512 KiB.</summary>
+    public const int MaxProbeBytes = 512 * 1024;
+
+    /// <summary>The kind of the message. It says what <see cref="Bytes"/> and <see cref="Time"/> mean.</summary>
+    public required SpeedTestKind Kind { get; init; }
+
+    /// <summary>The number of a request or a probe. Its answer repeats it.</summary>
+    public required ulong Number { get; init; }
+
+    /// <summary>A size in bytes, not negative. A probe has this much padding, at most <see cref="MaxProbeBytes"/>.</summary>
+    public long Bytes { get; init; }
+
+    /// <summary>A duration, not negative.</summary>
+    public TimeSpan Time { get; init; }
 }

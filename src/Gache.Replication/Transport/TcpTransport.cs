@@ -1,6 +1,5 @@
 using System.Net;
 using Gache.Primitives;
-using Gache.Raft.Messages;
 using Gache.Replication.Transport.Inbound;
 using Gache.Replication.Transport.Outbound;
 using Gache.Replication.Transport.Peers;
@@ -58,7 +57,7 @@ public sealed class TcpTransport : ITransport
     public void Send(PeerMessage message)
     {
         if (links?.Find(message.To) is not { } peer) environment.Counters.Dropped(1);
-        else (IsBulk(message) ? peer.Bulk : peer.Control).Send(message);
+        else (message.IsBulk ? peer.Bulk : peer.Control).Send(message);
     }
 
     /// <inheritdoc/>
@@ -109,7 +108,4 @@ public sealed class TcpTransport : ITransport
         processes?.CloseQuietly(_ => true, "the transport is disposed");
         environment.Threads.Join(Deadline.In(environment.Time, TransportTimes.Stop));
     }
-
-    private static bool IsBulk(PeerMessage message) =>
-        message is SnapshotChunk or CoreMessage { Message: { Kind: MessageKind.Append, Entries.Length: > 0 } };
 }

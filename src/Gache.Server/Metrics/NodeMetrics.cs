@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using Gache.Cluster.Calls;
 using Gache.Log;
 using Gache.Replication;
+using Gache.Replication.Health;
 using Gache.Replication.Node;
 using Gache.Replication.Transport;
 
@@ -50,12 +51,16 @@ internal sealed class NodeMetrics
     private void AddServer()
     {
         Gauge("gache.server.has_leader", "1 if a leader was heard within one election timeout", status => status.IsLeaderHeard ? 1 : 0);
+        Gauge("gache.server.leader_serves", "0 without a leader, and while it carries out no writes or refuses all; /readyz says why",
+            status => status is { IsLeaderHeard: true, LeaderCondition: LeaderCondition.Serves } ? 1 : 0);
         Gauge("gache.server.is_leader", "1 if this node leads its shard", status => status.Role == ReplicaRole.Leader ? 1 : 0);
         Gauge("gache.server.is_learner", "1 if this node follows its shard without a vote", status => status.Role == ReplicaRole.Learner ? 1 : 0);
         Gauge("gache.server.may_serve", "0 while this node may not answer key requests", status => status.MayServe ? 1 : 0);
         Gauge("gache.server.alarms", "warnings that an operator should look at, as in /readyz", status => status.Alarms.Count);
         Counter("gache.server.leader_changes_seen", "changes of the leader seen here", counters => counters.LeaderChanges);
         Counter("gache.server.elections_won", "times this node was elected", counters => counters.ElectionsWon);
+        Counter("gache.server.slow_leader_handovers", "times this node handed leadership over because it was slow",
+            counters => counters.SlowLeaderHandovers);
         Counter("gache.server.proposals", "commands proposed here as leader", counters => counters.Proposals);
         Counter("gache.server.entries_applied", "entries applied", counters => counters.Applied);
         Counter("gache.server.reads", "reads served, of both levels", counters => counters.Reads);

@@ -12,11 +12,14 @@ public sealed class DiskSpeed(SeededRandom random)
     /// <summary>How much longer a sync may take; zero for a healthy disk.</summary>
     public TimeSpan Slowness { get; set; }
 
+    /// <summary>How much longer every sync takes; zero for a healthy disk.</summary>
+    public TimeSpan SyncDelay { get; set; }
+
     /// <summary>Draws the time until a write has reached the page cache.</summary>
     public TimeSpan DrawWrite() => random.Between(LeastWrite, MostWrite);
 
     /// <summary>Draws the time until a sync returns.</summary>
-    public TimeSpan DrawSync() => random.Between(LeastSync, MostSync) + random.Between(TimeSpan.Zero, Slowness);
+    public TimeSpan DrawSync() => SyncDelay + random.Between(LeastSync, MostSync) + random.Between(TimeSpan.Zero, Slowness);
 
     /// <summary>Draws the time until a piece of background work is done.</summary>
     public TimeSpan DrawBackground() => random.Between(LeastWrite, MostBackground) + random.Between(TimeSpan.Zero, Slowness);

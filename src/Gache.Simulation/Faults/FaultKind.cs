@@ -65,4 +65,13 @@ public enum FaultKind
 
     /// <summary>Another machine joins.</summary>
     Join,
+
+    /// <summary>A machine's large messages are lost, and its small ones arrive.</summary>
+    LargeLoss,
+
+    /// <summary>A machine's link has little bandwidth and a long delay.</summary>
+    SlowLink,
+
+    /// <summary>Every sync of a disk is slow, but none hangs.</summary>
+    SlowSyncs,
 }

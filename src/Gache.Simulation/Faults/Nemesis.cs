@@ -43,6 +43,7 @@ internal sealed class Nemesis
     private readonly SeededRandom random;
     private readonly List<FaultKind> kinds;
     private readonly TimeSpan meanGap;
+    private readonly Sickness sickness;
     private readonly Dictionary<FaultKind, int> counts = [];
     private MessageKind? awaited; // the kind of message at which a fault will happen
     private SlotPhase? awaitedPhase; // the change of a slot at which a fault will happen
@@ -61,6 +62,7 @@ internal sealed class Nemesis
         while (kinds.Count < 3);
         if (faults is not null) kinds = [.. faults];
         meanGap = random.Between(TimeSpan.FromSeconds(0.5), TimeSpan.FromSeconds(8));
+        sickness = new Sickness(world, random.Fork(), isJudged: faults is not null && faults.All(Sickness.Kinds.Contains));
     }
 
     /// <summary>How often each kind happened.</summary>
@@ -80,6 +82,7 @@ internal sealed class Nemesis
         world.Trace?.Add("nemesis", "all is healed");
         world.Network.Lines.Heal();
         world.Network.Conditions = NetworkConditions.Healed;
+        sickness.Heal();
         foreach (Machine machine in world.Machines)
         {
             machine.Speed.Slowness = TimeSpan.Zero;
@@ -97,11 +100,13 @@ internal sealed class Nemesis
         (awaited, awaitedPhase) = (null, null);
         world.Network.Lines.Heal();
         world.Network.Conditions = NetworkConditions.Calm;
+        sickness.Heal();
     }
 
     /// <summary>Called when a node sends a message.</summary>
     public void Sent(Machine sender, Message message)
     {
+        sickness.Sent(sender, message);
         if (awaited != message.Kind || isStopped) return;
         awaited = null;
         world.Scheduler.After(random.Between(TimeSpan.Zero, MostAfterMessage), () =>
@@ -193,6 +198,8 @@ internal sealed class Nemesis
                 victim.Speed.Slowness = Short(TimeSpan.FromSeconds(3));
                 world.Scheduler.After(Short(MostCut), () => victim.Speed.Slowness = TimeSpan.Zero);
                 return true;
+            case FaultKind.LargeLoss or FaultKind.SlowLink or FaultKind.SlowSyncs:
+                return sickness.TryBegin(kind, victim);
             case FaultKind.DiskError or FaultKind.DiskFull when isRunning:
                 FileOperation operation = random.Pick([FileOperation.Write, FileOperation.Sync, FileOperation.Sync, FileOperation.Create]);
                 int error = kind == FaultKind.DiskFull && operation != FileOperation.Sync ? ErrorNumbers.NoSpace : ErrorNumbers.InputOutput;
@@ -300,6 +307,7 @@ internal sealed class Nemesis
         if (!victim.Shard.Machines.Exists(m => m.IsLeader && victim.OldCopy.Configuration.Find(m.Folder!.Node) is not null)) return false;
         quietUntil = world.Scheduler.Now + Quiet;
         world.Network.Conditions = NetworkConditions.Calm;
+        sickness.Heal();
         victim.LosePower();
         victim.PutBackCopy();
         victim.Start();

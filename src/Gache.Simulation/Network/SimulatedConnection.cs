@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Replication.Transport;
+using Gache.Replication.Transport.Wire;
 using Gache.Simulation.Clock;
 
 namespace Gache.Simulation.Network;
@@ -33,15 +34,15 @@ internal sealed class SimulatedConnection
     public NodeId PeerOf(SimulatedTransport own) => own == dialler.Transport ? accepter.Id : dialler.Id;
 
     /// <summary>Sends a message from one end to the other.</summary>
-    public void Send(SimulatedTransport from, PeerMessage message, bool isBulk)
+    public void Send(SimulatedTransport from, PeerMessage message)
     {
         End sender = from == dialler.Transport ? dialler : accepter;
         End receiver = from == dialler.Transport ? accepter : dialler;
         NetworkConditions conditions = network.Conditions;
         network.SentCount++;
         if (conditions.Loss > 0 && network.Random.Chance(conditions.Loss)) return;
-        Carry(sender, receiver, message, isBulk);
-        if (conditions.Duplication > 0 && network.Random.Chance(conditions.Duplication)) Carry(sender, receiver, message, isBulk);
+        Carry(sender, receiver, message);
+        if (conditions.Duplication > 0 && network.Random.Chance(conditions.Duplication)) Carry(sender, receiver, message);
     }
 
     /// <summary>Ends the connection. Each process that is still alive notices that after some time.</summary>
@@ -55,13 +56,28 @@ internal sealed class SimulatedConnection
         TellEnded(accepter, dialler);
     }
 
-    private void Carry(End sender, End receiver, PeerMessage message, bool isBulk)
+    private void Carry(End sender, End receiver, PeerMessage message)
     {
         TimeSpan latency = network.Conditions.DrawLatency(network.Random);
         long at = network.Scheduler.NowTicks + latency.Ticks;
-        if (network.Conditions.KeepsOrder)
+        Link? from = network.Links.GetValueOrDefault(sender.Transport.Address);
+        Link? to = network.Links.GetValueOrDefault(receiver.Transport.Address);
+        if ((from ?? to) is { } link)
         {
-            ref long last = ref isBulk ? ref sender.LastBulkArrival : ref sender.LastControlArrival;
+            int bytes = PeerFrame.SizeOf(message);
+            if (bytes > from?.MostSentBytes || bytes > to?.MostReceivedBytes) return;
+            at += link.Delay.Ticks;
+            if (message.IsBulk && link.BytesPerSecond > 0)
+            {
+                long now = network.Scheduler.NowTicks;
+                sender.BusyUntil = Math.Max(sender.BusyUntil, now) + (bytes * TimeSpan.TicksPerSecond / link.BytesPerSecond);
+                at += sender.BusyUntil - now;
+            }
+        }
+
+        if (network.Conditions.KeepsOrder || (from ?? to) is not null)
+        {
+            ref long last = ref message.IsBulk ? ref sender.LastBulkArrival : ref sender.LastControlArrival;
             last = at = Math.Max(at, last);
         }
 
@@ -96,6 +112,7 @@ internal sealed class SimulatedConnection
     {
         public long LastControlArrival;
         public long LastBulkArrival;
+        public long BusyUntil; // when the bulk connection has sent all that waits for its bandwidth
 
         public SimulatedTransport Transport => transport;
 

@@ -34,6 +34,9 @@ public sealed class SimulatedNetwork
     /// <summary>Which machines can reach each other.</summary>
     public Lines Lines { get; } = new();
 
+    /// <summary>The links that have limits, by the address of their machine.</summary>
+    public Dictionary<string, Link> Links { get; } = [];
+
     /// <summary>The number of messages that were sent.</summary>
     public long SentCount { get; internal set; }
 

@@ -66,10 +66,8 @@ public sealed class SimulatedTransport : ITransport
         if (isDisposed || Find(message.To) is not SimulatedConnection connection) return;
 
         // The sender may reuse the message's memory after this call, as with a transport that encodes here. So copy it.
-        bool isBulk = message is SnapshotChunk;
         if (message is CoreMessage { Message.Entries.Length: > 0 } core)
         {
-            isBulk = true;
             message = core with { Message = core.Message with { Entries = core.Message.Entries.ToArray() } };
         }
         else if (message is SnapshotChunk chunk)
@@ -77,7 +75,7 @@ public sealed class SimulatedTransport : ITransport
             message = chunk with { Bytes = chunk.Bytes.ToArray() };
         }
 
-        connection.Send(this, message, isBulk);
+        connection.Send(this, message);
     }
 
     /// <inheritdoc/>

@@ -66,6 +66,7 @@ public sealed class CompactedLogTests
         Compact(leader, at: last, term: 2);
         Assert.Empty(leader.SnapshotsWanted);
         leader.Step(Server.HeartbeatAnswer(3, term: 2));
+        leader.Tick(Server.Options.HeartbeatTicks);
         leader.Step(Server.HeartbeatAnswer(3, term: 2)); // no progress since then
         Assert.Equal([Server.Id(3)], leader.SnapshotsWanted);
     }

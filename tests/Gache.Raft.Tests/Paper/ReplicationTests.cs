@@ -139,7 +139,7 @@ public sealed class ReplicationTests
         Assert.Equal(5ul, leader.Core.FindFollower(Server.Id(2))!.Value.Match);
     }
 
-    /// <summary>Paper §5.3, first paragraph. The leader retries with each heartbeat and never gives up.</summary>
+    /// <summary>Paper §5.3, first paragraph. The leader asks with each heartbeat, and sends missing entries again.</summary>
     [Fact]
     public void If_packets_are_lost_the_leader_retries_indefinitely()
     {
@@ -147,10 +147,16 @@ public sealed class ReplicationTests
         for (int round = 0; round < 200; round++)
         {
             leader.Clear();
+            leader.Tick(Server.Options.HeartbeatTicks);
             leader.Step(Server.HeartbeatAnswer(2, term: 2));
-            Message again = Assert.Single(leader.SentOf(MessageKind.Append), m => m.To == Server.Id(2));
-            Assert.Equal(2ul, Assert.Single(again.Entries.ToArray()).Index);
+            leader.Step(Server.HeartbeatAnswer(2, term: 2)); // as for a read round
+            Message question = Assert.Single(leader.SentOf(MessageKind.Append), m => m.To == Server.Id(2));
+            Assert.Equal((1ul, 0), (question.LogIndex, question.Entries.Length));
         }
+
+        leader.Clear();
+        leader.Step(Server.AppendAnswer(2, term: 2, 1));
+        Assert.Equal(2ul, Assert.Single(Assert.Single(leader.SentOf(MessageKind.Append)).Entries.ToArray()).Index);
     }
 
     /// <summary>

@@ -180,7 +180,7 @@ internal sealed class Schedule
 
     private void Transfer()
     {
-        if (PickLeader() is { } node) group.Do(node, core => core.TransferLeadership());
+        if (PickLeader() is { } node) group.Do(node, core => _ = core.TransferLeadership() || core.Resign(core.Configuration.Voters[0]));
     }
 
     private void TakeSnapshot()

@@ -66,6 +66,7 @@ internal sealed class Storyteller
             case "change": Change(NodeOf(words[0]), words[1], words[2]); break;
             case "read": Read(NodeOf(words[0])); break;
             case "transfer": Transfer(NodeOf(words[0]), words[1..]); break;
+            case "resign": Resign(NodeOf(words[0]), NodeOf(words[2])); break; // resign 1 for 2
             case "snapshot": Group.TakeSnapshot(NodeOf(words[0]), int.Parse(words[2], CultureInfo.InvariantCulture)); break; // snapshot 1 keep 2
             case "tick": Tick(words); break;
             case "run": Run(int.Parse(words[0], CultureInfo.InvariantCulture)); break;
@@ -174,6 +175,11 @@ internal sealed class Storyteller
         Group.Do(node, core => isBegun = core.TransferLeadership(words.Length > 1 ? Group.IdOf(int.Parse(words[1], CultureInfo.InvariantCulture)) : default));
         if (!isBegun) printed.Add($"{node.Number} refuses to transfer");
     }
+
+    private void Resign(GroupNode node, GroupNode heir) => Group.Do(node, core =>
+    {
+        if (!core.Resign(Group.IdOf(heir.Number))) printed.Add($"{node.Number} refuses to resign");
+    });
 
     private void Tick(string[] words)
     {

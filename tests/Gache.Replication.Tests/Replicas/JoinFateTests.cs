@@ -13,7 +13,7 @@ public sealed class JoinFateTests
     {
         using Room room = Room.OfVoters(3);
         Seat leader = room.Leader;
-        room.Loses = (from, _, message) => from == leader && message is CoreMessage { Message.Kind: MessageKind.Append };
+        room.Loses = (_, _, message) => message.IsBulk; // of all members, or the leader would hand over
 
         Task<JoinAnswer> inTheLog = room.AddSeat().AskToJoin(leader);
         Task<JoinAnswer> behindIt = room.AddSeat().AskToJoin(leader);

@@ -14,6 +14,7 @@ public sealed class MovedMembersTests
         Seat leader = room.Leader, moved = room.Seats.First(seat => !seat.Leads);
         string old = moved.RaftAddress;
         moved.Kill();
+        room.Tick(1_000); // until it has not been heard lately
         moved.RaftAddress = "elsewhere:7000";
         moved.Start();
         Assert.Contains("may still start there", room.Answered(leader.Replica.JoinAsync(Request(moved))).Detail, StringComparison.Ordinal);

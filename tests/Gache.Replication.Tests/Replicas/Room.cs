@@ -24,7 +24,9 @@ internal sealed class Room : IDisposable
     };
 
     private readonly Queue<(Seat From, ulong Nonce, PeerMessage Message)> onTheWay = new();
+    private readonly PriorityQueue<(Seat From, ulong Nonce, PeerMessage Message), (TimeSpan At, long Order)> delayed = new();
     private ulong nonces;
+    private long posted;
 
     public Random Random { get; private init; } = new(1);
 
@@ -34,6 +36,9 @@ internal sealed class Room : IDisposable
 
     /// <summary>Whether the network loses a message.</summary>
     public Func<Seat, Seat, PeerMessage, bool> Loses { get; set; } = static (_, _, _) => false;
+
+    /// <summary>How long a message of this sender is on its way.</summary>
+    public Func<Seat, PeerMessage, TimeSpan> Delay { get; set; } = static (_, _) => TimeSpan.Zero;
 
     /// <summary>Processes that only answer when their address is probed.</summary>
     public List<PeerIdentity> Strangers { get; } = [];
@@ -123,6 +128,7 @@ internal sealed class Room : IDisposable
         {
             more = false;
             foreach (Seat seat in Seats) more |= seat.IsUp && seat.Work();
+            while (delayed.TryPeek(out _, out (TimeSpan At, long) due) && due.At <= Time.Now) onTheWay.Enqueue(delayed.Dequeue());
             while (onTheWay.TryDequeue(out (Seat From, ulong Nonce, PeerMessage Message) next))
             {
                 more = true;
@@ -160,7 +166,10 @@ internal sealed class Room : IDisposable
     public void Post(Seat from, ulong nonce, PeerMessage message)
     {
         Sent(from, message);
-        if (from.IsUp && from.Identity.Nonce == nonce) onTheWay.Enqueue((from, nonce, message));
+        if (!from.IsUp || from.Identity.Nonce != nonce) return;
+        TimeSpan delay = Delay(from, message);
+        if (delay > TimeSpan.Zero) delayed.Enqueue((from, nonce, message), (Time.Now + delay, posted++));
+        else onTheWay.Enqueue((from, nonce, message));
     }
 
     public PeerIdentity? WhoIsAt(string raftAddress) =>

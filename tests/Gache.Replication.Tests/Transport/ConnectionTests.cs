@@ -17,6 +17,23 @@ public sealed class ConnectionTests
         Assert.Equal((a.Id, 1ul), (arrived.From, arrived.Order));
     });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Speed_tests_go_only_to_a_peer_whose_version_knows_them(bool knows)
+    {
+        using Peer a = new(1), b = new(2);
+        b.Transport.SetIdentity(b.Identity with { KnowsSpeedTests = knows });
+        a.Transport.SetPeers([b.Address]);
+        Peer.Until(() =>
+        {
+            a.Transport.Send(new SpeedTestMessage { To = b.Id, Kind = SpeedTestKind.Request, Number = 1 });
+            a.Transport.Send(a.Heartbeat(b.Id));
+            return b.Replica.Arrived.Count(arrived => arrived.Message is CoreMessage) >= 2;
+        }, "two heartbeats arrive, with the request between them if it is sent");
+        Assert.Equal(knows, b.Replica.Arrived.Any(arrived => arrived.Message is SpeedTestMessage));
+    }
+
     [Fact]
     public void Peer_that_was_restarted_is_connected_again_as_a_later_process()
     {

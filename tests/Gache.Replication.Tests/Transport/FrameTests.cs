@@ -2,6 +2,7 @@ using CsCheck;
 using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Messages;
+using Gache.Replication.Health;
 using Gache.Replication.Transport;
 using Gache.Replication.Transport.Wire;
 using Xunit;
@@ -15,7 +16,7 @@ public sealed class FrameTests
 
     [Fact]
     public void Every_message_reads_back_as_it_was_written() =>
-        Gen.OneOf(CoreMessages, Chunks, ChunkAnswers, Notices).List[1, 4].Sample(messages =>
+        Gen.OneOf(CoreMessages, Chunks, ChunkAnswers, Notices, SpeedTests).List[1, 4].Sample(messages =>
         {
             var writer = new ByteWriter();
             foreach (PeerMessage message in messages)
@@ -163,6 +164,10 @@ public sealed class FrameTests
         Gen.Select(Gen.ULong, Gen.ULong, Gen.Long[0, 1 << 29], Gen.Byte.Array[0, 600], (term, index, offset, bytes) =>
             (PeerMessage)(Chunk(offset, 0) with { Term = term, SnapshotIndex = index, SnapshotTerm = term / 2, Bytes = bytes }));
 
+    private static readonly Gen<PeerMessage> SpeedTests =
+        Gen.Select(Gen.Enum<SpeedTestKind>(), Gen.ULong, Gen.Long[0, 2_000], Gen.Long[0, long.MaxValue], (kind, number, bytes, ticks) =>
+            (PeerMessage)new SpeedTestMessage { To = To, Kind = kind, Number = number, Bytes = bytes, Time = new TimeSpan(ticks) });
+
     private static readonly Gen<MemberReport> Reports =
         Gen.Select(Gen.ULong, Gen.ULong, Gen.ULong, Gen.Long[0, long.MaxValue], Gen.Bool, (applied, index, sum, memory, isLow) =>
             new MemberReport(applied, index, new UInt128(sum, ~sum), memory, isLow));
@@ -178,6 +183,7 @@ public sealed class FrameTests
                 StoreTimeMilliseconds = numbers[7],
                 ShardCommitIndex = numbers[8],
                 Report = report,
+                Condition = (MessageKind)kind == MessageKind.Heartbeat ? (LeaderCondition)(numbers[2] % 4) : default,
                 Message = new Message
                 {
                     Kind = (MessageKind)kind,
@@ -185,7 +191,7 @@ public sealed class FrameTests
                     To = To,
                     Term = numbers[0],
                     LogIndex = numbers[1],
-                    LogTerm = numbers[2],
+                    LogTerm = (MessageKind)kind == MessageKind.Heartbeat ? 0 : numbers[2],
                     Commit = numbers[3],
                     HintIndex = numbers[4],
                     HintTerm = IsHeartbeat(kind) ? 0 : numbers[5],

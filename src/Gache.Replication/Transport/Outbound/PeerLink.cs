@@ -55,7 +55,9 @@ internal sealed class PeerLink
     /// <summary>Sends or queues a message. Drops it if the peer is not connected or the queue is full.</summary>
     public void Send(PeerMessage message)
     {
-        if (sender?.TrySend(message) is not true) environment.Counters.Dropped(1);
+        FrameSender? present = sender;
+        if (message is SpeedTestMessage && present is { Connection.Peer.KnowsSpeedTests: false }) return;
+        if (present?.TrySend(message) is not true) environment.Counters.Dropped(1);
     }
 
     /// <summary>Replaces the connection if the cluster's key has a newer pair, or if it carried too much. The new one is dialled before the present one closes, so the peer is never lost.</summary>

@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Messages;
+using Gache.Replication.Health;
 
 namespace Gache.Replication.Transport.Wire;
 
@@ -31,7 +32,7 @@ internal static class CoreMessageBody
             | (report.IsSpaceLow ? Bits.SpaceLow : Bits.None)));
         writer.WriteUInt64(message.Term);
         writer.WriteUInt64(message.LogIndex);
-        writer.WriteUInt64(message.LogTerm);
+        writer.WriteUInt64(message.Kind == MessageKind.Heartbeat ? (ulong)core.Condition : message.LogTerm); // earlier versions ignore it
         writer.WriteUInt64(message.Commit);
         writer.WriteUInt64(message.HintIndex);
         writer.WriteUInt64(IsHeartbeat(message.Kind) ? (ulong)message.RestTicks : message.HintTerm); // both share one place, for compatibility with earlier versions
@@ -55,6 +56,7 @@ internal static class CoreMessageBody
         ulong term = reader.ReadUInt64();
         ulong logIndex = reader.ReadUInt64();
         ulong logTerm = reader.ReadUInt64();
+        bool hasCondition = (MessageKind)kind == MessageKind.Heartbeat;
         ulong commit = reader.ReadUInt64();
         ulong hintIndex = reader.ReadUInt64();
         ulong hintTerm = reader.ReadUInt64();
@@ -78,7 +80,7 @@ internal static class CoreMessageBody
                 To = to,
                 Term = term,
                 LogIndex = logIndex,
-                LogTerm = logTerm,
+                LogTerm = hasCondition ? 0 : logTerm,
                 Commit = commit,
                 Entries = entries,
                 IsRejected = (bits & Bits.Rejected) != 0,
@@ -90,6 +92,7 @@ internal static class CoreMessageBody
             },
             StoreTimeMilliseconds = storeTime,
             ShardCommitIndex = shardCommit,
+            Condition = hasCondition ? (LeaderCondition)(byte)logTerm : LeaderCondition.Serves,
             Report = report,
         };
         return true;

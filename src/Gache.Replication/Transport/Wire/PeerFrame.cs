@@ -40,6 +40,7 @@ internal static class PeerFrame
         SnapshotChunk = 2,
         SnapshotChunkAnswer = 3,
         LostDataNotice = 4,
+        SpeedTest = 5,
     }
 
     /// <summary>Returns the number of bytes that <see cref="Write"/> will write for this message.</summary>
@@ -52,6 +53,7 @@ internal static class PeerFrame
             SnapshotChunk chunk => SnapshotBody.SizeOf(chunk),
             SnapshotChunkAnswer => SnapshotBody.AnswerSize,
             LostDataNotice notice => LostDataNoticeBody.SizeOf(notice),
+            SpeedTestMessage test => SpeedTestBody.SizeOf(test),
             _ => throw new InvariantBrokenException($"{message.GetType()} has no frame"),
         };
         Invariant.Holds(size <= MaxLength, $"a frame of {size} bytes would exceed {MaxLength}");
@@ -79,6 +81,10 @@ internal static class PeerFrame
             case LostDataNotice notice:
                 Begin(writer, FrameType.LostDataNotice);
                 LostDataNoticeBody.Write(writer, notice);
+                break;
+            case SpeedTestMessage test:
+                Begin(writer, FrameType.SpeedTest);
+                SpeedTestBody.Write(writer, test);
                 break;
             default:
                 throw new InvariantBrokenException($"{message.GetType()} has no frame");
@@ -120,7 +126,7 @@ internal static class PeerFrame
             return PeerFrameRead.Bad;
         }
 
-        if (type > (byte)FrameType.LostDataNotice)
+        if (type > (byte)FrameType.SpeedTest)
         {
             fault = $"a frame has the unknown type {type}";
             return PeerFrameRead.Bad;
@@ -145,6 +151,7 @@ internal static class PeerFrame
             case FrameType.SnapshotChunk: isWhole = SnapshotBody.TryRead(ref reader, from, to, out message); break;
             case FrameType.SnapshotChunkAnswer: isWhole = SnapshotBody.TryReadAnswer(ref reader, from, to, out message); break;
             case FrameType.LostDataNotice: isWhole = LostDataNoticeBody.TryRead(ref reader, from, to, out message); break;
+            case FrameType.SpeedTest: isWhole = SpeedTestBody.TryRead(ref reader, to, out message); break;
         }
 
         if (isWhole && reader.IsValid && reader.Remaining == 0) return message is null ? PeerFrameRead.KeepAlive : PeerFrameRead.Message;

@@ -77,6 +77,7 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         writer.WriteUInt64(identity.Nonce);
         writer.WriteText(identity.RaftAddress);
         writer.WriteText(identity.ApiAddress);
+        if (identity.KnowsSpeedTests) writer.WriteBoolean(true); // earlier versions end before this byte, and ignore it
     }
 
     internal static PeerIdentity? ReadIdentity(ref ByteReader reader, ushort maxVersion)
@@ -87,7 +88,12 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         ulong nonce = reader.ReadUInt64();
         ReadOnlySpan<byte> raftAddress = reader.ReadBlob();
         ReadOnlySpan<byte> apiAddress = reader.ReadBlob();
+        bool knowsSpeedTests = reader.Remaining > 0 && reader.ReadBoolean();
         if (!reader.IsValid || node.IsNone || raftAddress.Length > MaxAddressBytes || apiAddress.Length > MaxAddressBytes) return null;
-        return new PeerIdentity(node, shard, cluster, nonce, Encoding.UTF8.GetString(raftAddress), Encoding.UTF8.GetString(apiAddress)) { FeatureLevel = maxVersion };
+        return new PeerIdentity(node, shard, cluster, nonce, Encoding.UTF8.GetString(raftAddress), Encoding.UTF8.GetString(apiAddress))
+        {
+            FeatureLevel = maxVersion,
+            KnowsSpeedTests = knowsSpeedTests,
+        };
     }
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.Cluster;
 using Gache.Replication;
+using Gache.Replication.Health;
 
 namespace Gache.Server.Http.Health;
 
@@ -35,6 +36,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons, IReadOnlyList<st
         }
 
         if (!status.Shard.IsNone && !status.IsLeaderHeard) reasons.Add(LeaderWords(status));
+        if (status.LeaderCondition is LeaderCondition.WaitsForDisk or LeaderCondition.WaitsForMajority) reasons.Add(DescribeLeader(status));
         if (!status.Shard.IsNone && LagWords(status) is { } lag) reasons.Add(lag);
         if (isOfCluster && cluster?.Unassigned() is { Count: > 0 } unassigned) reasons.Add($"slots without owner: {unassigned}");
         else if (isOfCluster && cluster?.Unreachable() is { Count: > 0 } unreachable) reasons.Add($"slots whose owner has no leader: {unreachable}");
@@ -68,12 +70,22 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons, IReadOnlyList<st
         ulong behind = status.ShardCommitIndex - Math.Min(status.ShardCommitIndex, status.AppliedIndex);
         bool isSecondAgoApplied = status.AppliedIndex >= status.ShardCommitIndexSecondAgo; // false while that index is unknown
         if (behind > MaxLagEntries && !isSecondAgoApplied) return string.Create(CultureInfo.InvariantCulture, $"behind by {behind} entries");
-        return status.HasCaughtUp ? null : string.Create(CultureInfo.InvariantCulture, $"catching up since its start: behind by {behind} entries");
+        if (!status.HasCaughtUp)
+            return string.Create(CultureInfo.InvariantCulture, $"catching up since its start: behind by {behind} entries");
+        if (!status.IsStalled || status.Role == ReplicaRole.Leader) return null;
+        return string.Create(CultureInfo.InvariantCulture, $"behind by {behind} entries, and has applied none for 2 s. ")
+            + "Check the disk, and the network from the leader, also with large packets (MTU)";
     }
+
+    private static string DescribeLeader(ReplicaStatus status) => status.Role == ReplicaRole.Leader
+        ? $"this node leads, but {status.LeaderCondition.Describe()}"
+        : $"the leader at {status.LeaderApi} {status.LeaderCondition.Describe()}";
 
     private static List<string> WarningsOf(ReplicaStatus status)
     {
         List<string> warnings = status.MayServe ? [.. status.Alarms] : [];
+        if (status is { LeaderCondition: LeaderCondition.RefusesWrites, Role: not ReplicaRole.Leader })
+            warnings.Add(DescribeLeader(status));
         if (status.MaxStoreBytes > 0 && status.StoreBytes >= status.MaxStoreBytes / 100 * WarnMemoryPercent)
         {
             warnings.Add(string.Create(

@@ -1,0 +1,31 @@
+namespace Gache.Replication.Health;
+
+/// <summary>A leader's own view of its work. Its heartbeats carry these numbers, so they never change.</summary>
+public enum LeaderCondition : byte
+{
+    /// <summary>The leader knows of no fault. Leaders of earlier versions always say this.</summary>
+    Serves = 0,
+
+    /// <summary>Writes wait, and none was carried out for two seconds, because the leader's own disk does not finish a sync.</summary>
+    WaitsForDisk = 1,
+
+    /// <summary>Writes wait, and none was carried out for two seconds, because they do not reach the disks of a majority.</summary>
+    WaitsForMajority = 2,
+
+    /// <summary>The leader refuses all writes, for a reason that its alarms name.</summary>
+    RefusesWrites = 3,
+}
+
+/// <summary>Describes the conditions of a leader for operators.</summary>
+public static class LeaderConditions
+{
+    /// <summary>Returns what is wrong and what to check. The text follows a subject that names the leader.</summary>
+    public static string Describe(this LeaderCondition condition) => condition switch
+    {
+        LeaderCondition.Serves => "serves",
+        LeaderCondition.WaitsForDisk => "has carried out no write for 2 s, because its disk does not finish a sync. Check that disk",
+        LeaderCondition.WaitsForMajority => "has carried out no write for 2 s, because its entries do not reach the disks of a majority. "
+            + "Check its network, also with large packets (MTU), and the disks of the other members",
+        _ => "refuses writes. Its /readyz says why",
+    };
+}

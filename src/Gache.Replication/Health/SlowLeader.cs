@@ -1,0 +1,167 @@
+using System.Globalization;
+using Gache.Primitives;
+using Gache.Raft;
+using Gache.Replication.Membership;
+using Gache.Replication.Transport;
+
+namespace Gache.Replication.Health;
+
+/// <summary>Hands leadership over if another voter would be much faster. Owned by the step. See DESIGN.md, "A slow leader".</summary>
+internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfer transfer, TimeProvider time)
+{
+    private const long SecondTicks = 100;
+    private const long PauseTicks = 5 * SecondTicks; // after a test that found no faster voter
+    private const long RememberTicks = 600 * SecondTicks;
+    private const int MuchFaster = 4;
+    private const int WinsInARow = 3;
+
+    private static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan HangingSync = TimeSpan.FromSeconds(1);
+
+    private readonly RaftCore core = state.Core;
+    private readonly SpeedTester tester = new(state, time);
+    private readonly ProgressTimer commits = new(time);
+    private readonly Dictionary<NodeId, (ulong LastTest, int Count)> wins = [];
+    private (ulong Number, TimeSpan Time, ulong AppliedIndex, long Tick) test; // the last one, with what this leader measured for it
+    private TimeSpan bestTime = TimeSpan.MaxValue; // of one second of this term
+    private long nextSecondTick;
+    private HandOver? underWay;
+    private HandOver? last;
+
+    /// <summary>The warning for operators after this node has handed over, for ten minutes. Null otherwise.</summary>
+    public string? Alarm => last is null ? null : $"this node handed leadership over in the last ten minutes: {last.Why}";
+
+    /// <summary>Forgets earlier leaderships.</summary>
+    public void StartLeading()
+    {
+        commits.Restart();
+        ForgetTests();
+        (bestTime, nextSecondTick) = (TimeSpan.MaxValue, state.NowTick + SecondTicks);
+    }
+
+    /// <summary>Measures disk and commits. Called at the end of each step.</summary>
+    public void Observe()
+    {
+        tester.Observe();
+        if (state.IsLeader) commits.Observe(core.LastIndex, core.ApplyLimit, core.UncommittedBytes);
+    }
+
+    /// <summary>Does the work that is due by now.</summary>
+    public void Tick()
+    {
+        if (last is not null && state.Since(last.Tick) >= RememberTicks) last = null;
+        if (state.NowTick >= nextSecondTick)
+        {
+            nextSecondTick = state.NowTick + SecondTicks;
+            tester.BeginSecond();
+            if (state.IsLeader) TestIfSlow();
+        }
+
+        if (underWay is not null) Continue(underWay);
+        else if (state.IsLeader && !transfer.IsUnderWay && !Planted.Is(PlantedFault.SlowLeaderStays)) underWay = TryHandOver();
+    }
+
+    /// <summary>Handles a message of a speed test.</summary>
+    public void Take(SpeedTestMessage message, NodeId from)
+    {
+        switch (message.Kind)
+        {
+            case SpeedTestKind.Request when from == core.Leader: TakeRequest(message); break;
+            case SpeedTestKind.Probe: tester.Answer(message, from); break;
+            case SpeedTestKind.Echo: tester.Take(message, from); break;
+            case SpeedTestKind.Result when message.Number == test.Number: TakeResult(message.Time, from); break;
+        }
+    }
+
+    private static string InMilliseconds(TimeSpan span) => string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:F0} ms");
+
+    private static bool IsMuchFaster(TimeSpan time, TimeSpan than) => time <= than / MuchFaster;
+
+    private void TestIfSlow()
+    {
+        Timing? mean = commits.TakeMean();
+        if (mean?.Time < bestTime) bestTime = mean.Value.Time;
+        if (mean?.Time < Slow) ForgetTests();
+        if ((mean ?? commits.Pending) is not { } timing || timing.Time < Slow) return;
+
+        bool wasWon = wins.Values.Any(win => win.LastTest == test.Number);
+        if (!wasWon && state.Since(test.Tick) < PauseTicks && timing.Time < 2 * test.Time) return;
+        test = (test.Number + 1, timing.Time, state.AppliedIndex, state.NowTick);
+        foreach (NodeId voter in core.Configuration.Voters.Where(voter => voter != core.Id))
+        {
+            state.Transport.Send(new SpeedTestMessage
+            {
+                To = voter, Kind = SpeedTestKind.Request, Number = test.Number, Bytes = timing.Bytes, Time = bestTime,
+            });
+        }
+    }
+
+    private void ForgetTests()
+    {
+        wins.Clear();
+        test = (test.Number + 1, TimeSpan.Zero, 0, 0);
+    }
+
+    private void TakeRequest(SpeedTestMessage request)
+    {
+        if (state.NoWrites is not null || state.IsLoading || state.IsStopping || transfer.IsUnderWay) return;
+
+        // The slowness may follow the leadership, as a load of clients does. So this node claims to be no faster than it was as the
+        // leader, until a successor has been much faster.
+        if (last is not null && IsMuchFaster(request.Time, than: last.Time)) last = last with { Time = TimeSpan.Zero };
+        tester.Begin(request, least: last?.Time ?? TimeSpan.Zero);
+    }
+
+    private void TakeResult(TimeSpan result, NodeId from)
+    {
+        if (!IsMuchFaster(result, than: test.Time) && !Planted.Is(PlantedFault.EquallySlowHeirTaken)) return;
+        (ulong lastTest, int count) = wins.GetValueOrDefault(from);
+        if (lastTest != test.Number) wins[from] = (test.Number, lastTest + 1 == test.Number ? count + 1 : 1);
+    }
+
+    private HandOver? TryHandOver()
+    {
+        // The followers have synced everything, so no test is needed.
+        if (core.CommitIndex == core.LastIndex && tester.PendingWrite >= HangingSync && core.TransferLeadership())
+            return Begin(tester.PendingWrite, $"a sync of its disk has run for {InMilliseconds(tester.PendingWrite)}. Check the disk");
+
+        if (wins.Count == 0 || FindHeir() is not { IsNone: false } heir) return null;
+        wins.Clear();
+        if (!stall.IsStalled) transfer.Begin(heir);
+        else if (!core.Resign(heir)) return null;
+        string cause = tester.DiskTime >= test.Time / 2 ? "Check its disk" : "Check its network, also with large packets (MTU)";
+        return Begin(test.Time, $"its commits took {InMilliseconds(test.Time)} or more, and node {heir} is much faster. {cause}");
+    }
+
+    /// <summary>Returns the voter with the longest log among those that have won enough tests and keep up, or none.</summary>
+    private NodeId FindHeir()
+    {
+        int needed = stall.IsStalled ? 1 : WinsInARow;
+        return core.Followers
+            .Where(follower => wins.GetValueOrDefault(follower.Node) is var win && win.LastTest == test.Number && win.Count >= needed)
+            .Where(follower => follower.Match >= test.AppliedIndex && core.Configuration.IsVoter(follower.Node))
+            .OrderByDescending(follower => follower.Match)
+            .FirstOrDefault().Node;
+    }
+
+    private HandOver Begin(TimeSpan slowness, string why)
+    {
+        state.Logger.HandsOverSlow(why);
+        return new HandOver(state.NowTick, slowness, why);
+    }
+
+    private void Continue(HandOver begun)
+    {
+        if (state.IsLeader && transfer.IsUnderWay) return;
+        underWay = null;
+        if (state.IsLeader) return;
+        last = begun;
+        state.Counters.SlowLeaderHandovers++;
+    }
+
+    /// <summary>A hand-over because this node was slow.</summary>
+    /// <param name="Tick">When it began.</param>
+    /// <param name="Time">How long the commits took. Zero once the hand-over is known to have helped.</param>
+    /// <param name="Why">The reason, for operators.</param>
+    private sealed record HandOver(long Tick, TimeSpan Time, string Why);
+}

@@ -1,0 +1,45 @@
+using Gache.Raft;
+using Gache.Replication.Reads;
+
+namespace Gache.Replication.Health;
+
+/// <summary>Notices that this replica applies nothing although entries wait, and knows the same of its leader. Owned by the step.</summary>
+internal sealed class Stall(StepState state, Freshness freshness)
+{
+    private const long AfterTicks = 200; // less than the time after which the queue refuses all writes
+
+    private readonly RaftCore core = state.Core;
+    private (ulong Index, ulong Term, long SinceTick) progress;
+    private (ulong Term, LeaderCondition Condition) heard;
+
+    /// <summary>True if nothing was applied here for two seconds, although this leader or the shard has more entries.</summary>
+    public bool IsStalled { get; private set; }
+
+    /// <summary>The condition of the leader: of this node, or as the last heartbeat said.</summary>
+    public LeaderCondition Leader
+    {
+        get
+        {
+            if (!state.IsLeader) return core.IsLeaderHeard && heard.Term == core.Term ? heard.Condition : LeaderCondition.Serves;
+            if (!IsStalled) return state.NoWrites is null ? LeaderCondition.Serves : LeaderCondition.RefusesWrites;
+            return core.DurableIndex <= state.AppliedIndex ? LeaderCondition.WaitsForDisk : LeaderCondition.WaitsForMajority;
+        }
+    }
+
+    /// <summary>Records what the leader of a term says in a heartbeat.</summary>
+    public void Hear(ulong term, LeaderCondition condition)
+    {
+        if (term >= heard.Term) heard = (term, condition);
+    }
+
+    /// <summary>Checks for progress. Called at the end of each step.</summary>
+    public void Observe()
+    {
+        ulong wanted = state.IsLeader ? core.LastIndex : freshness.ShardCommit;
+        bool isWaiting = state.AppliedIndex < wanted && core.IsLeaderHeard && progress.Term == core.Term;
+        if (!isWaiting || progress.Index != state.AppliedIndex) progress = (state.AppliedIndex, core.Term, state.NowTick);
+        bool wasStalled = IsStalled;
+        IsStalled = state.Since(progress.SinceTick) >= AfterTicks;
+        if (IsStalled && !wasStalled && state.IsLeader) state.Logger.CommitsNothing(Leader.Describe());
+    }
+}
