@@ -100,6 +100,12 @@ public enum PlantedFault
 
     /// <summary>A node that was paused uses its copy of the rights without asking whether they have changed meanwhile (breaks P13).</summary>
     RightsFromBeforePause,
+
+    /// <summary>The reads of a Redis pipeline do not wait for its earlier writes to other keys (breaks P14).</summary>
+    ReadsBesideWrites,
+
+    /// <summary>A Redis command on several keys of one slot reads them at different moments (breaks P14).</summary>
+    KeysOfSlotReadApart,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>
@@ -118,11 +124,22 @@ public static class Planted
 
     /// <summary>Returns true if <paramref name="fault"/> is planted.</summary>
     public static bool Is(PlantedFault fault) => active == fault;
+
+    /// <summary>
+    /// The fault that is planted for this asynchronous flow. It is for code that the simulation does not run, on many threads.
+    /// </summary>
+    public static AsyncLocal<PlantedFault> InFlow { get; } = new();
+
+    /// <summary>Returns true if <paramref name="fault"/> is planted for this asynchronous flow.</summary>
+    public static bool IsInFlow(PlantedFault fault) => InFlow.Value == fault;
 #else
     /// <summary>No fault: this is a Release build.</summary>
     public static PlantedFault Active => PlantedFault.None;
 
     /// <summary>Returns false: this is a Release build.</summary>
     public static bool Is(PlantedFault fault) => false;
+
+    /// <summary>Returns false: this is a Release build.</summary>
+    public static bool IsInFlow(PlantedFault fault) => false;
 #endif
 }

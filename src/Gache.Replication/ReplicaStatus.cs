@@ -155,6 +155,9 @@ public sealed record ReplicaStatus
     /// <summary>The number of keys in the store.</summary>
     public required long KeyCount { get; init; }
 
+    /// <summary>The number of keys in the store that have a time to live.</summary>
+    public long ExpiringKeyCount { get; init; }
+
     /// <summary>The feature level of the shard, as far as this replica has applied its log. It says which commands may be used.</summary>
     public uint FeatureLevel { get; init; }
 

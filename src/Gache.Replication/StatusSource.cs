@@ -24,7 +24,7 @@ internal sealed class StatusSource(
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly HashSet<NodeId> connectedPeers = [];
-    private (ulong Revision, long Keys, long Bytes, uint Level) figures;
+    private (ulong Revision, long Keys, long ExpiringKeys, long Bytes, uint Level) figures;
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
 
     /// <summary>Records that a peer has connected.</summary>
@@ -38,7 +38,7 @@ internal sealed class StatusSource(
     {
         if (!state.IsLoading) // otherwise the background thread owns the store
         {
-            figures = (store.Revision, store.KeyCount, store.Bytes, store.FeatureLevel);
+            figures = (store.Revision, store.KeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
         }
         else
@@ -74,6 +74,7 @@ internal sealed class StatusSource(
             SnapshotIndex = core.SnapshotIndex,
             Revision = figures.Revision,
             KeyCount = figures.Keys,
+            ExpiringKeyCount = figures.ExpiringKeys,
             FeatureLevel = figures.Level,
             IsSilent = members.Own.IsMute || core.Conflict is not null,
             Conflict = members.Own.Conflict,

@@ -43,6 +43,9 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>The number of keys.</summary>
     public long KeyCount => table.KeyCount;
 
+    /// <summary>The number of keys that have a time to live.</summary>
+    public long ExpiringKeyCount => table.Dues.KeyCount;
+
     /// <summary>
     /// The memory that the store uses, in bytes: blocks, large values (also those that only a reader still pins), the old records that a snapshot keeps, and tables.
     /// </summary>

@@ -53,6 +53,35 @@ public sealed class AccessChangesTests : IDisposable
     }
 
     [Fact]
+    public async Task A_Redis_client_that_is_told_of_one_server_gets_the_keys_of_all_shards()
+    {
+        await using ShardedCluster cluster = await ShardedCluster.StartAsync(1, "--cluster-key", folder["key"]);
+        Node node = cluster.Nodes[1];
+        await GiveAnnAsync(node, """{"read":["a/"],"write":["a/"]}""");
+        using HttpClient ann = await LoginAsync(node, "ann");
+        using RespClient redis = await RespClient.OpenAsync(node.Port);
+        await Wait.UntilAsync("the node knows the token", async () =>
+            await redis.AskAsync("AUTH", ann.DefaultRequestHeaders.Authorization!.Parameter!) == "OK");
+        string[] keys = [.. Enumerable.Range(0, 50).Select(static number => $"a/{number}")];
+        foreach (string name in keys) await Wait.UntilAsync("a key is set", async () => await redis.AskAsync("SET", name, "v") == "OK");
+        Assert.Contains("redis_mode:standalone", await redis.AskAsync("INFO"), StringComparison.Ordinal);
+        Assert.Equal(keys.Order(), WordsOf(await redis.RepeatAsync("KEYS", "a/*")).Order());
+
+        var scanned = new List<string>();
+        string cursor = "0";
+        do
+        {
+            string[] page = WordsOf(await redis.RepeatAsync("SCAN", cursor, "MATCH", "a/*", "COUNT", "7"));
+            cursor = page[0];
+            scanned.AddRange(page[1..]);
+        }
+        while (cursor != "0");
+        Assert.Equal(keys.Order(), scanned.Order());
+
+        static string[] WordsOf(string reply) => reply.Split(['[', ']', '"', ' '], StringSplitOptions.RemoveEmptyEntries);
+    }
+
+    [Fact]
     public async Task While_the_shard_with_the_rights_is_down_other_nodes_use_their_copy_even_after_a_restart()
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(1, "--cluster-key", folder["key"]);

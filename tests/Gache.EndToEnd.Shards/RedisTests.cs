@@ -4,7 +4,7 @@ using Gache.Store.Slots;
 
 namespace Gache.EndToEnd.Shards;
 
-/// <summary>Clients of the Redis protocol that know nothing of shards.</summary>
+/// <summary>Clients of the Redis protocol that know nothing of shards. Their commands keep their order (P14).</summary>
 public sealed class RedisTests
 {
     private const int Keys = 40;
@@ -40,6 +40,16 @@ public sealed class RedisTests
 
         await mover.StopAsync();
         Assert.True(written > 50 * Keys / 2, $"only {written} writes were acknowledged");
+    }
+
+    [Fact]
+    public async Task One_order_explains_the_replies_to_pipelines_across_shards()
+    {
+        await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1);
+        using var history = new RedisHistory(
+            client => RespClient.OpenAsync(cluster.Nodes[client].Port), static key =>
+                ShardedCluster.ShardOf(Slot.Of(Encoding.ASCII.GetBytes(key))));
+        Assert.Null(await history.FindFaultAsync(commands: 2_000));
     }
 
     /// <summary>It does not answer, and its connections stay open.</summary>

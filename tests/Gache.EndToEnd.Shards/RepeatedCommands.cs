@@ -6,7 +6,7 @@ namespace Gache.EndToEnd.Shards;
 internal static class RepeatedCommands
 {
     /// <summary>Returns true if a command was not carried out, and may succeed later.</summary>
-    public static bool IsForLater(string reply) => reply.StartsWith("-CLUSTERDOWN ", StringComparison.Ordinal) || reply.StartsWith("-TRYAGAIN ", StringComparison.Ordinal);
+    public static bool IsForLater(string reply) => reply.Split(' ')[0] is "-CLUSTERDOWN" or "-TRYAGAIN" or "-NOTAPPLIED";
 
     /// <summary>Sends a command until it is carried out or refused for good, and returns the reply.</summary>
     public static Task<string> RepeatAsync(this RespClient client, params string[] words) => Wait.ForAsync($"{words[0]} is answered", async () =>

@@ -24,6 +24,7 @@ internal sealed class MemoryShard : IShard, IDisposable
     private int waiting;
     private int reads;
     private long held;
+    private Task lastWrite = Task.CompletedTask;
 
     public static NodeId Node { get; } = new(7);
 
@@ -59,6 +60,9 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     /// <summary>If set, writes wait for this task.</summary>
     public Task? WriteGate { get; set; }
+
+    /// <summary>If true, requests take up to 2 ms. As at a replica, writes keep their order, and reads may overtake them.</summary>
+    public bool IsSlow { get; init; }
 
     /// <summary>The number of reads.</summary>
     public int Reads => Volatile.Read(ref reads);
@@ -109,6 +113,16 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     public async ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command)
     {
+        if (!IsSlow) return await ApplyAsync(command);
+        var own = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Task.WhenAll(Interlocked.Exchange(ref lastWrite, own.Task), LagAsync());
+        WriteAnswer answer = await ApplyAsync(command);
+        own.SetResult();
+        return answer;
+    }
+
+    private async ValueTask<WriteAnswer> ApplyAsync(byte[] command)
+    {
         if (Gate is { } wait) await PassAsync(wait);
         if (WriteGate is { } disk) await PassAsync(disk);
         if (Refusal is { } refusal) return new WriteAnswer(refusal);
@@ -144,32 +158,50 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     public async ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadLevel level)
     {
+        if (IsSlow) await LagAsync();
+        return await AdmitAsync(key, level) is { } refusal ? new ReadAnswer(refusal) : Read(key);
+    }
+
+    public async ValueTask ReadAsync(Permit permit, KeyReads reads, ReadLevel level)
+    {
+        if (IsSlow) await LagAsync();
+        var refusals = new Refusal?[reads.Count];
+        for (int i = 0; i < reads.Count; i++) refusals[i] = await AdmitAsync(reads.KeyAt(i), level);
+        lock (gate)
+        {
+            for (int i = 0; i < reads.Count; i++)
+            {
+                ReadAnswer one = refusals[i] is { } refusal ? new ReadAnswer(refusal) : Read(reads.KeyAt(i));
+                if (one.Value.Length is > 0 and <= SmallBytes || (one.IsFound && reads.SkipsValueAt(i)))
+                {
+                    one.Dispose();
+                    one = new ReadAnswer(true, one.Revision, reads.SkipsValueAt(i) ? default : one.Value, null, one.ExpiresInMilliseconds);
+                }
+
+                reads.Answer(i, one);
+            }
+        }
+    }
+
+    private static Task LagAsync() => Task.Delay(Random.Shared.Next(3));
+
+    private async ValueTask<Refusal?> AdmitAsync(ReadOnlyMemory<byte> key, ReadLevel level)
+    {
         Interlocked.Increment(ref reads);
         if (Gate is { } wait) await PassAsync(wait);
         if (GateOf?.Invoke(System.Text.Encoding.UTF8.GetString(key.Span)) is { } own) await own;
         LastLevel = level;
-        if ((Refusal ?? ReadRefusalOf?.Invoke(System.Text.Encoding.UTF8.GetString(key.Span))) is { } refusal) return new ReadAnswer(refusal);
+        return Refusal ?? ReadRefusalOf?.Invoke(System.Text.Encoding.UTF8.GetString(key.Span));
+    }
+
+    private ReadAnswer Read(ReadOnlyMemory<byte> key)
+    {
         lock (gate)
         {
             if (!keys.TryGet(key.Span, out ValueRef found)) return new ReadAnswer(false, 0, default, null);
             ulong? left = found.Expires ? keys.RemainingMilliseconds(Slot.Of(key.Span), found, Time) : null;
             byte[] value = found.Bytes.ToArray();
             return new ReadAnswer(true, found.Revision, value, new Holding(this, value.Length), left);
-        }
-    }
-
-    public async ValueTask ReadAsync(Permit permit, KeyReads reads, ReadLevel level)
-    {
-        for (int i = 0; i < reads.Count; i++)
-        {
-            ReadAnswer one = await ReadAsync(permit, reads.KeyAt(i), level);
-            if (one.Value.Length is > 0 and <= SmallBytes)
-            {
-                one.Dispose();
-                one = new ReadAnswer(true, one.Revision, one.Value, null, one.ExpiresInMilliseconds);
-            }
-
-            reads.Answer(i, one);
         }
     }
 

@@ -15,9 +15,11 @@ public class PlantedFaultsTests
     /// <summary>
     /// All faults, or the one that <c>GACHE_FAULT</c> names. The change of voters is left out: it needs two leaders that each start a
     /// change at almost the same time. A story of the core shows it (<c>two-leaders-change-one-voter</c>).
+    /// The simulation has no Redis protocol: <c>OrderTests</c> of the server find its faults.
     /// </summary>
     public static TheoryData<PlantedFault> Faults =>
-        [.. Enum.GetValues<PlantedFault>().Where(f => f is not (PlantedFault.None or PlantedFault.VotersChangedBeforeOwnEntry) && (SeedVariables.Fault ?? f) == f)];
+        [.. Enum.GetValues<PlantedFault>().Except([PlantedFault.ReadsBesideWrites, PlantedFault.KeysOfSlotReadApart])
+            .Where(f => f is not (PlantedFault.None or PlantedFault.VotersChangedBeforeOwnEntry) && (SeedVariables.Fault ?? f) == f)];
 
     // A read fails only if it arrives during another one's round, which takes half a millisecond. This needs many readers.
     private static WorkloadOptions WorkloadFor(PlantedFault fault) => fault == PlantedFault.ReadConfirmedByEarlierRound

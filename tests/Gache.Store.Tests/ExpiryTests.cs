@@ -194,6 +194,7 @@ public sealed class ExpiryTests : IDisposable
                 if (kind < Kind.PassTime) Assert.Equal(kind == Kind.Touch && !exists ? ApplyStatus.KeyNotFound : result.Status, result.Status);
                 if (kind < Kind.PassTime) Assert.Equal(exists, result.Existed);
                 Assert.Equal(model.Count, tested.KeyCount);
+                Assert.Equal(model.Values.Count(record => record.Due != 0), tested.ExpiringKeyCount);
                 foreach ((string name, (byte[] expected, ulong due)) in model)
                 {
                     Assert.True(tested.TryGet(Encoding.ASCII.GetBytes(name), out ValueRef found), name);

@@ -59,13 +59,16 @@ public enum CallKind : byte
 
     /// <summary>A node recovers a shard. It asks who has which slots.</summary>
     SlotClaims = 19,
+
+    /// <summary>Like <see cref="Steps"/>, for reads of which several must see one state.</summary>
+    JoinedReads = 20,
 }
 
 /// <summary>Properties of call kinds.</summary>
 internal static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.SlotClaims;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.JoinedReads;
 
     /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
     public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;
@@ -78,5 +81,7 @@ internal static class CallKinds
 
     /// <summary>Returns true if the bodies may be large. Such calls go over a connection of their own.</summary>
     public static bool IsBulk(this CallKind kind) =>
-        kind is CallKind.Forward or CallKind.ScanKeys or CallKind.ScanOwnKeys or CallKind.Steps or CallKind.WatchRead or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop;
+        kind is CallKind.Forward or CallKind.ScanKeys or CallKind.ScanOwnKeys or CallKind.Steps or CallKind.JoinedReads
+            or CallKind.WatchRead
+            or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop;
 }

@@ -51,6 +51,12 @@ public readonly record struct CallResult(CallOutcome Outcome, ReadOnlyMemory<byt
 {
     /// <summary>The cluster of a node that refused the caller, or that must not be called. None if that node has no cluster, or if it is not known.</summary>
     public ClusterId Cluster { get; init; }
+
+    /// <summary>True if the receiver runs an earlier version, which does not know calls of this kind.</summary>
+    public bool IsOfUnknownKind => Outcome == CallOutcome.Refused && Detail.StartsWith(UnknownKind, StringComparison.Ordinal);
+
+    /// <summary>The beginning of the refusal of an unknown kind. Released versions send it, and the frame has no code for it.</summary>
+    internal static string UnknownKind => "this node does not know calls of kind";
 }
 
 /// <summary>The node that calls.</summary>

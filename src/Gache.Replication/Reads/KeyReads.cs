@@ -7,11 +7,17 @@ namespace Gache.Replication.Reads;
 /// <remarks>One object for many keys costs much less than one for each: only one request goes through the replica.</remarks>
 public sealed class KeyReads
 {
+    /// <summary>Once the copies of small values have more bytes than this, the remaining keys are refused (P10).</summary>
+    public const int MostCopiedBytes = 16 * 1024 * 1024;
+
     private const int MostKeptBytes = 16 * 1024;
     private const int MostKeptKeys = 64;
 
+    private static readonly Refusal TooManyCopies = new(RefusalCode.Overloaded, "too many values are read at once");
+
     private ReadOnlyMemory<byte>[] keys = [];
     private int[] slots = [];
+    private bool[] skipsValue = [];
     private ReadAnswer[] answers = [];
     private byte[] buffer = []; // for small values; large ones are pinned
     private int filled;
@@ -34,20 +40,25 @@ public sealed class KeyReads
     /// <summary>Returns a key.</summary>
     public ReadOnlyMemory<byte> KeyAt(int index) => keys[index];
 
+    /// <summary>Returns true if the answer for a key needs no value.</summary>
+    public bool SkipsValueAt(int index) => skipsValue[index];
+
     /// <summary>Adds a key.</summary>
     /// <param name="key">1 to 2,048 bytes. Do not change them until the answer is there.</param>
     /// <param name="slot">The key's slot.</param>
-    public void Add(ReadOnlyMemory<byte> key, int slot)
+    /// <param name="skipValue">True if the answer needs no value, only the revision and the expiry.</param>
+    public void Add(ReadOnlyMemory<byte> key, int slot, bool skipValue = false)
     {
         if (Count == keys.Length)
         {
             int length = Math.Max(16, 2 * Count);
             Array.Resize(ref keys, length);
             Array.Resize(ref slots, length);
+            Array.Resize(ref skipsValue, length);
             Array.Resize(ref answers, length);
         }
 
-        (keys[Count], slots[Count]) = (key, slot);
+        (keys[Count], slots[Count], skipsValue[Count]) = (key, slot, skipValue);
         KeyBytes += key.Length;
         Count++;
     }
@@ -69,7 +80,7 @@ public sealed class KeyReads
         Begin();
         filled = 0;
         if (buffer.Length > MostKeptBytes) buffer = [];
-        if (keys.Length > MostKeptKeys) (keys, slots, answers) = ([], [], []);
+        if (keys.Length > MostKeptKeys) (keys, slots, skipsValue, answers) = ([], [], [], []);
     }
 
     /// <summary>Makes a refusal the answer for all keys.</summary>
@@ -78,10 +89,11 @@ public sealed class KeyReads
     /// <summary>Reads the store. Called by the store's owner.</summary>
     /// <param name="store">The store.</param>
     /// <param name="now">Returns the shard's store time. Called only if a key expires.</param>
-    /// <returns>The number of keys that were read. The others are in slots that the shard does not serve.</returns>
+    /// <returns>The number of keys that were read. The others were refused.</returns>
     internal int Serve(KeyValueStore store, Func<ulong> now)
     {
         int served = 0;
+        long copied = 0;
         for (int i = 0; i < Count; i++)
         {
             if (i % KeyValueStore.MaxExpected == 0)
@@ -90,9 +102,10 @@ public sealed class KeyReads
                 store.Expect(keys.AsSpan(i, ahead), slots.AsSpan(i, ahead));
             }
 
-            bool isServed = store.IsServed(slots[i]);
-            answers[i] = isServed ? Read(store, i, now) : new ReadAnswer(Requests.Refusals.NotServed);
-            if (isServed) served++;
+            Refusal? refusal = !store.IsServed(slots[i]) ? Requests.Refusals.NotServed : copied > MostCopiedBytes ? TooManyCopies : null;
+            answers[i] = refusal is null ? Read(store, i, now) : new ReadAnswer(refusal);
+            if (refusal is null) served++;
+            if (!answers[i].MustDispose) copied += answers[i].Value.Length;
         }
 
         return served;
@@ -103,6 +116,7 @@ public sealed class KeyReads
         int slot = slots[index];
         if (!store.TryGet(slot, keys[index].Span, out ValueRef value)) return new ReadAnswer(isFound: false, revision: 0, default, null);
         ulong? expiresIn = value.Expires ? store.RemainingMilliseconds(slot, value, now()) : null;
+        if (SkipsValueAt(index)) return new ReadAnswer(true, value.Revision, default, null, expiresIn);
         if (value.IsLarge)
         {
             LargeValue large = value.Pin();

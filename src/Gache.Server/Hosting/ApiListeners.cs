@@ -1,4 +1,5 @@
 using System.Net;
+using Gache.Server.Http.Requests;
 using Gache.Server.Metrics;
 using Gache.Server.Redis;
 using Gache.Server.Tls;
@@ -83,8 +84,8 @@ internal static class ApiListeners
                 }
             });
             if (security is not null) ApiTls.Use(listen, security);
-            TimeSpan silence = kestrel.Limits.KeepAliveTimeout;
-            listen.Use(http => connection => ProtocolChoice.ServeAsync(connection, redis, http, silence));
+            listen.Use(http => connection => ProtocolChoice.ServeAsync(connection, redis, http));
+            listen.Use(http => connection => HalfClose.ServeAsync(connection, http));
         }
     }
 }

@@ -83,6 +83,7 @@ internal sealed class CallPart : IAsyncDisposable
             [CallKind.ScanKeys] = many,
             [CallKind.ScanOwnKeys] = many,
             [CallKind.Steps] = many,
+            [CallKind.JoinedReads] = many,
         });
     }
 

@@ -146,7 +146,11 @@ internal static class ClusterCommands
     {
         string self = InfoText.IdOf(server.Shard?.Status.Node.ToString() ?? "");
         var text = new StringBuilder();
-        foreach (SeenShard shard in Shards(server))
+        List<SeenShard> shards = Shards(server);
+        if (!IsListed(server, shards)) // clients need the line of the node that they ask
+            text.Append(CultureInfo.InvariantCulture, $"{self} {server.Settings.AdvertisedApi}@0 myself,master - 0 0 0 connected\n");
+
+        foreach (SeenShard shard in shards)
         {
             foreach (SeenMember member in shard.Members)
             {
@@ -164,16 +168,24 @@ internal static class ClusterCommands
         return text.ToString();
     }
 
+    /// <summary>Returns false if this node is no member of a shard: it only forwards commands, or is still joining.</summary>
+    private static bool IsListed(RedisServer server, List<SeenShard> shards)
+    {
+        string self = InfoText.IdOf(server.Shard?.Status.Node.ToString() ?? "");
+        return shards.Exists(shard => shard.Members.Any(member => member.Id == self));
+    }
+
     private static string Info(RedisServer server)
     {
         List<SeenShard> shards = Shards(server);
         int assigned = shards.Sum(static shard => shard.Slots.Sum(static range => range.Last - range.First + 1));
         int served = shards.Where(static shard => shard.HasLeader).Sum(static shard => shard.Slots.Sum(static range => range.Last - range.First + 1));
+        int nodes = shards.Sum(static shard => shard.Members.Count) + (IsListed(server, shards) ? 0 : 1);
         ulong epoch = shards.Select(static shard => shard.Epoch).DefaultIfEmpty().Max();
         return string.Create(
             CultureInfo.InvariantCulture,
             $"cluster_enabled:1\r\ncluster_state:{(served == Slot.Count ? "ok" : "fail")}\r\ncluster_slots_assigned:{assigned}\r\ncluster_slots_ok:{served}\r\ncluster_slots_pfail:0\r\ncluster_slots_fail:{assigned - served}\r\n")
-            + string.Create(CultureInfo.InvariantCulture, $"cluster_known_nodes:{shards.Sum(static shard => shard.Members.Count)}\r\ncluster_size:{shards.Count}\r\ncluster_current_epoch:{epoch}\r\ncluster_my_epoch:{epoch}\r\n");
+            + string.Create(CultureInfo.InvariantCulture, $"cluster_known_nodes:{nodes}\r\ncluster_size:{shards.Count}\r\ncluster_current_epoch:{epoch}\r\ncluster_my_epoch:{epoch}\r\n");
     }
 
     /// <summary>

@@ -194,7 +194,8 @@ internal sealed class ComputedRun(RedisSession session, Permit permit) : IDispos
         if (session.Server.Shard is not { } own) return RedisErrors.Starting;
         if (IsLate) return Late;
         using var gone = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Max(1, latest + (longestRound * 3 / 4) - Environment.TickCount64))); // shortly before the client is told "unknown"
-        await session.Server.Batch.RunAsync(own, steps, () => hasRoom?.Invoke() is not false && !IsLate, gone.Token).ConfigureAwait(false);
+        await session.Server.Batch.RunAsync(own, steps, () =>
+            hasRoom?.Invoke() is not false && !IsLate, gone: gone.Token).ConfigureAwait(false);
         return steps.Select(static step => step.Error).FirstOrDefault(static error => error is not null) ?? (IsLate && Array.Exists(steps, static step => !step.IsDone) ? Late : null);
     }
 }

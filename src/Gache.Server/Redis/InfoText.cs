@@ -34,7 +34,7 @@ internal static class InfoText
             Line("maxmemory_policy", "noeviction");
         }
 
-        if (Wants(args, "Persistence"u8)) Line("loading", status is { MayServe: true } ? "0" : "1");
+        if (Wants(args, "Persistence"u8)) Line("loading", status is { MayServe: true } || server.OnlyForwards ? "0" : "1");
         if (Wants(args, "Replication"u8))
         {
             Line("role", isReplica ? "slave" : "master");
@@ -52,7 +52,9 @@ internal static class InfoText
         }
 
         if (Wants(args, "Cluster"u8)) Line("cluster_enabled", isCluster ? "1" : "0");
-        if (mayObserve && Wants(args, "Keyspace"u8) && status is { KeyCount: > 0 }) Line("db0", $"keys={status.KeyCount},expires=0,avg_ttl=0");
+        if (mayObserve && Wants(args, "Keyspace"u8) && status is { KeyCount: > 0 })
+            Line("db0", $"keys={status.KeyCount},expires={status.ExpiringKeyCount},avg_ttl=0");
+
         return text.ToString();
 
         bool Wants(in RespArgs wanted, ReadOnlySpan<byte> section)

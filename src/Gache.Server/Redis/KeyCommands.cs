@@ -51,22 +51,14 @@ internal static class KeyCommands
     });
 
     /// <summary>Plans reads that drop the values.</summary>
-    private static bool Look(StepPlan plan, in RespArgs args)
-    {
-        for (int i = 1; i < args.Count; i++) plan.Read(args[i], needsValue: false);
-        return true;
-    }
+    private static bool Look(StepPlan plan, in RespArgs args) => plan.ReadAll(args, needsValue: false);
 
-    private static bool PlanRemove(StepPlan plan, in RespArgs args)
-    {
-        for (int i = 1; i < args.Count; i++) plan.Write(CommandKind.Delete, args[i]);
-        return true;
-    }
+    private static bool PlanRemove(StepPlan plan, in RespArgs args) => plan.RemoveAll(args);
 
     private static void ReplyExisted(RespWriter reply, ReadOnlySpan<RedisStep> steps, in RespArgs args)
     {
         int count = 0;
-        foreach (RedisStep step in steps) count += step.Result.Answer.Existed ? 1 : 0;
+        foreach (RedisStep step in steps) count += step.Removals?.Count(static one => one.Existed) ?? (step.Result.Answer.Existed ? 1 : 0);
         reply.Number(count);
     }
 

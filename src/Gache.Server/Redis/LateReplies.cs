@@ -7,7 +7,7 @@ namespace Gache.Server.Redis;
 /// client's own timeout ends. A client that gives up first would repeat them, or not know which of them had no answer.
 /// </summary>
 /// <remarks>
-/// The commands continue, and the connection waits for their end before it begins the next ones. So commands on one key keep their order. Only the
+/// The commands continue, and the connection waits for their end before it begins the next ones. So the commands keep their order. Only the
 /// late replies are dropped.
 /// </remarks>
 /// <param name="reply">Writes the errors.</param>
@@ -16,6 +16,7 @@ namespace Gache.Server.Redis;
 internal sealed class LateReplies(RespWriter reply, PipeWriter output, Func<ValueTask<FlushResult>, ValueTask> wait)
 {
     private const string Unknown = $"{RedisErrors.Unknown} (the node did not answer in time)";
+    private const string UnknownCondition = RedisErrors.BeforeUnknownCondition + Unknown;
     private const string NothingDone = "TRYAGAIN the node did not answer in time; nothing was changed";
 
     private readonly Lock gate = new();
@@ -25,9 +26,14 @@ internal sealed class LateReplies(RespWriter reply, PipeWriter output, Func<Valu
     private Task<FlushResult>? sending; // null if nothing was sent since the commands began
 
     /// <summary>Adds a command that is about to be carried out.</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="args">Its words.</param>
     /// <param name="mayChange">True if it may change keys, so that its outcome is unknown when it takes too long.</param>
-    /// <param name="known">The error that the command gets anyway; null if there is none.</param>
-    public void Add(bool mayChange, string? known = null) => errors.Add(known ?? (mayChange ? Unknown : NothingDone));
+    public void Add(RedisCommand command, in RespArgs args, bool mayChange) =>
+        errors.Add(!mayChange ? NothingDone : command.HasCondition?.Invoke(args) is true ? UnknownCondition : Unknown);
+
+    /// <summary>Adds a command that gets this error anyway.</summary>
+    public void Add(string error) => errors.Add(error);
 
     /// <summary>Records that the added commands are running. Until <see cref="EndAsync"/>, only this object may write replies.</summary>
     public void Begin()

@@ -18,7 +18,10 @@ internal static class PackedCommands
     [
         Changing("HSET", CommandGroup.Hashes, "key field value…", -4, "sets fields and returns how many are new", SetFields),
         Changing("HMSET", CommandGroup.Hashes, "key field value…", -4, "sets fields", SetFields),
-        Changing("HSETNX", CommandGroup.Hashes, "key field value", 4, "sets a field if it does not exist", SetFields),
+        Changing("HSETNX", CommandGroup.Hashes, "key field value", 4, "sets a field if it does not exist", SetFields) with
+        {
+            HasCondition = static _ => true,
+        },
         Changing("HDEL", CommandGroup.Hashes, "key field…", -3, "removes fields", RemoveFields),
         Reading("HGET", CommandGroup.Hashes, "key field", 3, "returns the value of a field", static (RespWriter reply, List<ReadOnlyMemory<byte>> items, in RespArgs args) => ReplyItem(reply, items, new PackedFields(items, 1).IndexOf(args[2]))),
         Reading("HMGET", CommandGroup.Hashes, "key field…", -3, "returns the values of fields", static (RespWriter reply, List<ReadOnlyMemory<byte>> items, in RespArgs args) =>

@@ -15,32 +15,31 @@ internal static class ProtocolChoice
     /// <param name="connection">The connection. No byte of it is consumed here.</param>
     /// <param name="redis">Serves clients of the Redis protocol.</param>
     /// <param name="http">Serves all others.</param>
-    /// <param name="silence">How long a client may wait before it sends the first byte.</param>
-    public static Task ServeAsync(ConnectionContext connection, ConnectionDelegate redis, ConnectionDelegate http, TimeSpan silence)
+    /// <remarks>
+    /// A client may stay silent as long as it likes, because pools open connections before they need them. Keepalive probes find a client
+    /// that is gone.
+    /// </remarks>
+    public static Task ServeAsync(ConnectionContext connection, ConnectionDelegate redis, ConnectionDelegate http)
     {
         PipeReader input = connection.Transport.Input;
         return input.TryRead(out ReadResult first) && !first.Buffer.IsEmpty
             ? Choose(connection, first, redis, http)
-            : WaitAsync(connection, first, redis, http, silence);
+            : WaitAsync(connection, first, redis, http);
     }
 
-    private static async Task WaitAsync(ConnectionContext connection, ReadResult nothing, ConnectionDelegate redis, ConnectionDelegate http, TimeSpan silence)
+    private static async Task WaitAsync(ConnectionContext connection, ReadResult nothing, ConnectionDelegate redis, ConnectionDelegate http)
     {
         PipeReader input = connection.Transport.Input;
         ReadResult first;
         CancellationToken stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
-        using (var limit = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, stopping))
+        try
         {
-            limit.CancelAfter(silence);
-            try
-            {
-                if (nothing.IsCompleted || nothing.IsCanceled) input.AdvanceTo(nothing.Buffer.Start);
-                first = await input.ReadAsync(limit.Token).ConfigureAwait(false);
-            }
-            catch (Exception e) when (e is OperationCanceledException or IOException)
-            {
-                return; // the client sent nothing
-            }
+            if (nothing.IsCompleted || nothing.IsCanceled) input.AdvanceTo(nothing.Buffer.Start);
+            first = await input.ReadAsync(stopping).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            return; // the client sent nothing
         }
 
         await Choose(connection, first, redis, http).ConfigureAwait(false);

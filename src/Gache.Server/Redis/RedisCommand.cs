@@ -35,6 +35,9 @@ internal sealed record RedisCommand(string Name, CommandGroup Group, string Word
     /// <summary>Returns the rights that the command needs if they depend on its arguments; null if they do not.</summary>
     public Func<RespArgs, Rights>? NeedsOf { get; init; }
 
+    /// <summary>Returns true if the command with these arguments may answer that another client was first; null if it never does.</summary>
+    public Func<RespArgs, bool>? HasCondition { get; init; }
+
     /// <summary>True if a client may send the command before it has logged in.</summary>
     public bool IsForAll { get; init; }
 

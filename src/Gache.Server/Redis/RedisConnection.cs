@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Text;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -14,8 +15,8 @@ namespace Gache.Server.Redis;
 
 /// <summary>Reads commands from a connection, carries them out, and writes their replies in order.</summary>
 /// <remarks>
-/// Commands that arrived together run together if possible. Commands on one key keep their order, and a command that cannot be sent as steps waits
-/// for all commands before it.
+/// Commands that arrived together run together if that keeps their order (P14). A command that cannot be sent as steps waits for all
+/// commands before it.
 /// </remarks>
 internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
 {
@@ -28,12 +29,16 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     /// <summary>An incomplete command that is larger than this takes its memory from the node's budget.</summary>
     private const int SmallBytes = 16 * 1024;
 
+    /// <summary>Commands with more bytes than this may be only the first packet of their pipeline.</summary>
+    private const int PacketBytes = 1_024;
+
     [ThreadStatic]
     private static int begun;
 
     private readonly RedisServer server;
     private readonly RedisSession session;
     private readonly PipeReader input;
+    private readonly CommandInput received;
     private readonly PipeWriter output;
     private readonly ConnectionContext connection;
     private readonly RespReader reader = new(ManyLimits.MaxBatchBytes, MaxWords);
@@ -47,6 +52,8 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private byte[] kept = []; // the beginning of a command that is not complete
     private int keptBytes;
     private bool isSkipping;
+    private string? errorAfterSkip;
+    private bool mayMoreFollow; // the pipeline may have more commands than those in `calls`
     private bool hasSpoken;
     private long flushingSince; // 0 while no reply waits for the client
 
@@ -55,7 +62,8 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     {
         (this.connection, this.session, server) = (connection, session, session.Server);
         (input, output) = (connection.Transport.Input, connection.Transport.Output);
-        reply = new RespWriter(output);
+        received = new CommandInput(input, server.Queued);
+        reply = new RespWriter(output) { MayLaterCommandsChange = MayLaterCommandsChange };
         late = new LateReplies(reply, output, WaitAsync);
         steps = new StepRun(session, reply, late, FlushAsync);
         share = new BudgetShare(server.Arriving);
@@ -85,11 +93,14 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         using CancellationTokenRegistration stop = stopping.Register(static reader => ((PipeReader)reader!).CancelPendingRead(), input);
         try
         {
-            while (!session.IsEnding)
+            while (!session.IsEnding && !stopping.IsCancellationRequested)
             {
                 ReadResult read = sender is null ? await input.ReadAsync().ConfigureAwait(false) : await sender.WaitAsync(input.ReadAsync(), keptBytes).ConfigureAwait(false);
-                if (read.IsCanceled || (read.Buffer.IsEmpty && read.IsCompleted)) break;
-                if (!await TakeAsync(read.Buffer).ConfigureAwait(false)) break;
+                if (stopping.IsCancellationRequested || (read.Buffer.IsEmpty && read.IsCompleted)) break;
+                ReadOnlySequence<byte> arrived = received.Begin(read);
+                reply.BeginPipeline();
+                if (!await TakeAsync(arrived).ConfigureAwait(false)) break;
+                received.End(arrived);
             }
         }
         catch (Exception gone) when (gone is IOException or OperationCanceledException or ConnectionAbortedException)
@@ -102,6 +113,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     public void Dispose()
     {
         sender?.Dispose();
+        received.Dispose();
         share.Dispose();
         answers.Dispose();
         steps.Dispose();
@@ -150,12 +162,10 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
             int used = await HandleAsync(piece).ConfigureAwait(false);
             if (used < 0) return false;
             Keep(piece.Span[used..]);
-            input.AdvanceTo(arrived.End);
         }
         else
         {
             foreach (ReadOnlyMemory<byte> piece in arrived) Keep(piece.Span);
-            input.AdvanceTo(arrived.End);
             int used = await HandleAsync(kept.AsMemory(0, keptBytes)).ConfigureAwait(false);
             if (used < 0) return false;
             kept.AsSpan(used, keptBytes - used).CopyTo(kept);
@@ -208,19 +218,19 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     {
         server.Router.Clients.MakeRoom(server.Arriving);
         reader.Abandon();
-        RefuseUnread(kept.AsSpan(0, keptBytes), "TRYAGAIN this node is receiving too many large values at once");
+        errorAfterSkip = "TRYAGAIN this node is receiving too many large values at once"; // its first word depends on what follows
+        BeginSkip(kept.AsSpan(0, keptBytes), errorAfterSkip);
         int passed = Skip(kept.AsSpan(0, keptBytes));
         kept.AsSpan(passed, keptBytes - passed).CopyTo(kept);
         keptBytes -= passed;
     }
 
-    /// <summary>Refuses a command whose rest is skipped. The transaction that it belongs to will do nothing.</summary>
-    private void RefuseUnread(ReadOnlySpan<byte> beginning, string error)
+    /// <summary>Begins to skip the rest of a refused command. The transaction that it belongs to will do nothing.</summary>
+    private void BeginSkip(ReadOnlySpan<byte> beginning, string error)
     {
         isSkipping = true;
         if (session.Queue is not null) session.IsQueueBroken = true;
         else if (RespReader.IsWatch(beginning)) session.LoseWatch([], error);
-        reply.Error(error);
     }
 
     private int Skip(ReadOnlySpan<byte> bytes)
@@ -238,6 +248,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         while (!session.IsEnding && !isMalformed)
         {
             RespFound found = Gather(bytes, ref at);
+            mayMoreFollow = at < bytes.Length || (calls.Count > 1 && at > PacketBytes);
             if (calls.Count > 0)
             {
                 if ((begun += calls.Count) >= Replica.MostRequestsInARow)
@@ -254,7 +265,12 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
                 reader.Release();
             }
 
-            if (found == RespFound.TooLarge) RefuseUnread(bytes.Span[at..], $"ERR a command has at most {ManyLimits.MaxBatchBytes} bytes and {MaxWords} words");
+            if (found == RespFound.TooLarge)
+            {
+                BeginSkip(bytes.Span[at..], RedisErrors.CommandTooLarge);
+                reply.Error(RedisErrors.CommandTooLarge);
+            }
+
             if (found == RespFound.Incomplete) break;
             isMalformed = found == RespFound.Malformed;
         }
@@ -275,7 +291,13 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
                 RespFound end = reader.Skip(bytes.Span[at..], out int passed);
                 at += passed;
                 if (end != RespFound.Command) return end;
-                isSkipping = false;
+                if (errorAfterSkip is not null)
+                {
+                    mayMoreFollow = at < bytes.Length;
+                    reply.Error(errorAfterSkip);
+                }
+
+                (isSkipping, errorAfterSkip) = (false, null);
             }
 
             at += reader.EmptyLines(bytes.Span[at..]);
@@ -286,6 +308,15 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
             calls.Add(args);
             if (calls.Count == ManyLimits.LinesAtOnce || at - first >= ManyLimits.BytesAtOnce) return RespFound.Command;
         }
+    }
+
+    /// <summary>Returns true if a command after the first one may change keys, so that the client must not repeat all of them.</summary>
+    private bool MayLaterCommandsChange()
+    {
+        for (int i = 1; i < calls.Count; i++)
+            if (CommandTable.Find(calls[i].Span(0)) is { IsWrite: true } or { Name: "EXEC" } && !steps.IsRefused(i)) return true;
+
+        return mayMoreFollow;
     }
 
     private async ValueTask CarryOutAsync()
@@ -337,7 +368,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         var written = new ByteWriter();
         var apart = new RespWriter(written) { IsVersion3 = reply.IsVersion3 };
         Rights needs = command.Name == "EXEC" ? session.QueueNeeds : command.NeedsWith(args);
-        late.Add(command.IsWrite || command.Name == "EXEC");
+        late.Add(command, args, mayChange: command.IsWrite || command.Name == "EXEC");
         late.Begin();
         server.Watch();
         if (command.Later is { } later)
@@ -356,12 +387,19 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
             return;
         }
 
+        if (written.Written is [(byte)'-', .. var failure, _, _])
+        {
+            reply.Error(RedisErrors.For(command, args, Encoding.UTF8.GetString(failure)));
+            return;
+        }
+
         // The right may have ended since the values were read: the command has waited for its write, or the client has read earlier replies slowly (P13).
         // If only writes were carried out, the client may hear of it. It may also have lost another right.
-        if (written.Written is not [(byte)'-', ..] && permit is not null && needs != Rights.Write && !await permit.HoldsAsync().ConfigureAwait(false)
+        if (permit is not null && needs != Rights.Write && !await permit.HoldsAsync().ConfigureAwait(false)
             && (command.Compute is null || command.Keys != KeyWords.One || Grant.Renew(permit, Rights.Read, args.Span(command.Keys.First)) is null))
         {
-            reply.Error((needs & Rights.Write) != 0 ? $"{RedisErrors.Unknown} (your rights changed before the reply was sent)" : RedisErrors.Of(Refused.OfEnded(permit)));
+            reply.Error((needs & Rights.Write) == 0 ? RedisErrors.Of(Refused.OfEnded(permit))
+                : RedisErrors.For(command, args, $"{RedisErrors.Unknown} (your rights changed before the reply was sent)"));
             return;
         }
 
@@ -403,7 +441,14 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         server.Watch();
         object? arriving = share.Bytes > 0 ? server.Arriving : null;
         object? held = steps.HoldsAnswers || answers.Bytes > 0 ? server.Answers : arriving;
-        FlushResult flushed = await (held is null ? flush.AsTask() : server.Router.Clients.WaitAsync(this, flush.AsTask(), held, arriving)).ConfigureAwait(false);
+        Task<FlushResult> flushing = held is null ? flush.AsTask() : server.Router.Clients.WaitAsync(this, flush.AsTask(), held, arriving);
+        if (!flushing.IsCompleted && !await received.ReceiveUntilAsync(flushing).ConfigureAwait(false))
+        {
+            session.IsEnding = true;
+            Abort();
+        }
+
+        FlushResult flushed = await flushing.ConfigureAwait(false);
         Volatile.Write(ref flushingSince, 0);
         if (flushed.IsCompleted || flushed.IsCanceled) session.IsEnding = true;
     }

@@ -1,4 +1,5 @@
 using Gache.Replication;
+using Gache.Server.Http.Many;
 using Gache.Server.Http.Problems;
 using Gache.Store;
 
@@ -20,10 +21,25 @@ internal static class RedisErrors
     /// </summary>
     public const string Unknown = "ERR outcome unknown: read the key before you repeat";
 
+    /// <summary>
+    /// Stands before <see cref="Unknown"/> for a command with a condition. phpredis returns false both for <c>ERR</c> and for a condition
+    /// that does not hold, but it throws for this word.
+    /// </summary>
+    public const string BeforeUnknownCondition = "UNKNOWN ";
+
+    /// <summary>Stands before an error after which clients would repeat a whole pipeline, if that could do harm.</summary>
+    public const string BeforeUnrepeatable = "NOTAPPLIED ";
+
     public const string Starting = "LOADING the node is starting";
     public const string OnlyForwards = "ERR this node has no shard, it only forwards commands on keys: ask another node";
 
     public static readonly string ReplyTooLarge = $"ERR a reply has at most {StepRun.MostHeldBytes} bytes: ask for less at once";
+
+    public static readonly string JoinedTooLarge =
+        $"ERR keys of one slot are read together, so they and their values have at most {ManyLimits.MaxJoinedBytes} bytes: ask for fewer";
+
+    public static readonly string CommandTooLarge =
+        $"ERR a command has at most {ManyLimits.MaxBatchBytes} bytes and {RedisConnection.MaxWords} words";
 
     public static readonly string KeyTooLong = $"ERR a key has at most {StoreLimits.MaxKeyBytes} bytes";
 
@@ -32,6 +48,13 @@ internal static class RedisErrors
 
     /// <summary>Returns true if an error says that the command was not carried out, and may succeed later.</summary>
     public static bool IsTemporary(string error) => error.Split(' ', 2)[0] is "TRYAGAIN" or "CLUSTERDOWN" or "LOADING";
+
+    /// <summary>Returns true if an error says that a shard has no leader.</summary>
+    public static bool IsClusterDown(string? error) => error?.StartsWith("CLUSTERDOWN ", StringComparison.Ordinal) is true;
+
+    /// <summary>Returns an error as the client of this command gets it.</summary>
+    public static string For(RedisCommand? command, in RespArgs args, string error) =>
+        IsUnknown(error) && command?.HasCondition?.Invoke(args) is true ? BeforeUnknownCondition + error : error;
 
     /// <summary>Returns the error for a command with too few or too many words.</summary>
     public static string WrongCount(string command) => $"ERR wrong number of arguments for '{command.ToLowerInvariant()}' command";

@@ -52,12 +52,14 @@ internal sealed class RedisServer : IDisposable
     /// <summary>This node's part of a shard; null while it starts.</summary>
     public IShard? Shard => dispatcher.Shard;
 
+    /// <summary>True if this node belongs to no shard, and only forwards commands.</summary>
+    public bool OnlyForwards => Router.Cluster is { RoutesOnly: true };
+
     /// <summary>Returns the shard whose keys this node can list and count; null if there is none, with the error.</summary>
     public IShard? FindShard(out string error)
     {
-        bool onlyForwards = Router.Cluster is { RoutesOnly: true };
-        error = onlyForwards ? RedisErrors.OnlyForwards : RedisErrors.Starting;
-        return onlyForwards ? null : Shard;
+        error = OnlyForwards ? RedisErrors.OnlyForwards : RedisErrors.Starting;
+        return OnlyForwards ? null : Shard;
     }
 
     /// <summary>Finds the node that carries out a command.</summary>
@@ -81,7 +83,7 @@ internal sealed class RedisServer : IDisposable
     /// <summary>Limits the memory of commands that are still arriving.</summary>
     public ByteBudget Arriving { get; } = new(BodyLimits.MaxBytesOfAll);
 
-    /// <summary>Limits the memory of transactions that wait for their EXEC.</summary>
+    /// <summary>Limits the memory of commands that wait: for their EXEC, or until their client reads earlier replies.</summary>
     public ByteBudget Queued { get; } = new(BodyLimits.MaxBytesOfAll);
 
     /// <summary>Limits the memory of values that other nodes sent.</summary>

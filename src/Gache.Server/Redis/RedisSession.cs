@@ -226,7 +226,7 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     public (bool IsCluster, bool IsReplica) SeenAs(Grant grant)
     {
         bool isCluster = server.Settings.IsJoinable && grant.For(Rights.Observe) is not null;
-        return (isCluster, isCluster && server.Shard?.Status is { Role: not ReplicaRole.Leader });
+        return (isCluster, isCluster && !server.OnlyForwards && server.Shard?.Status is { Role: not ReplicaRole.Leader });
     }
 
     /// <summary>Counts an answered command, and logs it if the options say so.</summary>

@@ -5,6 +5,7 @@ using Gache.Server.Http.Many;
 using Gache.Server.Http.Problems;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Transactions;
 
 namespace Gache.Server.Redis;
 
@@ -12,11 +13,19 @@ namespace Gache.Server.Redis;
 internal sealed class RedisStep : BatchStep
 {
     private bool mayCreate;
-    private bool needsValue = true;
     private ReadAnswer held;
 
     /// <summary>True if the step changes nothing.</summary>
     public bool IsRead => Step.IsRead;
+
+    /// <inheritdoc cref="Step.IsJoined"/>
+    public bool IsJoined => Step.IsJoined;
+
+    /// <inheritdoc cref="Step.SkipsValue"/>
+    public bool SkipsValue => Step.SkipsValue;
+
+    /// <inheritdoc/>
+    public override bool KeepsOrderInShard => true;
 
     /// <summary>The size of the step in bytes.</summary>
     public int Bytes => Step.Bytes;
@@ -27,6 +36,7 @@ internal sealed class RedisStep : BatchStep
         get
         {
             if (Problem is not null) return RedisErrors.Of(Problem, Detail);
+            if (Result.Kind == StepEndKind.TooLarge) return RedisErrors.JoinedTooLarge;
             return Result.Answer.Refusal is { } refusal ? RedisErrors.Of(RefusalAnswer.ProblemOf(refusal.Code), refusal.Detail) : null;
         }
     }
@@ -37,11 +47,19 @@ internal sealed class RedisStep : BatchStep
     /// <summary>True if the key may have existed before or after the step.</summary>
     public bool HasMetKey => Error is { } error ? RedisErrors.IsUnknown(error) : Result.Answer.Existed || (mayCreate && Result.Answer.Status == ApplyStatus.Done);
 
+    /// <summary>The result for each key of a step that has removed several; null for all other steps.</summary>
+    public IReadOnlyList<TxnResult>? Removals =>
+        Key.IsEmpty && !mayCreate && Error is null ? TxnAnswer.Parse(Result.Answer.Body)?.Results : null;
+
     /// <summary>Makes this a step that reads a key.</summary>
     /// <param name="permit">The permit for the step.</param>
     /// <param name="key">The key.</param>
     /// <param name="needsValue">False if the reply needs to know only whether the key exists, and until when.</param>
-    public RedisStep Read(Permit permit, ReadOnlyMemory<byte> key, bool needsValue = true) => Begin(new Step(permit, null, key), Store.Slots.Slot.Of(key.Span), mayMake: false, needsValue);
+    public RedisStep Read(Permit permit, ReadOnlyMemory<byte> key, bool needsValue = true) =>
+        Begin(new Step(permit, null, key) { SkipsValue = !needsValue }, Store.Slots.Slot.Of(key.Span), mayMake: false);
+
+    /// <summary>Makes this read see the same state as the read before it.</summary>
+    public void Join() => Begin(Step with { IsJoined = true }, Slot);
 
     /// <summary>Makes this a step that changes a key.</summary>
     public RedisStep Write(Permit permit, CommandKind kind, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value = default, WriteOptions? options = null)
@@ -53,7 +71,8 @@ internal sealed class RedisStep : BatchStep
     }
 
     /// <summary>Makes this a step that changes several keys of a slot.</summary>
-    public RedisStep Txn(Permit permit, byte[] command, int slot) => Begin(new Step(permit, command, default), slot, mayMake: true);
+    public RedisStep Txn(Permit permit, byte[] command, int slot, bool mayMake = true) =>
+        Begin(new Step(permit, command, default), slot, mayMake);
 
     /// <summary>Forgets the request and its result, so that the object keeps no memory.</summary>
     public void Forget()
@@ -73,7 +92,7 @@ internal sealed class RedisStep : BatchStep
     /// <returns>The bytes of the value that the step still holds.</returns>
     public int Trim()
     {
-        if (!needsValue) Release();
+        if (Step.SkipsValue) Release();
         return Result.Value.Length;
     }
 
@@ -96,10 +115,10 @@ internal sealed class RedisStep : BatchStep
         (Problem, Result, IsDone) = (null, default, false);
     }
 
-    private RedisStep Begin(Step step, int slot, bool mayMake, bool needsValue = true)
+    private RedisStep Begin(Step step, int slot, bool mayMake)
     {
         Begin(step, slot);
-        (mayCreate, this.needsValue) = (mayMake, needsValue);
+        mayCreate = mayMake;
         return this;
     }
 }

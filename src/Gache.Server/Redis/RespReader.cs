@@ -53,11 +53,12 @@ internal sealed class RespReader(int maxBytes, int maxWords)
         return length < 0 ? bytes.Length : length;
     }
 
-    /// <summary>Returns true if an incomplete command is a WATCH.</summary>
+    /// <summary>Returns true if an incomplete command is a WATCH, or if its name is still to come.</summary>
     public static bool IsWatch(ReadOnlySpan<byte> beginning)
     {
         ReadOnlySpan<byte> name = "$5\r\nWATCH"u8, words = beginning[(beginning.IndexOf((byte)'\n') + 1)..];
-        return words.Length >= name.Length && Ascii.EqualsIgnoreCase(words[..name.Length], name);
+        int known = Math.Min(words.Length, name.Length);
+        return Ascii.EqualsIgnoreCase(words[..known], name[..known]);
     }
 
     /// <summary>Looks for the next command.</summary>
@@ -74,6 +75,11 @@ internal sealed class RespReader(int maxBytes, int maxWords)
             if (head != RespFound.Command) return head;
             if (words is < 1 or > int.MaxValue) return RespFound.Malformed;
             expected = (int)words;
+            if (expected > maxWords)
+            {
+                Abandon();
+                return RespFound.TooLarge;
+            }
         }
 
         while (found < expected)
@@ -81,7 +87,7 @@ internal sealed class RespReader(int maxBytes, int maxWords)
             RespFound head = ReadHead(all, (byte)'$', out long length);
             if (head != RespFound.Command) return head;
             if (length > LongestWord) return RespFound.Malformed;
-            if (at + length + 2 > maxBytes || (expected > maxWords && found > 0)) // the caller needs the name
+            if (at + length + 2 > maxBytes)
             {
                 (skippedBytes, skippedWords) = (length + 2, expected - found - 1);
                 return RespFound.TooLarge;

@@ -15,9 +15,13 @@ internal sealed class RespWriter(IBufferWriter<byte> output)
     private Memory<byte> room; // taken from the output
     private int filled;
     private bool isGathering;
+    private bool isBeforeFirst; // no reply was sent since the last commands arrived
 
     /// <summary>True if the client asked for version 3 (HELLO 3).</summary>
     public bool IsVersion3 { get; set; }
+
+    /// <summary>Returns true if a command after the first of those that arrived together may change keys.</summary>
+    public Func<bool>? MayLaterCommandsChange { get; init; }
 
     /// <summary>The most bytes of replies that are kept. Beyond it, long values are left out (P10), and <see cref="IsOver"/> says so.</summary>
     public int Most { get; init; } = int.MaxValue;
@@ -41,6 +45,9 @@ internal sealed class RespWriter(IBufferWriter<byte> output)
         LastError = apart.LastError ?? LastError;
     }
 
+    /// <summary>Records that commands have arrived. The next reply may be the first one of a pipeline.</summary>
+    public void BeginPipeline() => isBeforeFirst = true;
+
     /// <summary>Begins many short replies, which are handed to the output together. Nobody else may write to it before <see cref="EndMany"/>.</summary>
     public void BeginMany() => isGathering = true;
 
@@ -55,6 +62,7 @@ internal sealed class RespWriter(IBufferWriter<byte> output)
     public void Flushed()
     {
         HandOver();
+        isBeforeFirst &= Unflushed == 0;
         Unflushed = 0;
     }
 
@@ -70,6 +78,11 @@ internal sealed class RespWriter(IBufferWriter<byte> output)
         Errors++;
         if (text.Length > MostErrorChars) text = text[..MostErrorChars]; // it may quote a word of any length
         LastError = text;
+
+        // Some clients send a whole pipeline again if its first reply tells them to repeat.
+        if (isBeforeFirst && Unflushed == 0 && RedisErrors.IsTemporary(text) && MayLaterCommandsChange?.Invoke() is true)
+            text = RedisErrors.BeforeUnrepeatable + text;
+
         byte[] bytes = Encoding.UTF8.GetBytes(text);
         for (int i = 0; i < bytes.Length; i++)
             if (bytes[i] is (byte)'\r' or (byte)'\n') bytes[i] = (byte)' ';

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.IO.Hashing;
 using Gache.Replication;
+using Gache.Replication.Node;
 using Gache.Server.Access;
 using Gache.Server.Http.Many;
 using Gache.Server.Http.Problems;
@@ -10,7 +11,11 @@ using Gache.Store.Scans;
 
 namespace Gache.Server.Redis;
 
-/// <summary>Commands that list keys. A node lists those of its own shard, because clients of a cluster ask each shard.</summary>
+/// <summary>Commands that list keys.</summary>
+/// <remarks>
+/// A node lists those of its own shard, because clients of a cluster ask each shard. A client to whom the cluster appears as one server
+/// gets the keys of all shards.
+/// </remarks>
 internal static class ScanCommands
 {
     /// <summary>The most keys that KEYS returns.</summary>
@@ -123,7 +128,7 @@ internal static class ScanCommands
         foreach (ReadOnlyMemory<byte> key in found) reply.Bulk(key.Span);
     }
 
-    /// <summary>Reads the next keys of this node's shard at its leader. If there is none, waits for one for up to a second.</summary>
+    /// <summary>Reads the next keys at the leader of their shard. If there is none, waits for one for up to a second.</summary>
     /// <param name="session">The connection.</param>
     /// <param name="pattern">The pattern of the scan.</param>
     /// <param name="from">Where to continue.</param>
@@ -140,32 +145,42 @@ internal static class ScanCommands
         if (grant.ForAll(Rights.Read, prefix) is not { } permit)
             return (from, RedisErrors.Of(Refused.OfKeys(grant, Rights.Read)));
 
-        if (server.FindShard(out string none) is not { } own) return (from, none);
+        bool isOfAllShards = server.Router.Cluster is not null && !session.SeenAs(grant).IsCluster;
+        string none = RedisErrors.Starting;
+        if ((isOfAllShards ? server.Shard : server.FindShard(out none)) is not { } own) return (from, none);
         SlotSpan span = SlotSpan.Of(prefix);
         ScanPosition begin = span.Begin(from);
         if (begin.Slot > span.Last) return (new ScanPosition(Store.Slots.Slot.Count, default), null);
-        var query = new ScanQuery(prefix, begin, span.Last, count, ScanQuery.MaxBytesOfPage, WithValues: false, PassesForeign: true);
+        var query =
+            new ScanQuery(prefix, begin, span.Last, count, ScanQuery.MaxBytesOfPage, WithValues: false, PassesForeign: !isOfAllShards);
         var patience = new Patience(TimeProvider.System);
         long latest = Environment.TickCount64 + (long)(server.Settings.RedisPatience.TotalMilliseconds * 3 / 4); // a leader may have been silent for longer than that
         while (true)
         {
-            string? leader = RequestRouter.OtherLeaderOf(own);
-            bool isComparing = server.Router.Cluster is { IsComparing: true };
-            (ScanPage? page, Refusal? refusal) = isComparing ? (null, ManyHandler.Comparing) : await server.Work.ScanAsync(permit, own, leader is null ? null : server.Router.NodeAt(leader), query).ConfigureAwait(false);
+            SlotLeader leader = isOfAllShards ? server.Places.Find(own, begin.Slot) : OwnLeader(server, own);
+            (ScanPage? page, Refusal? refusal) = leader.Nowhere is null
+                ? await server.Work.ScanAsync(permit, own, leader.Peer, query).ConfigureAwait(false)
+                : (null, null);
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return (from, RedisErrors.Of(Refused.OfEnded(permit)));
             if (page is not null)
             {
                 foreach (ScannedKey key in page.Keys)
                     if (isWanted?.Invoke(key.Key) ?? ((permit.SeesReservedKeys || !ReservedKeys.IsReserved(key.Key.Span)) && Glob.IsMatch(pattern, key.Key.Span)))
-                        found.Add(leader is null ? key.Key : key.Key.ToArray()); // the whole page of another node would stay in memory with one key (P10)
+                        // The whole page of another node would stay in memory with one key (P10).
+                        found.Add(leader.Peer is null ? key.Key : key.Key.ToArray());
 
                 return (page.End == ScanEnd.Complete || page.Next.Slot > span.Last ? new ScanPosition(Store.Slots.Slot.Count, default) : page.Next, null);
             }
 
-            if (!StepEnd.Refused(refusal!).MayGoElsewhere || Environment.TickCount64 > latest || !await server.Places.WaitAsync(patience).ConfigureAwait(false))
-                return (from, RedisErrors.Of(isComparing ? ProblemTable.NoLeader : RefusalAnswer.ProblemOf(refusal!.Code), refusal!.Detail));
+            bool mayPass = refusal is null || StepEnd.Refused(refusal).MayGoElsewhere;
+            if (!mayPass || Environment.TickCount64 > latest || !await server.Places.WaitAsync(patience).ConfigureAwait(false))
+                return (from, RedisErrors.Of(leader.Nowhere ?? Declined.Of(refusal!)));
         }
     }
+
+    private static SlotLeader OwnLeader(RedisServer server, IShard own) => server.Router.Cluster is { IsComparing: true }
+        ? new SlotLeader(Nowhere: new Declined(ProblemTable.NoLeader, ManyHandler.Comparing.Detail))
+        : new SlotLeader(RequestRouter.OtherLeaderOf(own) is { } leader ? server.Router.NodeAt(leader) : null);
 }
 
 /// <summary>The cursors of SCAN. Clients need a number below 2^53: the slot, and a number that is made from the last key.</summary>

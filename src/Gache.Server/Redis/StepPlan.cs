@@ -1,7 +1,10 @@
+using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
+using Gache.Server.Http.Many;
 using Gache.Store.Commands;
+using Gache.Store.Slots;
 using Gache.Store.Transactions;
 
 namespace Gache.Server.Redis;
@@ -20,6 +23,12 @@ internal sealed class StepPlan(int maxValueBytes)
 
     /// <summary>The steps of all commands.</summary>
     public List<RedisStep> Steps { get; } = [];
+
+    /// <summary>True if a command reads.</summary>
+    public bool HasReads { get; private set; }
+
+    /// <summary>True if a command writes.</summary>
+    public bool HasWrites { get; private set; }
 
     /// <summary>Reads the keys of steps that this node can answer.</summary>
     public KeyReads Reads { get; } = new();
@@ -47,13 +56,51 @@ internal sealed class StepPlan(int maxValueBytes)
     /// <summary>Adds a read.</summary>
     /// <param name="key">The key.</param>
     /// <param name="needsValue">False if the reply needs to know only whether the key exists, and until when.</param>
-    public void Read(ReadOnlyMemory<byte> key, bool needsValue = true) => Steps.Add(Next().Read(Permit, key, needsValue));
+    public void Read(ReadOnlyMemory<byte> key, bool needsValue = true) => Add(Next().Read(Permit, key, needsValue));
+
+    /// <summary>Adds a read for each argument. If all these keys are in one slot, the reads see one state.</summary>
+    /// <param name="args">The command: its name, then keys.</param>
+    /// <param name="needsValue">False if the reply needs to know only whether the keys exist, and until when.</param>
+    public bool ReadAll(in RespArgs args, bool needsValue = true)
+    {
+        bool areJoined = IsOnKeysOfOneSlot(args) && !Planted.IsInFlow(PlantedFault.KeysOfSlotReadApart);
+        if (areJoined && args.Length > ManyLimits.MaxJoinedBytes) return Refuse(RedisErrors.JoinedTooLarge);
+        for (int i = 1; i < args.Count; i++)
+        {
+            Read(args[i], needsValue);
+            if (areJoined && i > 1) Steps[^1].Join();
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// Adds the removal of each argument. If all these keys are in one slot, transactions remove them, as few as possible.
+    /// </summary>
+    /// <param name="args">The command: its name, then keys.</param>
+    public bool RemoveAll(in RespArgs args)
+    {
+        if (!IsOnKeysOfOneSlot(args))
+        {
+            for (int i = 1; i < args.Count; i++) Write(CommandKind.Delete, args[i]);
+            return true;
+        }
+
+        for (int from = 1; from < args.Count; from += TxnCommand.MaxOperations)
+        {
+            var removals = new TxnOperation[Math.Min(TxnCommand.MaxOperations, args.Count - from)];
+            for (int i = 0; i < removals.Length; i++) removals[i] = new TxnOperation(TxnOperationKind.Delete, args[from + i]);
+            Add(Next().Txn(Permit, new TxnCommand([], removals, []).Encode(), Slot.Of(args.Span(1)), mayMake: false));
+        }
+
+        return true;
+    }
 
     /// <summary>Adds a change of a key.</summary>
     public bool Write(CommandKind kind, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value = default, WriteOptions? options = null)
     {
         if (value.Length > maxValueBytes) return Refuse(RedisErrors.ValueTooLarge(maxValueBytes));
-        Steps.Add(Next().Write(Permit, kind, key, value, options));
+        Add(Next().Write(Permit, kind, key, value, options));
         return true;
     }
 
@@ -77,7 +124,7 @@ internal sealed class StepPlan(int maxValueBytes)
         var txn = new TxnCommand(onlyIfNoneExists ? [.. sets.Select(one => new TxnCompare(one.Key, null, Exists: false))] : [], sets, []);
         if (onlyIfNoneExists && txn.Bytes > TxnCommand.MaxBytes) return Refuse($"ERR values and keys, which count twice here, have at most {TxnCommand.MaxBytes} bytes together");
         if (txn.Slot is not { } slot) return Refuse(RedisErrors.CrossSlot);
-        Steps.Add(Next().Txn(Permit, txn.Encode(), slot));
+        Add(Next().Txn(Permit, txn.Encode(), slot));
         return true;
     }
 
@@ -91,11 +138,28 @@ internal sealed class StepPlan(int maxValueBytes)
             own.Capacity = MostKept;
         }
 
-        used = 0;
+        (used, HasReads, HasWrites) = (0, false, false);
         Steps.Clear();
         Commands.Clear();
         Reads.Clear();
         if (Math.Max(Steps.Capacity, Commands.Capacity) > MostKept) (Steps.Capacity, Commands.Capacity, Writes) = (0, 0, []);
+    }
+
+    private static bool IsOnKeysOfOneSlot(in RespArgs args)
+    {
+        if (args.Count < 3) return false;
+        int slot = Slot.Of(args.Span(1));
+        for (int i = 2; i < args.Count; i++)
+            if (Slot.Of(args.Span(i)) != slot) return false;
+
+        return true;
+    }
+
+    private void Add(RedisStep step)
+    {
+        Steps.Add(step);
+        if (step.IsRead) HasReads = true;
+        else HasWrites = true;
     }
 
     private RedisStep Next()

@@ -8,10 +8,12 @@ using Gache.Replication.Reads;
 using Gache.Server.Access;
 using Gache.Server.Http.Many;
 using Gache.Server.Http.Problems;
+using Gache.Store.Transactions;
 
 namespace Gache.Server.Redis;
 
 /// <summary>Carries out commands that can be sent as steps, many at once.</summary>
+/// <remarks>A stretch of only reads, or of only writes, runs at once. The next stretch begins when it has ended (P14).</remarks>
 internal sealed class StepRun : IDisposable
 {
     /// <summary>
@@ -36,6 +38,9 @@ internal sealed class StepRun : IDisposable
     private readonly Func<ValueTask> flush;
     private readonly BudgetShare share;
     private StepPlan plan = None; // only while there are commands
+    private List<RedisStep> stretch = None.Steps; // the steps that may run now
+    private int afterStretch; // the index of the first command that must wait for them
+    private bool hasMissedLeader; // an earlier stretch has waited in vain, so the others do not wait again
     private long latest; // the time after which no step is sent to another node. Those that this node carries out have a little longer
     private int waits; // how often the connection had waited for the client when the rights were judged again
     private long unpacked; // bytes of hashes and lists that this thread has read for replies
@@ -105,14 +110,20 @@ internal sealed class StepRun : IDisposable
     public async ValueTask RunAsync()
     {
         long began = server.Requests.Begin();
-        unpacked = 0;
+        (unpacked, afterStretch, hasMissedLeader) = (0, 0, false);
         for (int next = 0; next < plan.Commands.Count && !session.IsEnding;) // what a client that has gone sent before must not overwrite what it wrote since
         {
             latest = Environment.TickCount64 + Patience / 2;
             ValueTask run = CarryOutAsync(next);
             if (!run.IsCompletedSuccessfully)
             {
-                foreach (PlannedCommand one in CollectionsMarshal.AsSpan(plan.Commands)[next..]) late.Add(one.Command?.IsWrite is true, one.Error);
+                for (int i = next; i < plan.Commands.Count; i++)
+                {
+                    PlannedCommand one = plan.Commands[i];
+                    if (one.Error is { } known) late.Add(known);
+                    else late.Add(one.Command!, one.Args, mayChange: i < afterStretch && one.Command!.IsWrite);
+                }
+
                 late.Begin();
                 server.Watch();
                 await run.ConfigureAwait(false);
@@ -147,6 +158,12 @@ internal sealed class StepRun : IDisposable
         if (share.Bytes > 0) share.Become(0);
     }
 
+    /// <summary>Returns true if a planned command was refused, and has surely changed nothing.</summary>
+    /// <param name="command">The index of the command in the plan.</param>
+    public bool IsRefused(int command) =>
+        command < plan.Commands.Count && IsDone(plan.Commands[command]) && ErrorOf(plan.Commands[command]) is { } error
+            && !RedisErrors.IsUnknown(error);
+
     /// <inheritdoc/>
     public void Dispose()
     {
@@ -165,7 +182,7 @@ internal sealed class StepRun : IDisposable
     private void End()
     {
         server.Plans.Return(plan);
-        plan = None;
+        (plan, stretch) = (None, None.Steps);
     }
 
     private bool IsDone(in PlannedCommand one)
@@ -200,6 +217,14 @@ internal sealed class StepRun : IDisposable
             for (int i = one.First; i < one.First + one.Count; i++)
             {
                 RedisStep step = plan.Steps[i];
+                if (step.Removals is { } removals)
+                {
+                    for (int at = 0; at < removals.Count; at++)
+                        if (removals[at].Existed) session.Met(one.Args[1 + ((i - one.First) * TxnCommand.MaxOperations) + at]);
+
+                    continue;
+                }
+
                 if (!step.HasMetKey) continue;
                 if (!step.Key.IsEmpty) session.Met(step.Key);
                 else for (int at = one.Command!.Keys.First; at < one.Command.Keys.End(one.Args.Count); at += one.Command.Keys.Step) session.Met(one.Args[at]);
@@ -237,7 +262,7 @@ internal sealed class StepRun : IDisposable
     private void Reply(RespWriter to, in PlannedCommand one, long bytes, string? error, long began)
     {
         error ??= session.Connection!.TakeRoom(bytes);
-        if (error is not null) to.Error(error);
+        if (error is not null) to.Error(RedisErrors.For(one.Command, one.Args, error));
         else error = WriteReply(to, one);
         End(one, error, began);
     }
@@ -309,10 +334,24 @@ internal sealed class StepRun : IDisposable
     /// <param name="first">The first command that has no reply yet. At least its steps are carried out or refused.</param>
     private ValueTask CarryOutAsync(int first)
     {
-        if (plan.Steps.TrueForAll(static step => step.IsDone)) return default;
+        if (first >= afterStretch) BeginStretch(first);
+        if (stretch.TrueForAll(static step => step.IsDone)) return default;
         if (server.Shard is { } own) return LevelHere(own) is { } level ? RunHereAsync(own, level, first) : RunElsewhereAsync(own, first);
         foreach (RedisStep step in plan.Steps) step.Fail(ProblemTable.NotServing, "the node is starting");
         return default;
+    }
+
+    /// <summary>Finds the commands from this one on that all read, or all write.</summary>
+    private void BeginStretch(int first)
+    {
+        (stretch, afterStretch) = (plan.Steps, plan.Commands.Count);
+        if (!plan.HasReads || !plan.HasWrites) return;
+        if (Planted.IsInFlow(PlantedFault.ReadsBesideWrites) && !plan.Steps.Exists(static step => step.IsJoined)) return;
+        int from = plan.Commands[first].First, until = from;
+        while (until < plan.Steps.Count && plan.Steps[until].IsRead == plan.Steps[from].IsRead) until++;
+        stretch = plan.Steps.GetRange(from, until - from);
+        afterStretch = first + 1;
+        while (afterStretch < plan.Commands.Count && plan.Commands[afterStretch].First < until) afterStretch++;
     }
 
     private async ValueTask RunElsewhereAsync(IShard own, int first)
@@ -320,7 +359,7 @@ internal sealed class StepRun : IDisposable
         if (share.Bytes == 0 && !share.TryGrow(LeastShare))
         {
             server.Router.Clients.MakeRoom(server.Answers);
-            foreach (RedisStep step in plan.Steps)
+            foreach (RedisStep step in stretch)
                 if (!step.IsDone) step.Fail(ProblemTable.Overloaded, "this node is forwarding too many large values at once");
 
             return;
@@ -328,15 +367,11 @@ internal sealed class StepRun : IDisposable
 
         // It may be late already, because the wait here was long. If the values of later commands fill the memory, the first command is carried out alone.
         PlannedCommand one = plan.Commands[first];
-        bool hasGivenUp = MayGoOn() && await PassOnAsync(own, 0, plan.Steps.Count, MayGoOn).ConfigureAwait(false);
+        bool hasGivenUp = MayGoOn() && await PassOnAsync(own, stretch, MayGoOn).ConfigureAwait(false);
         if (!IsDone(one) && MayGoOnAlone(one))
-        {
-            // Writes that follow go with it. If their shard has no leader, they wait for one together.
-            int next = first + 1;
-            while (next < plan.Commands.Count && (IsDone(plan.Commands[next]) || plan.Commands[next].Command!.IsWrite)) next++;
-            await PassOnAsync(own, one.First, next < plan.Commands.Count ? plan.Commands[next].First : plan.Steps.Count, () => MayGoOnAlone(one)).ConfigureAwait(false);
-        }
+            await PassOnAsync(own, plan.Steps.GetRange(one.First, one.Count), () => MayGoOnAlone(one)).ConfigureAwait(false);
 
+        hasMissedLeader |= afterStretch < plan.Commands.Count && stretch.Exists(static step => RedisErrors.IsClusterDown(step.Error));
         if (hasGivenUp || (IsLate && !IsDone(one)))
         {
             // Slots may keep moving for long, and a leader may stay silent. Answer the remaining commands with "not done" in time, because after the timeout
@@ -349,26 +384,27 @@ internal sealed class StepRun : IDisposable
     }
 
     /// <summary>
-    /// Sends the steps to their leaders, as many at once as fit into one call. Stops if a step stays open, because a later step may be on the same
-    /// key.
+    /// Sends the steps to their leaders, as many at once as fit into one call. Stops if a step stays open, because later steps must
+    /// follow it.
     /// </summary>
     /// <returns>True if a call was given up, because a leader did not answer in time.</returns>
-    private async ValueTask<bool> PassOnAsync(IShard own, int from, int until, Func<bool> mayGoOn)
+    private async ValueTask<bool> PassOnAsync(IShard own, List<RedisStep> steps, Func<bool> mayGoOn)
     {
         // Calls end shortly before LateReplies answers all commands. So if one leader does not answer, only its own commands have an unknown outcome.
         using var gone = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Max(1, latest + (Patience * 3 / 8) - Environment.TickCount64)));
         var part = new List<RedisStep>();
-        for (int next = from; next < until;)
+        for (int next = 0; next < steps.Count;)
         {
             part.Clear();
-            for (int bytes = 0; next < until && part.Count < ManyLimits.LinesAtOnce && bytes < ManyLimits.BytesAtOnce; next++)
+            for (int bytes = 0; next < steps.Count; next++)
             {
-                if (plan.Steps[next].IsDone) continue;
-                part.Add(plan.Steps[next]);
-                bytes += plan.Steps[next].Bytes;
+                if (!steps[next].IsJoined && (part.Count >= ManyLimits.LinesAtOnce || bytes >= ManyLimits.BytesAtOnce)) break;
+                if (steps[next].IsDone) continue;
+                part.Add(steps[next]);
+                bytes += steps[next].Bytes;
             }
 
-            await server.Batch.RunAsync(own, part, mayGoOn, gone.Token).ConfigureAwait(false);
+            await server.Batch.RunAsync(own, part, mayGoOn, waitsForLeaders: !hasMissedLeader, gone.Token).ConfigureAwait(false);
             if (part.Exists(static step => !step.IsDone) || !mayGoOn()) break;
         }
 
@@ -399,7 +435,7 @@ internal sealed class StepRun : IDisposable
         return false;
     }
 
-    private long HeldBytes() => plan.Steps.Sum(static step => (long)step.Trim());
+    private long HeldBytes() => stretch.Sum(static step => (long)step.Trim());
 
     /// <summary>
     /// Reserves memory for the small values that were read here, which are copies (P10). If the budget is full, keeps only the first ones. The others are
@@ -409,9 +445,7 @@ internal sealed class StepRun : IDisposable
     {
         if (session.Connection!.TakeRoom(copied) is null) return true;
         long kept = 0;
-        foreach (RedisStep step in steps)
-            if ((kept += step.CopiedBytes) > RedisConnection.FlushAt) step.Reopen();
-
+        StepsHere.ReopenFrom(steps, steps.FindIndex(step => (kept += step.CopiedBytes) > RedisConnection.FlushAt));
         return false;
     }
 
@@ -422,9 +456,9 @@ internal sealed class StepRun : IDisposable
     private ReadLevel? LevelHere(IShard own)
     {
         bool isLeader = own.Status.Role == ReplicaRole.Leader;
-        if (!isLeader && !session.ReadsStale) return null;
-        bool? isRead = isLeader ? null : true;
-        foreach (RedisStep step in plan.Steps)
+        if (!isLeader && (!session.ReadsStale || plan.HasWrites)) return null;
+        bool? isRead = null;
+        foreach (RedisStep step in stretch)
         {
             if (step.IsDone) continue;
             isRead ??= step.IsRead;
@@ -440,11 +474,11 @@ internal sealed class StepRun : IDisposable
     /// </summary>
     private async ValueTask RunHereAsync(IShard own, ReadLevel level, int first)
     {
-        bool areAllOpen = !plan.Steps.Exists(static step => step.IsDone);
-        List<RedisStep> steps = areAllOpen ? plan.Steps : plan.Steps.FindAll(static step => !step.IsDone);
+        bool areAllOpen = !stretch.Exists(static step => step.IsDone);
+        List<RedisStep> steps = areAllOpen ? stretch : stretch.FindAll(static step => !step.IsDone);
         long held = areAllOpen ? 0 : HeldBytes(), copied = 0;
         int counted = 0; // steps in `copied`
-        for (int from = 0; from < steps.Count; from += ManyLimits.LinesAtOnce)
+        for (int from = 0, until; from < steps.Count; from = until)
         {
             if (held > MostHeldBytes || (from > 0 && (Environment.TickCount64 > latest + Patience / 4 || !await steps[from].Permit.HoldsAsync().ConfigureAwait(false))))
             {
@@ -452,7 +486,9 @@ internal sealed class StepRun : IDisposable
                 return;
             }
 
-            List<RedisStep> part = steps.Count <= ManyLimits.LinesAtOnce ? steps : steps.GetRange(from, Math.Min(ManyLimits.LinesAtOnce, steps.Count - from));
+            until = Math.Min(from + ManyLimits.LinesAtOnce, steps.Count);
+            while (until < steps.Count && steps[until].IsJoined) until++;
+            List<RedisStep> part = until - from == steps.Count ? steps : steps.GetRange(from, until - from);
             bool isAnyOpen;
             if (part is [{ IsRead: true } one]) isAnyOpen = !StepsHere.TryEnd(one, await own.ReadAsync(one.Permit, one.Key, level).ConfigureAwait(false));
             else if (part[0].IsRead)

@@ -14,17 +14,26 @@ internal static class StepsHere
     public static async ValueTask<long> ReadAsync(IShard own, KeyReads reads, List<RedisStep> steps, ReadLevel level, long held)
     {
         reads.Begin();
-        foreach (RedisStep step in steps) reads.Add(step.Key, step.Slot);
+        foreach (RedisStep step in steps) reads.Add(step.Key, step.Slot, step.SkipsValue);
         await own.ReadAsync(steps[0].Permit, reads, level).ConfigureAwait(false);
-        bool isOpen = false;
-        for (int i = 0; i < steps.Count; i++)
+        int ended = 0;
+        for (long before = held; ended < steps.Count; held += steps[ended++].Trim())
         {
-            isOpen = isOpen || held > StepRun.MostHeldBytes || !TryEnd(steps[i], reads[i]);
-            if (isOpen) reads[i].Dispose();
-            else held += steps[i].Trim();
+            if (!steps[ended].IsJoined) before = held;
+            if (held <= StepRun.MostHeldBytes && TryEnd(steps[ended], reads[ended])) continue;
+            if (held - before <= StepRun.MostHeldBytes) ReopenFrom(steps, ended); // otherwise their command is refused for its size
+            break;
         }
 
+        for (int i = ended; i < steps.Count; i++) reads[i].Dispose();
         return held;
+    }
+
+    /// <summary>Forgets the results of a read, of the reads that are joined with it, and of all later ones.</summary>
+    public static void ReopenFrom(List<RedisStep> steps, int first)
+    {
+        while (first > 0 && steps[first].IsJoined) first--;
+        for (int i = first; i < steps.Count; i++) steps[i].Reopen();
     }
 
     /// <summary>Begins writes. Their answers come in the order of the log.</summary>

@@ -19,9 +19,11 @@ internal static class StringCommands
         Of("SET", "key value [NX \\| XX] [GET] [EX s \\| PX ms \\| EXAT time \\| PXAT ms \\| KEEPTTL]", -3, "sets the value", Rights.Write) with
         {
             NeedsOf = static args => IsAnyOf(args, 3, "GET"u8) ? Both : Rights.Write, Plan = PlanSet, Reply = ReplySet, Compute = Set,
+            HasCondition = static args => IsAnyOf(args, 3, "NX"u8) || IsAnyOf(args, 3, "XX"u8),
         },
         Of("SETNX", "key value", 3, "sets the value if the key does not exist", Rights.Write) with
         {
+            HasCondition = static _ => true,
             Plan = static (StepPlan plan, in RespArgs args) => plan.Write(CommandKind.Set, args[1], args.Span(2), MustNotExist),
             Reply = static (RespWriter reply, ReadOnlySpan<RedisStep> steps, in RespArgs _) => reply.Number(steps[0].Result.Answer.Status == ApplyStatus.Done ? 1 : 0),
             Compute = static (ComputedKeys keys, in RespArgs args, RespWriter reply) =>
@@ -76,6 +78,7 @@ internal static class StringCommands
         },
         Of("MSETNX", "key value…", -3, "sets several keys if none of them exists", Rights.Write, new KeyWords(1, -1, 2)) with
         {
+            HasCondition = static _ => true,
             Plan = static (StepPlan plan, in RespArgs args) => plan.SetAll(args, onlyIfNoneExists: true),
             Reply = static (RespWriter reply, ReadOnlySpan<RedisStep> steps, in RespArgs _) => reply.Number(TxnAnswer.Parse(steps[0].Result.Answer.Body)?.Succeeded is true ? 1 : 0),
             Compute = SetAll,
@@ -134,11 +137,7 @@ internal static class StringCommands
     ];
 
     /// <summary>Plans one read for each key.</summary>
-    public static bool ReadAll(StepPlan plan, in RespArgs args)
-    {
-        for (int i = 1; i < args.Count; i++) plan.Read(args[i]);
-        return true;
-    }
+    public static bool ReadAll(StepPlan plan, in RespArgs args) => plan.ReadAll(args);
 
     /// <summary>Answers OK.</summary>
     public static void ReplyOk(RespWriter reply, ReadOnlySpan<RedisStep> steps, in RespArgs args) => reply.Ok();

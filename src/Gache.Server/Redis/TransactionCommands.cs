@@ -27,7 +27,10 @@ internal static class TransactionCommands
                 reply.Ok();
             },
         },
-        Of("EXEC", "", 1, "runs the transaction, unless a watched key has changed") with { Later = ExecuteAsync },
+        Of("EXEC", "", 1, "runs the transaction, unless a watched key has changed") with
+        {
+            Later = ExecuteAsync, HasCondition = static _ => true,
+        },
         Of("DISCARD", "", 1, "drops the transaction") with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>

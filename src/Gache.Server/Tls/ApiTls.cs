@@ -24,9 +24,8 @@ internal static class ApiTls
     {
         // The next middleware after TLS. A connection in clear text skips TLS and goes there at once.
         ConnectionDelegate? http = null;
-        TimeSpan silence = listen.KestrelServerOptions.Limits.KeepAliveTimeout;
         HandshakeCounters handshakes = security.Keys.Handshakes;
-        listen.Use(tls => connection => ChooseAsync(connection, tls, http!, silence, handshakes));
+        listen.Use(tls => connection => ChooseAsync(connection, tls, http!, handshakes));
         listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = context => new(OptionsFor(security, context)), HandshakeTimeout = HandshakeTimeout });
         listen.Use(next => http = async connection =>
         {
@@ -40,25 +39,22 @@ internal static class ApiTls
         });
     }
 
-    private static async Task ChooseAsync(ConnectionContext connection, ConnectionDelegate tls, ConnectionDelegate http, TimeSpan silence, HandshakeCounters handshakes)
+    private static async Task ChooseAsync(ConnectionContext connection, ConnectionDelegate tls, ConnectionDelegate http,
+        HandshakeCounters handshakes)
     {
         bool isTls;
         CancellationToken stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
-        using (var limit = CancellationTokenSource.CreateLinkedTokenSource(connection.ConnectionClosed, stopping))
+        try
         {
-            limit.CancelAfter(silence);
-            try
-            {
-                ReadResult first = await connection.Transport.Input.ReadAsync(limit.Token).ConfigureAwait(false);
-                bool hasSpoken = !first.Buffer.IsEmpty;
-                isTls = TlsGreeting.Is(first.Buffer.FirstSpan);
-                connection.Transport.Input.AdvanceTo(first.Buffer.Start);
-                if (!hasSpoken) return;
-            }
-            catch (Exception e) when (e is OperationCanceledException or IOException)
-            {
-                return; // the client sent nothing
-            }
+            ReadResult first = await connection.Transport.Input.ReadAsync(stopping).ConfigureAwait(false);
+            bool hasSpoken = !first.Buffer.IsEmpty;
+            isTls = TlsGreeting.Is(first.Buffer.FirstSpan);
+            connection.Transport.Input.AdvanceTo(first.Buffer.Start);
+            if (!hasSpoken) return;
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            return; // the client sent nothing
         }
 
         if (!isTls) handshakes.CountClear(SecurePort.Api);

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 using Gache.Store.Memory;
+using Gache.Store.Slots;
 
 namespace Gache.Store.Time;
 
@@ -13,6 +14,9 @@ internal sealed class DueKeys(NativeLedger ledger)
 
     /// <summary>A counter that rises with every change.</summary>
     public long Version { get; private set; }
+
+    /// <summary>The number of keys that expire.</summary>
+    public long KeyCount { get; private set; }
 
     /// <summary>The memory that the trees use, in bytes.</summary>
     public long UsedBytes => trees?.UsedBytes ?? 0;
@@ -49,6 +53,7 @@ internal sealed class DueKeys(NativeLedger ledger)
         named = Name(named, due, key);
         Unsafe.SkipInit(out BlockPath path);
         trees.Seek(slot, named, ref path);
+        if (!path.IsFound && Trees.IsOfKeys(slot)) KeyCount++;
         if (!path.IsFound) trees.Put(ref path, new RecordDraft(named, 0, 0, default));
         trees.Settle();
     }
@@ -61,6 +66,7 @@ internal sealed class DueKeys(NativeLedger ledger)
         named = Name(named, due, key);
         Unsafe.SkipInit(out BlockPath path);
         trees!.Seek(slot, named, ref path);
+        if (path.IsFound && Trees.IsOfKeys(slot)) KeyCount--;
         if (path.IsFound) trees.Remove(ref path);
         trees.Settle();
     }
@@ -68,7 +74,7 @@ internal sealed class DueKeys(NativeLedger ledger)
     public void Clear()
     {
         trees?.Clear();
-        trees = null;
+        (trees, KeyCount) = (null, 0);
     }
 
     private static Span<byte> Name(Span<byte> named, ulong due, ReadOnlySpan<byte> key)

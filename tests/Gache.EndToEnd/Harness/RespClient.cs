@@ -53,6 +53,15 @@ internal sealed class RespClient : IDisposable
     /// <summary>Sends several commands at once.</summary>
     public Task SendAllAsync(params byte[][] commands) => SendAsync(commands.SelectMany(static one => one).ToArray());
 
+    /// <summary>Sends commands whose words have no spaces as one pipeline, and returns their replies.</summary>
+    public async Task<string[]> AskLinesAsync(params string[] lines)
+    {
+        await SendAllAsync([.. lines.Select(static line => Encode(line.Split(' ')))]);
+        string[] replies = new string[lines.Length];
+        for (int i = 0; i < replies.Length; i++) replies[i] = await ReadAsync();
+        return replies;
+    }
+
     /// <summary>Reads one reply.</summary>
     public async Task<string> ReadAsync()
     {

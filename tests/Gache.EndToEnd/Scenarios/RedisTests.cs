@@ -8,7 +8,9 @@ using Gache.Primitives.Keys;
 
 namespace Gache.EndToEnd.Scenarios;
 
-/// <summary>Clients of the Redis protocol at real nodes: OK means kept, and nothing counts twice.</summary>
+/// <summary>
+/// Clients of the Redis protocol at real nodes: OK means kept, nothing counts twice, and commands keep their order (P14).
+/// </summary>
 public sealed class RedisTests
 {
     private const int Clients = 12;
@@ -30,6 +32,9 @@ public sealed class RedisTests
         using RespClient again = await RespClient.OpenAsync(shard.First.Port);
         for (int i = 0; i < written; i++) Assert.Equal($"\"v{i}\"", await again.AskLineAsync($"GET k{i}"));
         Assert.Equal("v7", await shard.ReadAsync(shard.First, "k7"));
+        Assert.Equal(":1", await again.AskLineAsync("EXPIRE k7 1000"));
+        await Wait.UntilAsync("INFO counts the key that expires", async () =>
+            (await again.AskLineAsync("INFO keyspace")).Contains($"keys={written},expires=1,", StringComparison.Ordinal));
     }
 
     /// <summary>The clients know nothing of the cluster and repeat nothing. Each adds to a counter of its own at a node that may or may not lead.</summary>
@@ -58,6 +63,23 @@ public sealed class RedisTests
         Assert.True(tallies.Sum(tally => tally.Done) > Clients * 20);
 
         async Task<long> CountAsync(int n) => long.Parse((await shard.ReadAsync(next, $"counter{n}"))!, CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>Each client is at another node, so two of them are at followers.</summary>
+    [Fact]
+    public async Task One_order_explains_the_replies_to_pipelines_before_during_and_after_a_failover()
+    {
+        const int Commands = 600;
+        await using Shard shard = await Shard.StartAsync();
+        using var history = new RedisHistory(client => RespClient.OpenAsync(shard.Running.ElementAt(client % shard.Running.Count()).Port));
+        Assert.Null(await history.FindFaultAsync(Commands));
+        Node leader = await shard.LeaderAsync();
+        int before = history.Answered;
+        Task<string?> during = history.FindFaultAsync(Commands);
+        await Wait.UntilAsync("pipelines are under way", () => Task.FromResult(history.Answered > before || during.IsCompleted));
+        await leader.Process.KillAsync();
+        Assert.Null(await during);
+        Assert.Null(await history.FindFaultAsync(Commands));
     }
 
     [Fact]

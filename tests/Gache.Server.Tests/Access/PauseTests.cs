@@ -98,7 +98,7 @@ public sealed class PauseTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("GET a1", "-ERR outcome unknown")]
+    [InlineData("GET a1", "-UNKNOWN ERR outcome unknown")]
     [InlineData("SET a1 other", "[OK OK]")] // tells no value
     public async Task A_transaction_of_the_Redis_protocol_does_not_tell_it_either(string first, string expected)
     {

@@ -148,6 +148,17 @@ public sealed class ProtocolTests
         Assert.Equal(":1000", await client.AskLineAsync("STRLEN k"));
     }
 
+    [Theory]
+    [InlineData("*1000000\r\n")]
+    [InlineData("*20002\r\n$3\r\nDEL\r\n")]
+    public async Task A_command_that_announces_too_many_words_is_refused_at_once(string beginning)
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.SendAsync(Encoding.ASCII.GetBytes(beginning));
+        Assert.StartsWith("-ERR a command has at most", await client.ReadAsync(), StringComparison.Ordinal);
+    }
+
     /// <summary>Clients act on the first word. They repeat a command by themselves after TRYAGAIN, CLUSTERDOWN and LOADING, so these come only if surely nothing was done.</summary>
     [Theory]
     [InlineData(RefusalCode.Timeout, "-ERR outcome unknown: read the key before you repeat")]
@@ -183,14 +194,15 @@ public sealed class ProtocolTests
     [InlineData("MSET k 1", "SET k 2")]
     [InlineData("MSET {k}a 0 k 1", "MSET k 2")]
     [InlineData("SET k 1", "MSET k 2")]
-    public async Task A_refused_command_is_not_sent_again_after_a_later_one_on_the_same_key(string refused, string later)
+    [InlineData("SET other 1", "SET k 2")]
+    public async Task A_refused_command_is_not_sent_again_after_a_later_one_of_its_shard(string refused, string later)
     {
         await using TestNode node = await TestNode.StartAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         int writes = 0;
         node.Shard.RefusalOf = _ => writes++ == 0 ? new Refusal(RefusalCode.NotLeader, "an election is running") : null;
         await client.SendAllAsync(RespClient.Encode(refused.Split(' ')), RespClient.Encode(later.Split(' ')));
-        Assert.StartsWith("-CLUSTERDOWN", await client.ReadAsync(), StringComparison.Ordinal);
+        Assert.StartsWith("-NOTAPPLIED CLUSTERDOWN", await client.ReadAsync(), StringComparison.Ordinal);
         Assert.Equal("OK", await client.ReadAsync());
         Assert.Equal("\"2\"", await client.AskLineAsync("GET k"));
     }

@@ -339,14 +339,15 @@ public sealed class RedisBoundsTests
 
     /// <summary>When the second one can be read here, the values that fill the memory are still waiting for it.</summary>
     [Fact]
-    public async Task Several_reads_whose_shard_gets_a_leader_late_are_carried_out()
+    public async Task Several_reads_whose_slots_arrive_late_are_carried_out()
     {
         const int Values = (ManyLimits.MaxBatchBytes / Half) + 1;
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
         var tries = new ConcurrentDictionary<string, int>();
-        node.Shard.ReadRefusalOf = key => key != "k" && tries.AddOrUpdate(key, 1, static (_, before) => before + 1) <= 25 ? new Refusal(RefusalCode.NotLeader, "an election is running") : null;
+        node.Shard.ReadRefusalOf = key => key != "k" && tries.AddOrUpdate(key, 1, static (_, before) => before + 1) <= 25
+            ? new Refusal(RefusalCode.NotServed, "the slot is moving") : null;
         await client.SendAllAsync([RespClient.Encode("GET", "a"), RespClient.Encode("GET", "b"), .. Enumerable.Repeat(RespClient.Encode("GET", "k"), Values)]);
         Assert.Equal("nil", await client.ReadAsync());
         Assert.Equal("nil", await client.ReadAsync());

@@ -50,13 +50,14 @@ public sealed class RespReaderTests
 
     /// <summary>The connection must know whether it refuses a WATCH.</summary>
     [Fact]
-    public void A_command_with_too_many_words_is_refused_when_its_name_has_arrived()
+    public void A_command_with_too_many_words_is_refused_at_its_first_line()
     {
         var reader = new RespReader(1_000, 10);
         byte[] beginning = "*1000000\r\n$5\r\nWatch\r\n$1\r\n"u8.ToArray();
-        Assert.Equal(RespFound.Incomplete, reader.Next(beginning.AsMemory(0, 16), out _));
-        Assert.Equal(RespFound.TooLarge, reader.Next(beginning, out _));
+        Assert.Equal(RespFound.TooLarge, reader.Next(beginning.AsMemory(0, 10), out _));
         Assert.True(RespReader.IsWatch(beginning));
+        Assert.True(RespReader.IsWatch(beginning.AsSpan(0, 10))); // it may be one
+        Assert.False(RespReader.IsWatch("*1000000\r\n$4"u8));
     }
 
     [Theory]

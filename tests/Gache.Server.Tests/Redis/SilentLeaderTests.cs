@@ -1,10 +1,6 @@
-using Gache.Cluster.Calls;
 using Gache.EndToEnd.Harness;
-using Gache.Primitives;
-using Gache.Replication;
 using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Many;
-using Gache.Server.Http.Routing;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -23,9 +19,10 @@ public sealed class SilentLeaderTests
         {
             using var leader = new MemoryShard();
             await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = Patience });
-            Calls calls = Follow(node, leader, answered: 1);
+            LeaderCalls calls = LeaderCalls.Follow(node, leader, answered: 1);
             using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-            await client.SendAllAsync([RespClient.Encode("GET", "a"), RespClient.Encode(["MGET", .. Enumerable.Repeat("b", ManyLimits.LinesAtOnce)])]);
+            await client.SendAllAsync([RespClient.Encode("GET", "a"),
+                RespClient.Encode(["MGET", "c", .. Enumerable.Repeat("b", ManyLimits.LinesAtOnce)])]);
             string first = await client.ReadAsync();
             if (first != "nil" && tries < MostTries) continue; // on a busy machine the client's patience may end first
             Assert.Equal("nil", first);
@@ -44,7 +41,7 @@ public sealed class SilentLeaderTests
     {
         using var leader = new MemoryShard();
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = Patience });
-        Calls calls = Follow(node, leader, answered: 0);
+        LeaderCalls calls = LeaderCalls.Follow(node, leader, answered: 0);
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.StartsWith("-", await client.AskLineAsync(line), StringComparison.Ordinal);
         Assert.Equal("PONG", await client.AskAsync("PING"));
@@ -59,7 +56,7 @@ public sealed class SilentLeaderTests
         const int Values = 10;
         using var leader = new MemoryShard();
         await using TestNode node = await TestNode.StartAsync();
-        Calls calls = Follow(node, leader, answered: int.MaxValue);
+        LeaderCalls calls = LeaderCalls.Follow(node, leader, answered: int.MaxValue);
         using var server = new PipedServer(node);
         await using PipedClient client = server.Connect();
         await client.SendAsync(RespClient.Encode("SET", "k", new string('x', 1024 * 1024)));
@@ -67,47 +64,8 @@ public sealed class SilentLeaderTests
 
         server.Server.Answers.Take(BodyLimits.MaxBytesOfAll - (256 * 1024));
         int before = calls.Count;
-        await client.SendAsync(RespClient.Encode(["MGET", .. Enumerable.Repeat("k", Values)]));
+        await client.SendAsync(RespClient.Encode(["MGET", .. Enumerable.Repeat("k", Values), "of another slot"]));
         Assert.StartsWith("-TRYAGAIN", await client.ReadAsync(), StringComparison.Ordinal);
         Assert.Equal(before + 1, calls.Count);
-    }
-
-    private static Calls Follow(TestNode node, MemoryShard leader, int answered)
-    {
-        node.Shard.Status = MemoryShard.Leading() with
-        {
-            Role = ReplicaRole.Follower,
-            LeaderApi = "leader:8001",
-            Members = [new MemberStatus(new NodeId(9), "leader:7001", "leader:8001", "leader", 0, true)],
-        };
-        var calls = new Calls(new ManyHandler(() => leader, new ByteBudget(BodyLimits.MaxBytesOfAll), static () => null, static () => false), answered);
-        node.Host.Dispatcher.Router.Attach(null, new ForwardClient(calls, node.Host.Settings, node.Host.Dispatcher.Router.Clients), () => node.Shard.Status);
-        return calls;
-    }
-
-    private sealed class Calls(ManyHandler handler, int answered) : ICalls
-    {
-        private int count;
-
-        public int Count => Volatile.Read(ref count);
-
-        public TimeSpan Longest { get; private set; }
-
-        public void Call(string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done) =>
-            Call(address, expectedReceiver, kind, body, timeout, done, CancellationToken.None);
-
-        public void Call(string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done, CancellationToken givenUp)
-        {
-            Longest = timeout > Longest ? timeout : Longest;
-            if (Interlocked.Increment(ref count) <= answered)
-            {
-                handler.Handle(default, kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")), givenUp);
-                return;
-            }
-
-            var end = CancellationTokenSource.CreateLinkedTokenSource(givenUp);
-            end.Token.Register(() => done(new CallResult(CallOutcome.Unknown, default, "no answer")));
-            end.CancelAfter(timeout);
-        }
     }
 }

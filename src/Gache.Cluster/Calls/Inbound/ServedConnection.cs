@@ -249,7 +249,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
 
         if (isStopping) return Stopping;
         if (frame.IsDropped) return "this node is overloaded: unanswered requests use all the memory that they may use";
-        return !frame.Head.Kind.IsKnown() ? $"this node does not know calls of kind {(byte)frame.Head.Kind}" : null;
+        return !frame.Head.Kind.IsKnown() ? $"{CallResult.UnknownKind} {(byte)frame.Head.Kind}" : null;
     }
 
     private void NoteProgress(bool isFull, long rest)

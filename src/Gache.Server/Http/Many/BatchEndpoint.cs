@@ -5,6 +5,7 @@ using Gache.Replication.Node;
 using Gache.Server.Access;
 using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Problems;
+using Gache.Server.Http.Requests;
 
 namespace Gache.Server.Http.Many;
 
@@ -43,6 +44,7 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
             return;
         }
 
+        HalfClose.EndsRequest(context);
         context.Response.ContentType = Headers.JsonLines;
         var results = new ByteWriter(4_096);
         int taken = 0;
@@ -76,7 +78,8 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
         {
             // The values of later lines may fill the memory, if other shards have them. The first line is then carried out alone.
             isAlone = isAlone || !HasRoom(lines, share);
-            await run.RunAsync(shard, isAlone ? lines[..1] : lines, () => !context.RequestAborted.IsCancellationRequested && (isAlone || HasRoom(lines, share)), context.RequestAborted).ConfigureAwait(false);
+            await run.RunAsync(shard, isAlone ? lines[..1] : lines, () => !context.RequestAborted.IsCancellationRequested
+                && (isAlone || HasRoom(lines, share)), gone: context.RequestAborted).ConfigureAwait(false);
             await JudgeAsync(lines).ConfigureAwait(false); // also what was read in earlier rounds
             share.Become(Math.Max(share.Bytes, BytesOf(lines)));
             int done = lines.FindIndex(static line => !line.IsDone);

@@ -1,5 +1,6 @@
 using Gache.Cluster.Slots;
 using Gache.Primitives;
+using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
@@ -14,13 +15,18 @@ namespace Gache.Server.Http.Many;
 /// redirected there.</param>
 internal sealed class BatchRun(ManyWork work, SlotLeaders places, RequestRouter router, bool followsLeader = false)
 {
+    private static readonly Declined NoLeader = new(ProblemTable.NoLeader, "no leader was found in time");
+
     /// <summary>Carries out lines. Each line has its result when this returns, unless the caller ends it earlier.</summary>
     /// <param name="own">This node's shard.</param>
     /// <param name="lines">The lines.</param>
     /// <param name="mayGoOn">Returns false if no further line may begin: the client has gone or was told that its command's outcome is unknown, or the caller holds as
     /// many results as it may. An old write that began later could overwrite what the client has written since. Lines that have not begun then have no result.</param>
+    /// <param name="waitsForLeaders">False if lines whose shard has no leader are refused at once.</param>
     /// <param name="gone">Cancelled when the client has gone. Then a running group of lines ends, too.</param>
-    public async Task RunAsync(IShard own, IReadOnlyList<BatchStep> lines, Func<bool>? mayGoOn = null, CancellationToken gone = default)
+    public async Task RunAsync(
+        IShard own, IReadOnlyList<BatchStep> lines, Func<bool>? mayGoOn = null, bool waitsForLeaders = true, CancellationToken gone =
+            default)
     {
         var patience = new Patience(TimeProvider.System);
         BatchStep[] all = [.. lines.Where(line => !line.IsDone)];
@@ -30,7 +36,8 @@ internal sealed class BatchRun(ManyWork work, SlotLeaders places, RequestRouter 
             await BatchStep.JudgeAsync(open).ConfigureAwait(false);
             open.RemoveAll(line => line.IsDone);
             if (open.Count == 0) return;
-            Dictionary<NodeId, (ClusterPeer? Peer, List<BatchStep> Lines)> groups = Group(own, open, out Declined? nowhere);
+            Dictionary<NodeId, (ClusterPeer? Peer, List<BatchStep> Lines)> groups =
+                Group(own, open, waitsForLeaders, out Declined? nowhere);
             Declined?[] refused = await Task.WhenAll(groups.Values.Select(group => RunAsync(own, group.Peer, group.Lines, gone))).ConfigureAwait(false);
             await BatchStep.JudgeAsync(all).ConfigureAwait(false); // also what was read in earlier rounds
             int before = open.Count;
@@ -42,13 +49,13 @@ internal sealed class BatchRun(ManyWork work, SlotLeaders places, RequestRouter 
                 continue;
             }
 
-            if (await places.WaitAsync(patience).ConfigureAwait(false))
+            if (waitsForLeaders && await places.WaitAsync(patience).ConfigureAwait(false))
             {
                 if (mayGoOn?.Invoke() is false) return;
                 continue;
             }
 
-            Declined why = nowhere ?? refused.FirstOrDefault(one => one is not null) ?? new Declined(ProblemTable.NoLeader, "no leader was found in time");
+            Declined why = nowhere ?? refused.FirstOrDefault(one => one is not null) ?? NoLeader;
             foreach (BatchStep line in open) line.Fail(why.Problem, why.Detail);
             await BatchStep.JudgeAsync(all).ConfigureAwait(false);
             return;
@@ -56,9 +63,11 @@ internal sealed class BatchRun(ManyWork work, SlotLeaders places, RequestRouter 
     }
 
     /// <summary>Groups lines by the leaders of their slots. All lines of one slot, and so of one key, go to the same leader in one round.</summary>
-    private Dictionary<NodeId, (ClusterPeer? Peer, List<BatchStep> Lines)> Group(IShard own, List<BatchStep> open, out Declined? nowhere)
+    private Dictionary<NodeId, (ClusterPeer? Peer, List<BatchStep> Lines)> Group(
+        IShard own, List<BatchStep> open, bool waitsForLeaders, out Declined? nowhere)
     {
         nowhere = null;
+        var basis = places.Basis(own);
         var bySlot = new Dictionary<int, SlotLeader>();
         var groups = new Dictionary<NodeId, (ClusterPeer? Peer, List<BatchStep> Lines)>();
         foreach (BatchStep line in open)
@@ -71,12 +80,19 @@ internal sealed class BatchRun(ManyWork work, SlotLeaders places, RequestRouter 
                 continue;
             }
 
+            if (!waitsForLeaders && place.Peer is null && basis.Role != ReplicaRole.Leader) continue; // the replica would wait for one
             NodeId at = place.Peer?.Node ?? default;
             if (!groups.TryGetValue(at, out (ClusterPeer? Peer, List<BatchStep> Lines) group)) groups.Add(at, group = (place.Peer, []));
             group.Lines.Add(line);
         }
 
+        // If a leader has changed meanwhile, the lines of one shard may be in different groups, and would lose their order (P14).
+        if (open[0].KeepsOrderInShard && basis != places.Basis(own) && bySlot.Any(one => !IsSame(one.Value, places.Find(own, one.Key))))
+            groups.Clear();
+
         return groups;
+
+        static bool IsSame(SlotLeader a, SlotLeader b) => a.Peer?.Node == b.Peer?.Node && (a.Nowhere is null) == (b.Nowhere is null);
     }
 
     /// <summary>Sends one leader its lines.</summary>
@@ -96,15 +112,16 @@ internal sealed class BatchRun(ManyWork work, SlotLeaders places, RequestRouter 
     {
         Declined? refused = null;
 
-        // Go backwards from the last line. A refused line may be tried elsewhere only if no later line on the same key was, or may have been, carried out. A command on
-        // several keys may have any key of its slot.
-        var carriedOut = new HashSet<ReadOnlyMemory<byte>>(KeyBytes.Comparer);
-        var slots = new HashSet<(int Slot, bool IsOnSeveralKeys)>();
+        // Go backwards from the last line. A refused line may be tried again only if no line that must follow it was, or may have been,
+        // carried out. A slot that this shard does not serve has no order with the other slots here.
+        var keys = new HashSet<ReadOnlyMemory<byte>>(KeyBytes.Comparer);
+        var slots = new HashSet<int>();
         for (int i = lines.Count - 1; i >= 0; i--)
         {
             StepEnd end = ends[i];
-            (int slot, bool isOnSeveralKeys) = (lines[i].Slot, lines[i].Key.IsEmpty);
-            bool isOvertaken = slots.Contains((slot, true)) || (isOnSeveralKeys ? slots.Contains((slot, false)) : carriedOut.Contains(lines[i].Key));
+            bool isOvertaken = !lines[i].KeepsOrderInShard ? keys.Contains(lines[i].Key)
+                : end.Answer.Refusal is { Code: RefusalCode.NotServed } ? slots.Contains(lines[i].Slot)
+                : slots.Count > 0;
             bool isAskedAgain = end.Kind == StepEndKind.Deferred || (mayGoElsewhere && end.MayGoElsewhere && !isOvertaken);
             if (isAskedAgain)
             {
@@ -115,8 +132,8 @@ internal sealed class BatchRun(ManyWork work, SlotLeaders places, RequestRouter 
             lines[i].End(end);
             bool surelyNot = end.Answer.Refusal is { } told && RefusalAnswer.ProblemOf(told.Code).Outcome == Outcomes.NotApplied;
             if (surelyNot) continue;
-            slots.Add((slot, isOnSeveralKeys));
-            carriedOut.Add(lines[i].Key);
+            if (lines[i].KeepsOrderInShard) slots.Add(lines[i].Slot);
+            else keys.Add(lines[i].Key);
         }
 
         return refused;

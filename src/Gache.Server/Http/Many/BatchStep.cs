@@ -22,6 +22,9 @@ internal abstract class BatchStep
     /// <summary>True if the step has a permit. A line that was refused when it came has none.</summary>
     public bool HasPermit => Step.Permit is not null;
 
+    /// <summary>True if the step keeps its order with all steps of its shard (P14). Otherwise it does so with those of its key.</summary>
+    public virtual bool KeepsOrderInShard => false;
+
     /// <summary>True if the result is decided.</summary>
     public bool IsDone { get; protected set; }
 

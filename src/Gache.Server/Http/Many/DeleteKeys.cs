@@ -4,6 +4,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Server.Http.Problems;
+using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
@@ -32,6 +33,7 @@ internal sealed class DeleteKeys(ManyWork work, SlotLeaders places, RequestRoute
 
     private async Task WalkAsync(HttpContext context, Permit permit, IShard shard, ManyQuery query)
     {
+        HalfClose.EndsRequest(context);
         CancellationToken gone = context.RequestAborted;
         SlotSpan span = SlotSpan.Of(query.Prefix);
         ScanPosition position = span.Begin(query.From);

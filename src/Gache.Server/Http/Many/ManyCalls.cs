@@ -25,7 +25,21 @@ internal sealed class ManyCalls(ICalls calls, TimeSpan timeout)
     /// <returns>One result for each step.</returns>
     public async Task<StepEnd[]> RunAsync(ClusterPeer peer, IReadOnlyList<Step> steps, CancellationToken gone = default)
     {
-        CallResult result = await AskAsync(peer, CallKind.Steps, ManyWire.Encode(steps), gone).ConfigureAwait(false);
+        if (steps.Any(static step => step.IsJoined))
+        {
+            CallResult joined = await AskAsync(peer, CallKind.JoinedReads, ManyWire.EncodeJoined(steps), gone).ConfigureAwait(false);
+            if (!joined.IsOfUnknownKind) return EndsOf(peer, steps, joined);
+
+            // A leader of an earlier version reads the keys one by one. The reads that do not fit into its call are deferred.
+            Step[] first = [.. steps.Take(ManyLimits.LinesAtOnce).Select(static step => step with { IsJoined = false })];
+            return [.. await RunAsync(peer, first, gone).ConfigureAwait(false), .. new StepEnd[steps.Count - first.Length]];
+        }
+
+        return EndsOf(peer, steps, await AskAsync(peer, CallKind.Steps, ManyWire.Encode(steps), gone).ConfigureAwait(false));
+    }
+
+    private static StepEnd[] EndsOf(ClusterPeer peer, IReadOnlyList<Step> steps, CallResult result)
+    {
         if (result.Outcome == CallOutcome.Answered && ManyWire.ReadEnds(result.Body, steps.Count) is { } ends) return ends;
 
         bool mayHaveArrived = result.Outcome is CallOutcome.Unknown or CallOutcome.Answered;

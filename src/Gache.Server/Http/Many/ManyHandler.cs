@@ -38,11 +38,18 @@ internal sealed class ManyHandler(Func<IShard?> shard, ByteBudget budget, Func<S
         var share = new BudgetShare(budget); // values count with their real sizes, so that many small reads fit at once
         if (kind is CallKind.ScanKeys or CallKind.ScanOwnKeys && ManyWire.ReadQuery(body.Span, kind == CallKind.ScanOwnKeys) is { } query)
             work = async here => share.TryGrow(BodyLimits.AnswerShareBytes) ? ManyWire.Encode(await ShardWork.ScanAsync(Judged, here, query, outdated()).ConfigureAwait(false)) : ManyWire.Encode(ShardWork.NoRoom);
-        else if (kind == CallKind.Steps && ManyWire.ReadSteps(Judged, body.Span) is { } steps)
+        else if (StepsOf(kind, body.Span) is { } steps)
             work = async here => share.TryGrow(steps.Count * BytesOfEnd) ? ManyWire.Encode(await RunAsync(here, steps, share, abandoned).ConfigureAwait(false)) : ManyWire.Encode(ShardWork.NoRoom);
         if (work is null) return;
         ThreadPool.UnsafeQueueUserWorkItem(static state => _ = state.Handler.AnswerAsync(state.Work, state.Share, state.Answer), (Handler: this, Work: work, Share: share, Answer: answer), preferLocal: false);
     }
+
+    private static List<Step>? StepsOf(CallKind kind, ReadOnlySpan<byte> body) => kind switch
+    {
+        CallKind.Steps => ManyWire.ReadSteps(Judged, body),
+        CallKind.JoinedReads => ManyWire.ReadJoined(Judged, body),
+        _ => null,
+    };
 
     private async Task<StepEnd[]> RunAsync(IShard here, List<Step> steps, BudgetShare share, CancellationToken abandoned)
     {

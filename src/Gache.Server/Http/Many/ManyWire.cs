@@ -11,7 +11,10 @@ using Gache.Store.Slots;
 
 namespace Gache.Server.Http.Many;
 
-/// <summary>Encodes pages and steps for calls between nodes: the bodies of <see cref="CallKind.ScanKeys"/> and <see cref="CallKind.Steps"/>.</summary>
+/// <summary>
+/// Encodes pages and steps for calls between nodes: the bodies of <see cref="CallKind.ScanKeys"/>, <see cref="CallKind.Steps"/> and
+/// <see cref="CallKind.JoinedReads"/>.
+/// </summary>
 /// <remarks>
 /// Numbers are little-endian. The readers return null for what they cannot read, and never allocate more than was received. An answer begins with 0. A refusal of
 /// the whole call begins with 1, then its code (1 byte) and its text. The number in the result of a read is 1 more than the milliseconds that the key has left; 0 stands
@@ -21,6 +24,9 @@ internal static class ManyWire
 {
     private const byte IsAnswer = 0;
     private const byte IsRefusal = 1;
+
+    private const byte JoinedFlag = 1;
+    private const byte SkipsValueFlag = 2;
 
     private const int LeastBytesOfStep = 1 + sizeof(uint);
 
@@ -134,6 +140,38 @@ internal static class ManyWire
         return reader.Remaining == 0 ? steps : null;
     }
 
+    /// <summary>Encodes reads of which some are joined: their number, and for each its flags (1 byte) and its key.</summary>
+    public static ReadOnlyMemory<byte> EncodeJoined(IReadOnlyList<Step> reads)
+    {
+        var writer = new ByteWriter(sizeof(ushort) + reads.Sum(read => LeastBytesOfStep + read.Bytes));
+        writer.WriteUInt16((ushort)reads.Count);
+        foreach (Step read in reads)
+        {
+            writer.WriteByte((byte)((read.IsJoined ? JoinedFlag : 0) | (read.SkipsValue ? SkipsValueFlag : 0)));
+            writer.WriteBlob(read.Key.Span);
+        }
+
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>Reads what <see cref="EncodeJoined"/> wrote. Returns null if it is malformed.</summary>
+    public static List<Step>? ReadJoined(Permit permit, ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        int count = reader.ReadUInt16();
+        if (count is 0 or > ManyLimits.MaxJoinedReads || count * LeastBytesOfStep > reader.Remaining) return null;
+        var reads = new List<Step>(count);
+        for (int i = 0; i < count; i++)
+        {
+            byte flags = reader.ReadByte();
+            byte[] key = reader.ReadBlob().ToArray();
+            if (!reader.IsValid || flags > (JoinedFlag | SkipsValueFlag) || key.Length is 0 or > StoreLimits.MaxKeyBytes) return null;
+            reads.Add(new Step(permit, null, key) { IsJoined = (flags & JoinedFlag) != 0, SkipsValue = (flags & SkipsValueFlag) != 0 });
+        }
+
+        return reader.Remaining == 0 ? reads : null;
+    }
+
     /// <summary>Returns the step for an encoded command of a client.</summary>
     public static Step StepOf(Permit permit, byte[] command) => new(permit, command, Command.TryParse(command, out CommandView view) ? view.Key.ToArray() : default);
 
@@ -151,7 +189,7 @@ internal static class ManyWire
             {
                 Write(writer, refusal);
             }
-            else if (one.Kind != StepEndKind.Deferred)
+            else if (one.Kind is StepEndKind.Written or StepEndKind.Read)
             {
                 writer.WriteByte((byte)answer.Status);
                 writer.WriteUInt64(answer.Revision);
@@ -190,7 +228,7 @@ internal static class ManyWire
     private static StepEnd? ReadEnd(ref ByteReader reader, ReadOnlyMemory<byte> bytes)
     {
         var kind = (StepEndKind)reader.ReadByte();
-        if (kind == StepEndKind.Deferred) return reader.IsValid ? default(StepEnd) : null;
+        if (kind is StepEndKind.Deferred or StepEndKind.TooLarge) return reader.IsValid ? new StepEnd(kind) : null;
         if (kind == StepEndKind.Refused) return ReadRefusal(ref reader) is { } refusal ? StepEnd.Refused(refusal) : null;
         if (kind > StepEndKind.Refused) return null;
 

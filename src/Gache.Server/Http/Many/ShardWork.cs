@@ -22,7 +22,7 @@ internal static class ShardWork
     public static Task<Inspected<ScanPage>> ScanAsync(Permit permit, IShard shard, ScanQuery query, SlotSet? outdated) =>
         shard.InspectLatestAsync(permit, store => store.Scan(outdated is null ? query : query with { Without = outdated }));
 
-    /// <summary>Carries out steps. Steps on one key run in their order, all others in parallel.</summary>
+    /// <summary>Carries out steps. Writes run in their order, and so do reads. A read and a write do so only on one key.</summary>
     /// <param name="shard">The shard.</param>
     /// <param name="steps">The steps.</param>
     /// <param name="tryHold">Takes room for a value before it is copied. Returns false if there is none; the read is then refused. Null needs no room.</param>
@@ -49,26 +49,37 @@ internal static class ShardWork
                 for (int i = from; i < end; i++)
                 {
                     if (steps[i].Command is { } command) writes[i - from] = shard.WriteUnlessAbandonedAsync(steps[i].Permit, command, abandoned).AsTask();
-                    else reads.Add(steps[i].Key, Slot.Of(steps[i].Key.Span));
+                    else reads.Add(steps[i].Key, Slot.Of(steps[i].Key.Span), steps[i].SkipsValue);
                 }
 
                 if (reads.Count > 0) reading = shard.ReadAsync(steps[from].Permit, reads, ReadLevel.Linearizable).AsTask();
             }
 
             await reading.ConfigureAwait(false);
-            for (int i = from, next = 0; i < end; i++)
+            for (int i = from, next = 0; i < end;)
             {
                 if (!steps[i].IsRead)
                 {
                     ends[i] = StepEnd.Of(await writes[i - from].ConfigureAwait(false));
+                    i++;
                     continue;
                 }
 
-                using ReadAnswer read = reads[next++];
-                isFull |= bytes >= ManyLimits.ReadBytesOfGroup;
-                if (isFull) continue;
-                bytes += read.Value.Length;
-                ends[i] = read.Refusal is not null || tryHold is null || tryHold(read.Value.Length) ? StepEnd.Of(read) : StepEnd.Refused(NoRoom);
+                // Joined reads end alike: all are answered, refused or deferred.
+                int count = 1;
+                long size = reads[next].Value.Length;
+                for (; i + count < end && steps[i + count].IsJoined; count++) size += reads[next + count].Value.Length;
+                isFull |= bytes > 0 && bytes + (count > 1 ? size : 0) >= ManyLimits.ReadBytesOfGroup;
+                StepEnd? instead = isFull ? default(StepEnd)
+                    : size > ManyLimits.MaxJoinedBytes ? new StepEnd(StepEndKind.TooLarge)
+                    : size > 0 && tryHold?.Invoke(size) is false ? StepEnd.Refused(NoRoom)
+                    : null;
+                bytes += size;
+                for (; count > 0; count--)
+                {
+                    using ReadAnswer read = reads[next++];
+                    ends[i++] = instead ?? StepEnd.Of(read);
+                }
             }
 
             from = end;
@@ -84,14 +95,19 @@ internal static class ShardWork
     /// and they for it.</summary>
     private static int EndOfRound(IReadOnlyList<Step> steps, int from)
     {
-        if (steps[from].Key.IsEmpty) return from + 1;
+        int at = from;
+        if (steps[from].Key.IsEmpty) // it may change any key of its slot
+        {
+            while (at < steps.Count && !steps[at].IsRead) at++;
+            return at;
+        }
+
         var seen = new Dictionary<ReadOnlyMemory<byte>, bool>(KeyBytes.Comparer);
         int reads = 0;
-        int at = from;
         for (; at < steps.Count && !steps[at].Key.IsEmpty; at++)
         {
             Step step = steps[at];
-            if (step.IsRead && ++reads > ManyLimits.ReadsAtOnce) break;
+            if (step.IsRead && ++reads > ManyLimits.ReadsAtOnce && !step.IsJoined) break;
             if (seen.TryGetValue(step.Key, out bool wasRead) && wasRead != step.IsRead) break;
             seen[step.Key] = step.IsRead;
         }

@@ -31,6 +31,12 @@ internal sealed class SlotLeaders(RequestRouter router)
             ProblemTable.NoLeader, $"slot {slot} belongs to this node's shard, which has no leader: an election is running, or a majority of its nodes cannot be reached"));
     }
 
+    /// <summary>
+    /// Returns the facts from which <see cref="Find"/> takes the leaders of shards. While they are equal, no leader has changed.
+    /// </summary>
+    public (ReplicaRole Role, string? OtherLeader, SlotMap? Map, bool? IsComparing) Basis(IShard own) =>
+        (own.Status.Role, RequestRouter.OtherLeaderOf(own), router.Cluster?.Map, router.Cluster?.IsComparing);
+
     /// <summary>Returns the last of the slots from this one on that have the same owner, as far as is known.</summary>
     public int LastLike(int slot) => router.Cluster?.Map.LastLike(slot) ?? Slot.Count - 1;
 

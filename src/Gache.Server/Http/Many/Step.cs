@@ -11,6 +11,12 @@ namespace Gache.Server.Http.Many;
 /// <param name="Key">The key, or empty for a command on several keys.</param>
 internal readonly record struct Step(Permit Permit, byte[]? Command, ReadOnlyMemory<byte> Key)
 {
+    /// <summary>True for a read that must see the same state as the read before it, which is in the same slot.</summary>
+    public bool IsJoined { get; init; }
+
+    /// <summary>True for a read whose caller needs only the revision and the expiry.</summary>
+    public bool SkipsValue { get; init; }
+
     /// <summary>True if the step changes nothing.</summary>
     public bool IsRead => Command is null;
 
@@ -35,6 +41,9 @@ internal enum StepEndKind : byte
 
     /// <summary>The step was refused.</summary>
     Refused,
+
+    /// <summary>The values of joined reads exceed <see cref="ManyLimits.MaxJoinedBytes"/>.</summary>
+    TooLarge,
 }
 
 /// <summary>The result of a step.</summary>

@@ -50,6 +50,7 @@ internal sealed class WaitTime
 
         var wait = new WaitTime(asked, whole);
         context.Features.Set(wait);
+        HalfClose.EndsRequest(context); // a client that has gone must not get a lock
         return wait;
     }
 

@@ -54,6 +54,8 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
             return;
         }
 
+        HalfClose.EndsRequest(context);
+
         // A client that reconnects by itself keeps its URL. The header has the last id that it has received since.
         string? last = request.Headers.TryGetValue(Headers.LastEventId, out Microsoft.Extensions.Primitives.StringValues given) && given.Count > 0 ? given.ToString() : asked.From;
         WatchStart start = await source().BeginAsync(permit, asked.Filter, last, context.RequestAborted).ConfigureAwait(false);

@@ -1,0 +1,75 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Gache.Primitives;
+using Gache.Server.Http.Many;
+
+namespace Gache.Server.Redis;
+
+/// <summary>The bytes that a client has sent, until its connection has handled them.</summary>
+/// <remarks>
+/// Some clients send a whole pipeline before they read a reply. They would wait for the node while the node waits for them. So the node
+/// goes on receiving while such a client reads nothing. The bytes stay in the pipe, and count for a budget (P10).
+/// </remarks>
+/// <param name="input">The pipe. Between <see cref="Begin"/> and <see cref="End"/> one of its reads is open.</param>
+/// <param name="budget">Limits the memory of all commands that wait.</param>
+internal sealed class CommandInput(PipeReader input, ByteBudget budget) : IDisposable
+{
+    /// <summary>The most bytes of one client's commands that wait until it reads replies.</summary>
+    public const int MostBytes = 64 * 1024 * 1024;
+
+    /// <summary>A client that reads while it sends rarely pauses for longer.</summary>
+    private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>How long a client may read nothing while no more of its commands can wait.</summary>
+    private static readonly TimeSpan LongestDeadlock = TimeSpan.FromSeconds(3);
+
+    private readonly BudgetShare share = new(budget);
+    private ReadResult last;
+
+    /// <summary>Returns the bytes to handle next. They stay valid until <see cref="End"/>.</summary>
+    /// <param name="read">The result of a read of the pipe.</param>
+    public ReadOnlySequence<byte> Begin(in ReadResult read)
+    {
+        last = read;
+        long length = read.Buffer.Length;
+        if (share.Bytes > 0) share.Become(Math.Clamp(length - ManyLimits.BytesAtOnce, 0, share.Bytes));
+        return length > ManyLimits.BytesAtOnce ? read.Buffer.Slice(0, ManyLimits.BytesAtOnce) : read.Buffer;
+    }
+
+    /// <summary>Releases the bytes that <see cref="Begin"/> returned.</summary>
+    public void End(in ReadOnlySequence<byte> handled)
+    {
+        bool isMoreThere = last.Buffer.Length > handled.Length;
+        last = default;
+        input.AdvanceTo(handled.End);
+        // The next read returns at once: the pipe would wait for bytes that it has not shown yet.
+        if (isMoreThere) input.CancelPendingRead();
+    }
+
+    /// <summary>Receives more commands until the client has read its replies, or has sent everything.</summary>
+    /// <param name="flush">Completes when the client has read enough.</param>
+    /// <returns>False if the client reads nothing, and there is no memory for more of its commands.</returns>
+    public async Task<bool> ReceiveUntilAsync(Task flush)
+    {
+        await flush.WaitAsync(ShortPause).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (!flush.IsCompleted && !last.IsCompleted)
+        {
+            long needed = last.Buffer.Length - ManyLimits.BytesAtOnce; // the pipe holds this much of every client anyway
+            if (last.Buffer.Length > MostBytes || (needed > share.Bytes && !share.TryGrow(needed - share.Bytes)))
+            {
+                await flush.WaitAsync(LongestDeadlock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                return flush.IsCompleted;
+            }
+
+            input.AdvanceTo(last.Buffer.Start, last.Buffer.End);
+            Task<ReadResult> more = input.ReadAsync().AsTask();
+            if (await Task.WhenAny(more, flush).ConfigureAwait(false) != more) input.CancelPendingRead();
+            last = await more.ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => share.Dispose();
+}

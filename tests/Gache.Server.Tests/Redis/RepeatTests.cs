@@ -1,0 +1,106 @@
+using Gache.EndToEnd.Harness;
+using Gache.Replication;
+using Xunit;
+
+namespace Gache.Server.Tests.Redis;
+
+/// <summary>The first word of an error must not lead a client library to a wrong conclusion.</summary>
+public sealed class RepeatTests
+{
+    private static readonly Refusal Full = new(RefusalCode.Overloaded, "full");
+
+    /// <summary>go-redis sends a whole pipeline again if its first reply tells it to repeat.</summary>
+    [Theory]
+    [InlineData("-NOTAPPLIED TRYAGAIN full", "GET bad", "INCR n")]
+    [InlineData("-NOTAPPLIED TRYAGAIN full", "SET bad 1", "INCR n")]
+    [InlineData("-NOTAPPLIED TRYAGAIN full", "APPEND bad x", "GET n", "APPEND n x")]
+    [InlineData("-NOTAPPLIED TRYAGAIN full", "WATCH bad", "UNWATCH", "MULTI", "INCR n", "EXEC")]
+    [InlineData("-TRYAGAIN full", "SET bad 1")]
+    [InlineData("-TRYAGAIN full", "SET bad 1", "GET n", "PING")]
+    [InlineData("-TRYAGAIN full", "SET bad 1", "INCR bad")]
+    public async Task The_first_reply_tells_to_repeat_only_if_the_whole_pipeline_changes_nothing(string first, params string[] lines)
+    {
+        await using TestNode node = await StartAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        for (int pipelines = 0; pipelines < 2; pipelines++) Assert.Equal(first, (await client.AskLinesAsync(lines))[0]);
+        Assert.Equal(first.StartsWith("-TRYAGAIN", StringComparison.Ordinal), node.Shard.Writes == 0);
+    }
+
+    /// <summary>Clients of a cluster repeat these one by one.</summary>
+    [Fact]
+    public async Task Later_replies_tell_to_repeat()
+    {
+        await using TestNode node = await StartAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal([":1", "-TRYAGAIN full", ":2"], await client.AskLinesAsync("INCR n", "GET bad", "INCR n"));
+    }
+
+    [Theory]
+    [InlineData(0, "*2\r\n$4\r\nIN")]
+    [InlineData(100, "")] // it fills a packet
+    public async Task The_first_reply_does_not_tell_to_repeat_while_the_pipeline_may_go_on(int reads, string rest)
+    {
+        await using TestNode node = await StartAsync();
+        using var server = new PipedServer(node);
+        await using PipedClient client = server.Connect();
+        await client.SendAsync((byte[])[.. Enumerable.Repeat(RespClient.Encode("GET", "bad"), 1 + reads).SelectMany(static one => one),
+            .. rest.Select(static one => (byte)one)]);
+        Assert.Equal("-NOTAPPLIED TRYAGAIN full", await client.ReadAsync());
+    }
+
+    [Theory]
+    [InlineData(false, "-TRYAGAIN")]
+    [InlineData(true, "-NOTAPPLIED TRYAGAIN")]
+    public async Task A_large_command_that_finds_no_memory_is_to_be_repeated_only_if_nothing_follows(bool isFollowed, string reply)
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using var server = new PipedServer(node);
+        await using PipedClient client = server.Connect();
+        server.Server.Arriving.Take(long.MaxValue / 2);
+        byte[] large = RespClient.Encode("SET", "k", new string('x', 100_000));
+        await client.SendAsync(large.AsMemory(0, 1_000));
+        await client.SendAsync((byte[])[.. large[1_000..], .. isFollowed ? RespClient.Encode("INCR", "n") : []]);
+        Assert.StartsWith(reply, await client.ReadAsync(), StringComparison.Ordinal);
+    }
+
+    /// <summary>phpredis returns false for ERR, and also if another client was first.</summary>
+    [Theory]
+    [InlineData("-UNKNOWN ERR outcome unknown", "SET k v EX 5 nx")]
+    [InlineData("-UNKNOWN ERR outcome unknown", "SET k v NX GET")]
+    [InlineData("-UNKNOWN ERR outcome unknown", "SET k v XX")]
+    [InlineData("-UNKNOWN ERR outcome unknown", "SETNX k v")]
+    [InlineData("-UNKNOWN ERR outcome unknown", "MSETNX k v")]
+    [InlineData("-UNKNOWN ERR outcome unknown", "HSETNX k f v")]
+    [InlineData("-UNKNOWN ERR outcome unknown", "MULTI", "SET k v", "EXEC")]
+    [InlineData("-ERR outcome unknown", "SET k NX")]
+    [InlineData("-ERR outcome unknown", "HSET k f v")]
+    public async Task An_unknown_outcome_has_its_own_first_word_if_the_command_has_a_condition(string beginning, params string[] lines)
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        node.Shard.RefusalOf = static _ => new Refusal(RefusalCode.Timeout, "no majority");
+        Assert.StartsWith(beginning, (await client.AskLinesAsync(lines))[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_late_command_with_a_condition_gets_that_word_too()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using var server = new PipedServer(node);
+        await using PipedClient client = server.Connect();
+        var disk = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.Shard.WriteGate = disk.Task;
+        await client.SendAsync(RespClient.Encode("SET", "k", "v", "NX"));
+        client.Connection.Look(long.MaxValue, 0); // all commands are late
+        string reply = await client.ReadAsync();
+        disk.SetResult();
+        Assert.StartsWith("-UNKNOWN ERR outcome unknown", reply, StringComparison.Ordinal);
+    }
+
+    private static async Task<TestNode> StartAsync()
+    {
+        TestNode node = await TestNode.StartAsync();
+        node.Shard.RefusalOf = node.Shard.ReadRefusalOf = static key => key == "bad" ? Full : null;
+        return node;
+    }
+}
