@@ -14,7 +14,8 @@ public sealed class MovedMembersTests
         Seat leader = room.Leader, moved = room.Seats.First(seat => !seat.Leads);
         string old = moved.RaftAddress;
         moved.Kill();
-        room.Tick(1_000); // until it has not been heard lately
+        room.Loses = (from, _, _) => from == moved; // the others refuse its connections from the new address
+        room.Tick(1_000);
         moved.RaftAddress = "elsewhere:7000";
         moved.Start();
         Assert.Contains("may still start there", room.Answered(leader.Replica.JoinAsync(Request(moved))).Detail, StringComparison.Ordinal);
