@@ -71,10 +71,10 @@ public sealed class EventSinkTests
     }
 
     /// <summary>Compares each value as a span. Assert.Equal would compare nested arrays byte by byte, which takes seconds.</summary>
-    private static void AssertSame(IReadOnlyList<byte[]> sent, IEnumerable<byte[]> received)
+    private static void AssertSame(byte[][] sent, IEnumerable<byte[]> received)
     {
         byte[][] values = [.. received];
-        Assert.Equal(sent.Count, values.Length);
+        Assert.Equal(sent.Length, values.Length);
         for (int i = 0; i < values.Length; i++) Assert.Equal(sent[i].AsSpan(), values[i].AsSpan());
     }
 

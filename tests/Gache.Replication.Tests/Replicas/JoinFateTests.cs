@@ -1,6 +1,4 @@
-using Gache.Raft.Messages;
 using Gache.Replication.Membership;
-using Gache.Replication.Transport;
 using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
