@@ -5,13 +5,16 @@ namespace Gache.Replication.Health;
 internal sealed class ProgressTimer(TimeProvider time)
 {
     private (ulong Number, long Since, long Bytes)? pending;
-    private (int Count, TimeSpan Time, long Bytes) sums;
+    private (int Count, double Weight, double Seconds, double Bytes) sums; // the last two are weighted
 
     /// <summary>The age and the size of the piece that is timed now. Null if no work is under way.</summary>
     public Timing? Pending => pending is { } piece ? new Timing(time.GetElapsedTime(piece.Since), piece.Bytes) : null;
 
     /// <summary>The mean of the pieces that finished since <see cref="TakeMean"/>. Null if there is none.</summary>
-    public Timing? Mean => sums.Count == 0 ? null : new Timing(sums.Time / sums.Count, sums.Bytes / sums.Count);
+    /// <remarks>A piece counts by its duration, as it does for the clients that arrive meanwhile.</remarks>
+    public Timing? Mean => sums.Count == 0 ? null
+        : sums.Weight == 0 ? default(Timing)
+        : new Timing(TimeSpan.FromSeconds(sums.Seconds / sums.Weight), (long)(sums.Bytes / sums.Weight));
 
     /// <summary>Records the present state of the work.</summary>
     /// <param name="begun">The highest number that was begun.</param>
@@ -22,7 +25,8 @@ internal sealed class ProgressTimer(TimeProvider time)
         if (pending is { } piece)
         {
             if (finished < piece.Number) return;
-            sums = (sums.Count + 1, sums.Time + time.GetElapsedTime(piece.Since), sums.Bytes + piece.Bytes);
+            double took = time.GetElapsedTime(piece.Since).TotalSeconds;
+            sums = (sums.Count + 1, sums.Weight + took, sums.Seconds + (took * took), sums.Bytes + (took * piece.Bytes));
         }
 
         pending = finished < begun ? (begun, time.GetTimestamp(), bytes) : null;

@@ -11,6 +11,7 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
 {
     private const long SecondTicks = 100;
     private const long PauseTicks = 5 * SecondTicks; // after a test that found no faster voter
+    private const long CalmTicks = 3 * PauseTicks; // so long without a test, the shard was not slow
     private const long RememberTicks = 600 * SecondTicks;
     private const int MuchFaster = 4;
     private const int WinsInARow = 3;
@@ -25,6 +26,7 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
     private (ulong Number, TimeSpan Time, ulong AppliedIndex, long Tick) test; // the last one, with what this leader measured for it
     private TimeSpan bestTime = TimeSpan.MaxValue; // of one second of this term
     private long nextSecondTick;
+    private long uncommittedTick; // when this leader last had entries that were not committed
     private HandOver? underWay;
     private HandOver? last;
 
@@ -43,7 +45,9 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
     public void Observe()
     {
         tester.Observe();
-        if (state.IsLeader) commits.Observe(core.LastIndex, core.ApplyLimit, core.UncommittedBytes);
+        if (!state.IsLeader) return;
+        commits.Observe(core.LastIndex, core.ApplyLimit, core.UncommittedBytes);
+        if (core.CommitIndex < core.LastIndex) uncommittedTick = state.NowTick;
     }
 
     /// <summary>Does the work that is due by now.</summary>
@@ -107,8 +111,13 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
         if (state.NoWrites is not null || state.IsLoading || state.IsStopping || transfer.IsUnderWay) return;
 
         // The slowness may follow the leadership, as a load of clients does. So this node claims to be no faster than it was as the
-        // leader, until a successor has been much faster.
-        if (last is not null && IsMuchFaster(request.Time, than: last.Time)) last = last with { Time = TimeSpan.Zero };
+        // leader, until a successor has been much faster. After a second hand-over, a pause of the load is no proof of that.
+        if (last is not null)
+        {
+            bool hasHelped = IsMuchFaster(request.Time, than: last.Time) && (!last.IsRepeated || state.Since(last.SlowTick) >= CalmTicks);
+            last = last with { Time = hasHelped ? TimeSpan.Zero : last.Time, SlowTick = state.NowTick };
+        }
+
         tester.Begin(request, least: last?.Time ?? TimeSpan.Zero);
     }
 
@@ -121,9 +130,11 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
 
     private HandOver? TryHandOver()
     {
-        // The followers have synced everything, so no test is needed.
-        if (core.CommitIndex == core.LastIndex && tester.PendingWrite >= HangingSync && core.TransferLeadership())
-            return Begin(tester.PendingWrite, $"a sync of its disk has run for {InMilliseconds(tester.PendingWrite)}. Check the disk");
+        // No test is needed if the followers have synced everything, in a fraction of the time that the sync here has run.
+        TimeSpan sync = tester.PendingWrite;
+        TimeSpan ofFollowers = sync - (state.Since(uncommittedTick) * ReplicaOptions.Tick);
+        if (sync >= HangingSync && core.CommitIndex == core.LastIndex && IsMuchFaster(ofFollowers, than: sync) && core.TransferLeadership())
+            return Begin(sync, $"a sync of its disk has run for {InMilliseconds(sync)}. Check the disk");
 
         if (wins.Count == 0 || FindHeir() is not { IsNone: false } heir) return null;
         wins.Clear();
@@ -147,7 +158,7 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
     private HandOver Begin(TimeSpan slowness, string why)
     {
         state.Logger.HandsOverSlow(why);
-        return new HandOver(state.NowTick, slowness, why);
+        return new HandOver(state.NowTick, slowness, why, IsRepeated: last is not null, SlowTick: state.NowTick);
     }
 
     private void Continue(HandOver begun)
@@ -163,5 +174,7 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
     /// <param name="Tick">When it began.</param>
     /// <param name="Time">How long the commits took. Zero once the hand-over is known to have helped.</param>
     /// <param name="Why">The reason, for operators.</param>
-    private sealed record HandOver(long Tick, TimeSpan Time, string Why);
+    /// <param name="IsRepeated">True if it followed another one within ten minutes.</param>
+    /// <param name="SlowTick">When the shard was last known to be slow.</param>
+    private sealed record HandOver(long Tick, TimeSpan Time, string Why, bool IsRepeated, long SlowTick);
 }

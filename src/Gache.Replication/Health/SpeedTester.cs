@@ -35,7 +35,7 @@ internal sealed class SpeedTester(StepState state, TimeProvider time)
     {
         long bytes = Math.Min(request.Bytes, SpeedTestMessage.MaxProbeBytes - AppendHeadBytes) + AppendHeadBytes;
         test = new Test(++tests, core.Leader, request.Number, time.GetTimestamp(), Math.Max(1, (double)request.Bytes / bytes), least, []);
-        foreach (NodeId voter in core.Configuration.Voters.Where(voter => voter != core.Id))
+        foreach (NodeId voter in core.Configuration.Voters.Where(voter => voter != core.Id && voter != core.Leader))
             state.Transport.Send(new SpeedTestMessage { To = voter, Kind = SpeedTestKind.Probe, Number = test.Number, Bytes = bytes });
     }
 
@@ -49,7 +49,7 @@ internal sealed class SpeedTester(StepState state, TimeProvider time)
         Configuration members = core.Configuration;
         if (test is null || echo.Number != test.Number || !members.IsVoter(from)) return;
         test.Seconds[from] = (time.GetElapsedTime(test.Since).TotalSeconds * test.Scale) + echo.Time.TotalSeconds;
-        int needed = Math.Max(1, members.Voters.Length / 2); // this node is the rest of the majority
+        int needed = Math.Max(1, members.Voters.Length / 2); // with this node, they are a majority without the leader
         if (test.Seconds.Count < needed) return;
         double seconds = Math.Min(test.Seconds.Values.Order().ElementAt(needed - 1), TimeSpan.SecondsPerDay);
         TimeSpan result = Max(TimeSpan.FromSeconds(seconds), Max(DiskTime, test.Least));

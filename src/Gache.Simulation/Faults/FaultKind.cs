@@ -72,6 +72,6 @@ public enum FaultKind
     /// <summary>A machine's link has little bandwidth and a long delay.</summary>
     SlowLink,
 
-    /// <summary>Every sync of a disk is slow, but none hangs.</summary>
+    /// <summary>Every sync of a disk is slow, and each takes about as long.</summary>
     SlowSyncs,
 }

@@ -31,7 +31,7 @@ internal sealed class Sickness(World world, SeededRandom random, bool isJudged)
         if (world.Scheduler.Now < nextFrom) return false;
         nextFrom = world.Scheduler.Now + Lasts + Recovery;
         bool areAllSick = random.Chance(0.25);
-        TimeSpan syncDelay = random.Between(TimeSpan.FromMilliseconds(60), TimeSpan.FromMilliseconds(900));
+        TimeSpan syncDelay = random.Between(TimeSpan.FromMilliseconds(60), TimeSpan.FromMilliseconds(1_500));
         Link link = DrawLink(kind);
         foreach (Machine machine in areAllSick ? victim.Shard.Machines : [victim])
         {

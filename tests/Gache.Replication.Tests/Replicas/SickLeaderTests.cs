@@ -106,6 +106,69 @@ public sealed class SickLeaderTests : IDisposable
     }
 
     [Fact]
+    public void Pauses_of_such_a_load_do_not_keep_the_leadership_moving()
+    {
+        ulong term = room.Leader.Core.Term;
+        for (int burst = 0; burst < 15; burst++)
+        {
+            room.Delay = (from, _) => TimeSpan.FromMilliseconds(from.Leads ? 100 : 0);
+            KeepWriting(5 * Second);
+            room.Delay = (_, _) => TimeSpan.Zero;
+            KeepWriting(3 * Second);
+        }
+
+        Assert.InRange(room.Leader.Core.Term, term + 1, term + 5);
+    }
+
+    [Fact]
+    public void A_leader_stays_if_all_syncs_take_over_a_second_and_its_own_a_little_longer()
+    {
+        ulong term = room.Leader.Core.Term;
+        Seat leader = room.Leader;
+        foreach (Seat seat in room.Seats) seat.HoldsLog = true;
+        Write(16);
+        room.Tick(110);
+        foreach (Seat seat in room.Seats) seat.HoldsLog = seat == leader;
+        room.Tick(20);
+        leader.HoldsLog = false;
+        room.Tick(Second);
+        Assert.Equal(term, room.Leader.Core.Term);
+    }
+
+    [Fact]
+    public void Many_quick_syncs_do_not_hide_a_disk_that_blocks_for_most_of_each_second()
+    {
+        Seat sick = room.Leader;
+        for (int second = 0; second < 6; second++)
+        {
+            sick.HoldsLog = true;
+            KeepWriting(90);
+            sick.HoldsLog = false;
+            room.Tick(10);
+            for (int n = 0; n < 50; n++)
+            {
+                Write(16);
+                room.Settle();
+            }
+        }
+
+        Assert.NotSame(sick, room.Leader);
+    }
+
+    [Fact]
+    public void A_leader_does_not_resign_if_the_others_cannot_reach_each_other()
+    {
+        Seat sick = room.Leader;
+        room.Loses = (from, to, message) => from == sick ? IsLarge(message) : to != sick;
+        Write(2 * PacketBytes);
+        for (int tick = 0; tick < 10 * Second; tick++)
+        {
+            room.Tick();
+            Assert.True(sick.Leads);
+        }
+    }
+
+    [Fact]
     public void Members_that_fall_sick_one_after_the_other_each_hand_over()
     {
         for (int round = 0; round < 5; round++)
