@@ -9,6 +9,7 @@ namespace Gache.Server.Backups;
 internal sealed class RestoredUsers
 {
     private const string OldTokens = "Tokens that were revoked since the backup are valid again: look through ./gache access list.";
+    private const string EndedLogins = "all tokens and the rights of 'anyone' have ended: look through ./gache access list.";
 
     private readonly string? keyFile;
     private readonly ClusterKey? key;
@@ -56,7 +57,8 @@ internal sealed class RestoredUsers
             return document;
         }
 
-        RetiredKey? retired = given ?? FindRetired(document);
+        RetiredKey[] beside = FindRetired(document);
+        RetiredKey? retired = given ?? beside.FirstOrDefault();
         if (retired is null || AccessDocument.Read(document, retired.Key, out _) is not { } users)
         {
             string other = retired is null ? "" : $", and the retired key is {string.Join(" and ", retired.Key.Digits)}";
@@ -65,15 +67,16 @@ internal sealed class RestoredUsers
         }
 
         string carried = $"The users were carried over from the retired key {retired.Key.Digits[0]} to the key {key.Digits[^1]}.";
-        Notes = retired.IsStolen
-            ? [carried, "That key was stolen, so all tokens and the rights of 'anyone' have ended: look through ./gache access list."]
-            : [carried, OldTokens];
-        return (retired.IsStolen ? users.WithoutLogins() : users).Write(key);
+
+        // After a rotation the users keep the signatures of both keys, and a later theft marks only the file of the second one.
+        RetiredKey? stolen = beside.Prepend(retired).FirstOrDefault(signer => signer.IsStolen);
+        string tokens = stolen is null ? OldTokens : $"The key {stolen.Key.Digits[0]} was stolen, so {EndedLogins}";
+        Notes = [carried, tokens];
+        return (stolen is null ? users : users.WithoutLogins()).Write(key);
     }
 
-    private RetiredKey? FindRetired(byte[] document) =>
-        AccessDocument.SignersOf(document).Select(digits => RetiredKey.PathBeside(keyFile!, digits))
-            .Where(File.Exists).Select(Read).FirstOrDefault();
+    private RetiredKey[] FindRetired(byte[] document) =>
+        [.. AccessDocument.SignersOf(document).Select(digits => RetiredKey.PathBeside(keyFile!, digits)).Where(File.Exists).Select(Read)];
 
     private static RetiredKey Read(string file) =>
         RetiredKey.TryRead(file, out RetiredKey? key, out string? fault) ? key : throw Refuse(fault);

@@ -59,6 +59,21 @@ public sealed class SecuredBackupTests : IDisposable
         Assert.Equal(isStolen ? 0 : 1, AccessDocument.Read(RestoredUsers(), next, out _)!.Users["ann"].Tokens.Count);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_restore_ends_the_tokens_if_only_the_second_key_that_signed_them_is_marked_as_stolen(bool isFirstNamed)
+    {
+        ClusterKey both = SecuredNode.Key.WithNewPair(), next = ClusterKey.Create();
+        byte[] users = SecuredNode.With(("ann", new AccessUser { Roles = Rights.Admin })).Write(both);
+        string first = Write($"cluster.retired-{Digits}.key", new RetiredKey(SecuredNode.Key, IsStolen: false).ToSecretPem());
+        Write($"cluster.retired-{both.Digits[1]}.key", new RetiredKey(both.WithLastPairOnly().WithNewPair(), IsStolen: true).ToSecretPem());
+        var restored = new RestoredUsers(Write("cluster.key", next.ToSecretPem()), isFirstNamed ? first : null);
+
+        Assert.Empty(AccessDocument.Read(restored.Carry(users), next, out _)!.Users["ann"].Tokens);
+        Assert.Contains($"{both.Digits[1]} was stolen", restored.Notes[^1], StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_check_and_a_restore_name_the_key_that_the_users_need()
     {
