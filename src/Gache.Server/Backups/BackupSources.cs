@@ -32,10 +32,9 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     private static readonly string UnknownCluster = default(ClusterId).ToString();
 
     private readonly HttpClient http = NodeHttp.CreateClient(login);
-    private readonly HashSet<string> probed = [];
     private readonly List<string> known = [at]; // first the node that the user named, then all that it has named
     private readonly Dictionary<string, ulong> indexes = []; // for each shard: an entry that comes after all writes before the backup
-    private bool usesRelay; // true once a member could not be reached at its own address
+    private readonly Dictionary<string, bool> answersDirectly = []; // for each member whose last request succeeded
 
     /// <summary>The cluster's id; empty if no node has answered yet.</summary>
     public string Cluster { get; private set; } = "";
@@ -126,27 +125,34 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         return next;
     }
 
-    /// <summary>Remembers why a node could not be used.</summary>
-    public void Note(string node, Exception failure) => Trouble = failure switch
+    /// <summary>Remembers why a node could not be used. The next request to it chooses its way again.</summary>
+    public void Note(string node, Exception failure)
     {
-        HttpRequestException tls when ConnectFaults.IsOfTls(tls) => $"{node}: {ConnectFaults.Describe(tls)}",
-        HttpRequestException { InnerException: not IOException } request => $"{node} does not answer: {ConnectFaults.Describe(request)}",
-        OperationCanceledException => $"{node} was silent for {LongestSilence.TotalSeconds:0} s",
-        _ => $"{node} broke off",
-    };
+        answersDirectly.Remove(node);
+        Trouble = failure switch
+        {
+            HttpRequestException tls when ConnectFaults.IsOfTls(tls) => $"{node}: {ConnectFaults.Describe(tls)}",
+            HttpRequestException { InnerException: not IOException } request =>
+                $"{node} does not answer: {ConnectFaults.Describe(request)}",
+            OperationCanceledException => $"{node} was silent for {LongestSilence.TotalSeconds:0} s",
+            _ => $"{node} broke off",
+        };
+    }
 
     /// <summary>Remembers that a node ended its answer as usual, but within a slot.</summary>
     public void NoteUnfinishedSlot(string node) => Trouble = $"{node} gave up a slot that moved, or changed too fast; a faster target may help";
 
     /// <summary>
     /// Sends <c>/backup</c> to a member: directly, which costs no other node anything, or else through the node that the user named.
+    /// Each member has its own way. After a failure the member is probed again, so the next request takes the other way if it must.
     /// </summary>
     private async Task<HttpResponseMessage> AskAsync(HttpMethod method, string member, string query, CancellationToken cancel)
     {
-        if (!usesRelay && probed.Add(member)) usesRelay = !await NodeHttp.ReachesAsync(http, member, Cluster, cancel).ConfigureAwait(false);
+        if (!answersDirectly.Remove(member, out bool isDirect))
+            isDirect = await NodeHttp.ReachesAsync(http, member, Cluster, cancel).ConfigureAwait(false);
         try
         {
-            if (usesRelay)
+            if (!isDirect)
             {
                 HttpResponseMessage answer = await SendAsync($"{at}/backup?{query}&node={Uri.EscapeDataString(member)}")
                     .ConfigureAwait(false);
@@ -164,7 +170,10 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         async Task<HttpResponseMessage> SendAsync(string target)
         {
             using var request = new HttpRequestMessage(method, new Uri($"http://{target}"));
-            return await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel).ConfigureAwait(false);
+            HttpResponseMessage reply = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel)
+                .ConfigureAwait(false);
+            if (reply.IsSuccessStatusCode) answersDirectly[member] = isDirect;
+            return reply;
         }
     }
 
