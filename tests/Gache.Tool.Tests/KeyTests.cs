@@ -1,5 +1,7 @@
+using Gache.EndToEnd.Harness;
 using Gache.Primitives.Keys;
 using Gache.Primitives.Tests.Files;
+using Gache.Tool.Keys;
 using Xunit;
 
 namespace Gache.Tool.Tests;
@@ -57,6 +59,37 @@ public sealed class KeyTests : IDisposable
         Assert.True(ClusterKey.TryRead(KeyFile, out ClusterKey? next, out _));
         Assert.Equal([both.Digits[1]], next.Digits);
         Assert.DoesNotContain(old.ToAuthorityPem().Split('\n')[3], await File.ReadAllTextAsync(Path.ChangeExtension(KeyFile, ".ca"), TestContext.Current.CancellationToken), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_dead_node_may_be_skipped_only_if_all_nodes_that_answer_trust_both_keys()
+    {
+        var dead = new NodeTrust("dead:1", false, false, "could not be asked") { IsSilent = true };
+        var late = new NodeTrust("late:1", false, false, "does not trust b yet");
+        var ready = new NodeTrust("ready:1", true, false, "trusts a, b");
+
+        foreach (bool isForced in (bool[])[false, true])
+        {
+            string? why = TrustSight.WhyTooEarly([dead, ready, late], isForced);
+            Assert.Contains(late.Address, why, StringComparison.Ordinal);
+            Assert.DoesNotContain("--force", why, StringComparison.Ordinal);
+        }
+
+        Assert.Contains("--force --keep-tokens", TrustSight.WhyTooEarly([dead, ready], isForced: false), StringComparison.Ordinal);
+        Assert.Null(TrustSight.WhyTooEarly([dead, ready], isForced: true));
+    }
+
+    [Fact]
+    public async Task A_forced_rotation_asks_the_named_node_only_if_the_tokens_must_stay()
+    {
+        await Words.TypeAsync("key", "new", KeyFile);
+        await Words.TypeAsync("key", "rotate", KeyFile);
+        string[] forced = ["key", "rotate", KeyFile, "--force", "--at", $"127.0.0.1:{Ports.Free()}"];
+
+        Assert.Equal(1, (await Words.TypeAsync([.. forced, "--keep-tokens"])).ExitCode);
+        Assert.True(ClusterKey.TryRead(KeyFile, out ClusterKey? both, out _));
+        Assert.Equal(2, both.Digits.Count);
+        Assert.Contains("gache access revoke", (await Words.TypeAsync(forced)).Output, StringComparison.Ordinal);
     }
 
     /// <summary>Nodes end all tokens when they get a key that shares no pair with their last one.</summary>

@@ -76,7 +76,7 @@ internal static class KeyWord
         };
         var keep = new Option<bool>("--keep-tokens")
         {
-            Description = "With --force, if nothing was stolen: tokens stay. All running nodes must have the file of the first step",
+            Description = "With --force, if nothing was stolen: tokens stay. Running nodes must trust both keys; --at checks that",
         };
         var target = new Option<string?>("--out") { HelpName = "FILE", Description = "Writes the changed key to this file instead" };
         var retired = new Option<string?>("--retired-key")
@@ -99,9 +99,12 @@ internal static class KeyWord
                 return terminal.Refuse(ToolExitCode.Usage, $"{source} is not a plain file: name the changed key with --out FILE");
             if (path != source && File.Exists(path) && UserFile.IsPlain(path)) return RefuseExisting(terminal, path);
             if (!ClusterKey.TryRead(source, out ClusterKey? key, out string? fault)) return terminal.Refuse(ToolExitCode.Failed, fault);
-            bool isFirstStep = key.Digits.Count == 1;
-            if (!isFirstStep && !parse.GetValue(force) && await WhyTooEarlyAsync(parse.GetValue(at), key, cancel).ConfigureAwait(false) is { } early) return terminal.Refuse(ToolExitCode.Failed, early);
-            var step = RotationStep.After(key, isStolen: parse.GetValue(force) && !parse.GetValue(keep));
+            bool isForced = parse.GetValue(force), isStolen = isForced && !parse.GetValue(keep);
+            string? node = parse.GetValue(at);
+            bool asksNodes = key.Digits.Count > 1 && !isStolen && (!isForced || node is not null);
+            if (asksNodes && await WhyTooEarlyAsync(node, key, isForced, cancel).ConfigureAwait(false) is { } early)
+                return terminal.Refuse(ToolExitCode.Failed, early);
+            var step = RotationStep.After(key, isStolen);
             string? authority = parse.GetValue(ca) ?? KeyFiles.AuthorityOf(path);
             string? kept = step.Retired is null ? null
                 : parse.GetValue(retired) ?? (UserFile.IsPlain(path) ? RetiredKey.PathBeside(path, key.Digits[0]) : null);
@@ -121,19 +124,12 @@ internal static class KeyWord
     }
 
     /// <summary>Returns why the old key cannot be dropped yet, or null.</summary>
-    private static async Task<string?> WhyTooEarlyAsync(string? at, ClusterKey key, CancellationToken cancel)
+    private static async Task<string?> WhyTooEarlyAsync(string? at, ClusterKey key, bool isForced, CancellationToken cancel)
     {
         if (at is null) return "this drops the old key, so all nodes must trust the new one first: name any node with --at HOST:PORT, so that this command can ask them. "
             + "After a theft, --force drops the old key at once, and ends all tokens";
         (IReadOnlyList<NodeTrust> nodes, string? fault) = await TrustSight.LookAsync(at, key, cancel).ConfigureAwait(false);
-        if (fault is not null) return fault;
-        if (nodes.FirstOrDefault(node => !node.TrustsAll) is { } late)
-        {
-            return $"the old key stays, because {late.Address} {late.Words}. "
-                + "Copy the file there first. If that node is dead, use --force --keep-tokens";
-        }
-
-        return nodes.FirstOrDefault(node => node.UsesOld) is { } busy ? $"the old key stays, because {busy.Address} {busy.Words}. Try again in a few seconds" : null;
+        return fault ?? TrustSight.WhyTooEarly(nodes, isForced);
     }
 
     private static int RefuseExisting(Terminal terminal, string path) =>

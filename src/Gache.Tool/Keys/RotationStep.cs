@@ -36,6 +36,8 @@ internal sealed record RotationStep(ClusterKey Next, RetiredKey? Retired)
         {
             yield return "A running node that gets this file ends all tokens and the rights of 'anyone': a thief may have made them.";
             yield return "Then look through gache access list, which must show no token, and make new ones with gache access token.";
+            yield return "A node of an earlier version keeps the tokens valid for all nodes. If the list still shows tokens, "
+                + "type gache access revoke NAME for each user, and gache access remove anyone.";
         }
 
         yield return retiredPath is not null

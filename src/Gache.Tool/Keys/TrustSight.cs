@@ -11,7 +11,11 @@ namespace Gache.Tool.Keys;
 /// <param name="TrustsAll">True if it trusts all pairs of the asked key.</param>
 /// <param name="UsesOld">True if some of its connections to other nodes still use an older pair. It replaces them within seconds.</param>
 /// <param name="Words">The same for people.</param>
-internal sealed record NodeTrust(string Address, bool TrustsAll, bool UsesOld, string Words);
+internal sealed record NodeTrust(string Address, bool TrustsAll, bool UsesOld, string Words)
+{
+    /// <summary>True if it could not be asked.</summary>
+    public bool IsSilent { get; init; }
+}
 
 /// <summary>Asks all nodes of a cluster which keys they trust.</summary>
 internal static class TrustSight
@@ -31,6 +35,20 @@ internal static class TrustSight
         return (await Task.WhenAll(nodes.Select(node => AskAsync(client, node, key, cancel))).ConfigureAwait(false), null);
     }
 
+    /// <summary>Returns why the old key cannot be dropped yet, or null. A running node that skips the first step ends all tokens.</summary>
+    /// <param name="nodes">The answers of all nodes.</param>
+    /// <param name="isForced">True if it is enough that the nodes which answer trust both keys.</param>
+    public static string? WhyTooEarly(IReadOnlyList<NodeTrust> nodes, bool isForced)
+    {
+        if (nodes.FirstOrDefault(node => !node.IsSilent && !node.TrustsAll) is { } late) return Stays(late, "Copy the file there first");
+        if (isForced) return null;
+        if (nodes.FirstOrDefault(node => node.IsSilent) is { } silent)
+            return Stays(silent, "All nodes that answer trust both keys. If the others are dead, add --force --keep-tokens");
+        return nodes.FirstOrDefault(node => node.UsesOld) is { } busy ? Stays(busy, "Try again in a few seconds") : null;
+
+        static string Stays(NodeTrust node, string advice) => $"the old key stays, because {node.Address} {node.Words}. {advice}";
+    }
+
     private static async Task<NodeTrust> AskAsync(ClusterClient client, string node, ClusterKey key, CancellationToken cancel)
     {
         if (await client.RelayViewAsync(node, cancel).ConfigureAwait(false) is { Source: { TrustedKeys: { } told } member })
@@ -40,7 +58,7 @@ internal static class TrustSight
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(LongestLook);
         (IReadOnlyList<string>? trusted, string? fault) = await PeerHttp.AskTrustAsync(node, key, limit.Token).ConfigureAwait(false);
-        if (trusted is null) return new NodeTrust(node, false, false, $"could not be asked: {fault}");
+        if (trusted is null) return new NodeTrust(node, false, false, $"could not be asked: {fault}") { IsSilent = true };
         return Describe(node, key, trusted, trusted.Count > 1 ? await CountOldAsync(client, node, limit.Token).ConfigureAwait(false) : 0);
     }
 
