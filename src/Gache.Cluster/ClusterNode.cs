@@ -72,6 +72,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         Watches = new NodeWatches(new WatchesOptions
         {
             Status = options.Status, Replica = options.Replica, Calls = options.Calls, Map = () => map, View = () => view, Run = options.Run, Rouse = Rouse,
+            MaxInFlightBytes = options.WatchBytes,
         });
         claims = new SlotClaims(options.Replica, options.HasGivenWay, source.ForgetAnswers, options.Calls, Recall, options.ClusterAddress);
         grants = new GrantKeeper(options.Replica, () => view, options.Logger);

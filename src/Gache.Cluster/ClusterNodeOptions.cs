@@ -75,6 +75,9 @@ public sealed record ClusterNodeOptions
     /// <summary>The advertised cluster address.</summary>
     public required string ClusterAddress { get; init; }
 
+    /// <summary>The most bytes that all watchers together may have in flight.</summary>
+    public long WatchBytes { get; init; } = Watches.WatchBounds.MaxInFlightBytesOfAll;
+
     /// <summary>Limits of slot moves.</summary>
     public MoveOptions Moves { get; init; } = new();
 

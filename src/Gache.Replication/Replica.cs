@@ -117,7 +117,10 @@ public sealed class Replica : ITransportEvents
         slow = new SlowLeader(state, stall, transfer, parts.Time);
         requests = new MemberRequests(state, members, transfer, levels);
 
-        taker = new SnapshotTaker(parts.Snapshots, parts.Background, Post) { LastSizeBytes = parts.SnapshotBytes };
+        taker = new SnapshotTaker(parts.Snapshots, parts.Background, Post)
+        {
+            LastSizeBytes = parts.SnapshotBytes, MaxPreimageBytes = parts.Options.MaxPreimageBytes,
+        };
         sender = new SnapshotSender(parts.Snapshots, parts.Background, parts.Transport, Post, parts.Identity.Node);
         files = new KeptFiles(parts.Snapshots, parts.Log, parts.Background, Post, ReplicaOptions.InTicks(parts.Options.CheckFilesEvery), parts.Logger.FileDamaged);
         foreach (LogDamage damage in parts.Damages) files.Note(damage);

@@ -1,4 +1,5 @@
 using Gache.Replication.History;
+using Gache.Store.Snapshots;
 
 namespace Gache.Replication;
 
@@ -42,6 +43,9 @@ public sealed record ReplicaOptions
 
     /// <summary>The store's memory above which this node accepts no puts, in bytes.</summary>
     public long MaxStoreBytes { get; init; } = long.MaxValue;
+
+    /// <summary>The bytes of old records that a running snapshot may keep (<see cref="SnapshotCapture.IsFull"/>).</summary>
+    public long MaxPreimageBytes { get; init; } = SnapshotCapture.DefaultPreimageBytesMax;
 
     /// <summary>The bytes of changes that are kept for watches. An eighth of them is in memory, the rest in a file.</summary>
     public long HistoryBytes { get; init; } = ChangeHistory.DefaultBytes;

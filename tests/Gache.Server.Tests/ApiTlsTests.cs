@@ -94,12 +94,6 @@ public sealed class ApiTlsTests
         foreach (TcpClient client in open) client.Dispose();
     }
 
-    [Theory]
-    [InlineData(16L << 20, 1_000)]
-    [InlineData(512L << 20, 7_710)]
-    [InlineData(8L << 30, 12_000)]
-    public void A_node_with_little_memory_takes_fewer_connections(long storeBytes, int most) => Assert.Equal(most, ClientConnections.MostOverTls(storeBytes));
-
     private static Task<TestNode> StartAsync(ClusterKeys? keys = null)
     {
         keys ??= new ClusterKeys(Key);

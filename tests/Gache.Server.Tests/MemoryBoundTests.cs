@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Gache.Server.Tests;
 
-/// <summary>Checks that <c>--max-memory</c> defaults to a quarter of the memory available to the process.</summary>
+/// <summary>Checks how the process finds out how much memory it may have.</summary>
 public sealed class MemoryBoundTests : IDisposable
 {
     private readonly string folder = Directory.CreateTempSubdirectory("gache-test-").FullName;
@@ -33,15 +33,13 @@ public sealed class MemoryBoundTests : IDisposable
         Assert.Equal(24_683_728L * 1024, MemoryBound.MachineMemory(file));
     }
 
-    [Fact]
-    public void The_heap_limit_of_the_runtime_does_not_count()
-    {
-        // The runtime reports three quarters of any limit that it respects.
-        long machine = MemoryBound.MachineMemory("/proc/meminfo");
-        long own = MemoryBound.CgroupLimit("/sys/fs/cgroup", "/proc/self/cgroup");
-        long addresses = ResourceLimits.Get(ResourceLimits.AddressSpace);
-        Assert.Equal(Math.Min(Math.Min(machine, own), addresses) / 4, MemoryBound.Default());
-    }
+    [Theory]
+    [InlineData(4096, 9999, 4096, 4096)] // a machine
+    [InlineData(256, 9999, 192, 256)] // a container: the runtime takes three quarters
+    [InlineData(4096, 9999, 192, 256)] // DOTNET_GCHeapHardLimit
+    [InlineData(4096, 1000, 4096, 1000)] // ulimit -v
+    public void The_lowest_limit_counts(long systemMiB, long addressMiB, long heapMiB, long limitMiB) =>
+        Assert.Equal(limitMiB << 20, MemoryBound.Of(systemMiB << 20, addressMiB << 20, heapMiB << 20));
 
     private long Limited(string membership)
     {

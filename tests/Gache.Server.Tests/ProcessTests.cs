@@ -143,7 +143,8 @@ public sealed class ProcessTests : IDisposable
                 ["-p", port.ToString(System.Globalization.CultureInfo.InvariantCulture), "--raft-dir", folder, .. more], new Hashtable(), "1.2.3");
             Assert.NotNull(line.Options);
             Client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
-            Ended = new ServerProcess(line.Options, errors, NullLoggerFactory.Instance, notices).RunAsync(stop.Task);
+            var memory = MemoryPlan.Of(MemoryBound.OfProcess(), line.Options);
+            Ended = new ServerProcess(line.Options, memory, errors, NullLoggerFactory.Instance, notices).RunAsync(stop.Task);
         }
 
         public HttpClient Client { get; }

@@ -22,7 +22,7 @@ public sealed class CallClient : ICalls, IAsyncDisposable
     public CallClient(CallClientOptions options)
     {
         this.options = options;
-        dialler = new CallDialler(options, new ByteBudget(CallLimits.MaxBytesOfAllConnections));
+        dialler = new CallDialler(options, options.Memory.Part(CallLimits.MaxBytesOfAllConnections));
     }
 
     /// <summary>The counters of this client.</summary>

@@ -1,4 +1,5 @@
 using System.Net;
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -22,6 +23,9 @@ public sealed record CallClientOptions
 
     /// <summary>True if nodes without <see cref="Keys"/> are also called, in clear text. This is for the change-over of a running cluster.</summary>
     public bool AllowClearText { get; init; }
+
+    /// <summary>The node's memory for requests. Arriving answers take a part of it.</summary>
+    public ByteBudget Memory { get; init; } = new(long.MaxValue);
 
     /// <summary>Where to log.</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;

@@ -34,9 +34,9 @@ public static class CallLimits
     /// <summary>The most bytes in the unanswered requests and unsent answers of one connection. The receiver reads no further until there are fewer.</summary>
     internal const long MaxServedBytes = 32 * 1024 * 1024;
 
-    /// <summary>The same for all connections of a receiver together. Above this a request is read, dropped and refused.</summary>
-    internal const long MaxBytesOfAllConnections = 256 * 1024 * 1024;
+    /// <summary>The same for all connections together, if the node has the memory. Above this a request is read, dropped and refused.</summary>
+    public const long MaxBytesOfAllConnections = 256 * 1024 * 1024;
 
-    /// <summary>The part of <see cref="MaxBytesOfAllConnections"/> that only small bodies may use, so that gossip gets through under any load.</summary>
-    internal const long ReservedForSmallBytes = 64 * 1024 * 1024;
+    /// <summary>Returns the part of a budget that only small bodies may use, so that gossip gets through under any load.</summary>
+    public static long ReservedForSmallBytes(long budgetBytes) => budgetBytes / 4;
 }

@@ -14,7 +14,7 @@ namespace Gache.Cluster.Calls;
 public sealed class CallServer : IDisposable
 {
     private readonly CallServerOptions options;
-    private readonly ByteBudget budget = new(CallLimits.MaxBytesOfAllConnections);
+    private readonly ByteBudget budget;
     private readonly Complaints complaints;
     private readonly ConcurrentDictionary<ServedConnection, byte> connections = [];
     private readonly ITimer watch;
@@ -24,6 +24,7 @@ public sealed class CallServer : IDisposable
     public CallServer(CallServerOptions options)
     {
         this.options = options;
+        budget = options.Memory.Part(CallLimits.MaxBytesOfAllConnections);
         complaints = new Complaints(options.Time);
         watch = options.Time.CreateTimer(_ => Watch(), null, CallTimes.Watch, CallTimes.Watch);
     }

@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -23,6 +24,9 @@ public sealed record CallServerOptions
     /// True if calls of nodes without <see cref="Keys"/> are also accepted, in clear text. This is for the change-over of a running cluster.
     /// </summary>
     public bool AllowClearText { get; init; }
+
+    /// <summary>The node's memory for requests. Requests and their answers take a part of it.</summary>
+    public ByteBudget Memory { get; init; } = new(long.MaxValue);
 
     /// <summary>Where to log.</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;

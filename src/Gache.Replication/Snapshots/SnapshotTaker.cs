@@ -36,6 +36,9 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
     private long bytesATick;
     private long allowed; // bytes that may be filled now; negative after a chunk that was longer
 
+    /// <summary>See <see cref="ReplicaOptions.MaxPreimageBytes"/>.</summary>
+    public long MaxPreimageBytes { get; init; } = SnapshotCapture.DefaultPreimageBytesMax;
+
     /// <summary>The size of the last snapshot, in bytes.</summary>
     public long LastSizeBytes { get; set; }
 
@@ -65,7 +68,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
         isFinishing = false;
         bytesATick = Math.Max(LeastBytesATick, expectedBytes / MostTicks);
         allowed = 0;
-        SnapshotCapture begun = capture = store.BeginSnapshot();
+        SnapshotCapture begun = capture = store.BeginSnapshot(MaxPreimageBytes);
         var head = new SnapshotFileHead(folder.Shard, at, begun.Head.FeatureLevel, begun.Head.Checksum, begun.Head.StoreTimeMilliseconds);
         var stateHead = new ByteWriter();
         begun.Head.WriteTo(stateHead);

@@ -90,7 +90,11 @@ internal sealed class ApiHost : IAsyncDisposable
         var clients = new ClientConnections(meter, counters, log.CreateLogger<ClientConnections>(), TimeProvider.System, mostConnections);
         RedisServer? redis = null; // set before the first connection is accepted
         builder.WebHost.UseKestrelCore();
-        builder.WebHost.UseSockets(sockets => sockets.UnsafePreferInlineScheduling = true); // no handler blocks (DESIGN.md, "Threads")
+        builder.WebHost.UseSockets(sockets =>
+        {
+            sockets.UnsafePreferInlineScheduling = true; // no handler blocks (DESIGN.md, "Threads")
+            sockets.MaxReadBufferSize = sockets.MaxWriteBufferSize = settings.BufferBytes;
+        });
         builder.Services.AddSingleton<IConnectionListenerFactory>(services => new ClientTransport(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services), clients));
         builder.WebHost.ConfigureKestrel(kestrel =>
         {

@@ -17,20 +17,23 @@ internal sealed class CallPart : IAsyncDisposable
     private readonly ILoggerFactory log;
     private readonly ClusterKeys? keys;
     private readonly bool allowsClearText;
+    private readonly ByteBudget memory;
     private CallServer? server;
 
     /// <summary>Creates the part. It neither makes nor serves calls before <see cref="Serve"/>.</summary>
     /// <param name="keys">The cluster's key; null for clear text.</param>
     /// <param name="allowsClearText">True if nodes without the key are accepted, too.</param>
+    /// <param name="memory">The node's memory for requests.</param>
     /// <param name="log">Creates loggers.</param>
-    public CallPart(ClusterKeys? keys, bool allowsClearText, ILoggerFactory log)
+    public CallPart(ClusterKeys? keys, bool allowsClearText, ByteBudget memory, ILoggerFactory log)
     {
-        (this.keys, this.allowsClearText, this.log) = (keys, allowsClearText, log);
+        (this.keys, this.allowsClearText, this.memory, this.log) = (keys, allowsClearText, memory, log);
         Connections = new ClusterConnections(log.CreateLogger<ClusterListener>());
         Client = new CallClient(new CallClientOptions
         {
             Identity = () => WhoAmI(),
             Counters = Counters,
+            Memory = memory,
             Keys = keys,
             AllowClearText = allowsClearText,
             Logger = log.CreateLogger<CallClient>(),
@@ -63,6 +66,7 @@ internal sealed class CallPart : IAsyncDisposable
             Identity = whoAmI,
             Handler = handler,
             Counters = Counters,
+            Memory = memory,
             Keys = keys,
             AllowClearText = allowsClearText,
             Logger = log.CreateLogger<CallServer>(),
@@ -73,7 +77,8 @@ internal sealed class CallPart : IAsyncDisposable
     /// <summary>Returns the handler for client requests that other nodes forward to this one.</summary>
     public NodeCalls Requests(ApiHost host)
     {
-        var budget = new ByteBudget(BodyLimits.MaxForwardedAnswers, () => server?.HeldBytes ?? 0);
+        long forLargeBodies = memory.LargestPartBytes - CallLimits.ReservedForSmallBytes(memory.LargestPartBytes);
+        ByteBudget budget = memory.Part(Math.Min(BodyLimits.MaxForwardedAnswers, forLargeBodies), () => server?.HeldBytes ?? 0);
         var forward = new ForwardHandler(host.Answer, budget);
         var many = new ManyHandler(() => host.Dispatcher.Shard, budget, () => host.Dispatcher.Router.Cluster?.Outdated, () => host.Dispatcher.Router.Cluster is { IsComparing: true });
         return new NodeCalls(new Dictionary<CallKind, ICallHandler>

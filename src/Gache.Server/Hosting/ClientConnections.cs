@@ -15,14 +15,8 @@ namespace Gache.Server.Hosting;
 /// </remarks>
 internal sealed partial class ClientConnections : IDisposable
 {
-    /// <summary>The most connections, if the limit of open files allows that many.</summary>
+    /// <summary>The most connections, if the memory and the limit of open files allow that many.</summary>
     public const int Most = 12_000;
-
-    /// <summary>The memory that an idle connection with TLS uses, in bytes.</summary>
-    private const long TlsBytes = 34 * 1024;
-
-    /// <summary>The lowest limit over TLS, even with little memory.</summary>
-    private const int LeastOverTls = 1_000;
 
     /// <summary>The most clients that are refused at the same time. The next one takes the place of the oldest.</summary>
     public const int MostRefusedAtOnce = 16;
@@ -61,10 +55,6 @@ internal sealed partial class ClientConnections : IDisposable
         meter.CreateObservableCounter("gache.http.connections_refused", () => Interlocked.Read(ref refused), null, "connections refused because the node had too many");
         meter.CreateObservableGauge("gache.process.max_fds", () => OpenFiles.Limit, null, "limit of open files and sockets");
     }
-
-    /// <summary>Returns the most connections of a node with the cluster's key: as many as fit into half of the store's memory.</summary>
-    /// <param name="storeBytes">The limit of the store's memory.</param>
-    public static int MostOverTls(long storeBytes) => (int)Math.Clamp(storeBytes / 2 / TlsBytes, LeastOverTls, Most);
 
     /// <summary>Decides about a connection that was just accepted.</summary>
     /// <returns>False if the connection must be closed at once. Otherwise call <see cref="Left"/> at its end.</returns>
@@ -156,12 +146,13 @@ internal sealed partial class ClientConnections : IDisposable
         Interlocked.Increment(ref refused);
         long now = clock.GetTimestamp();
         long last = Interlocked.Exchange(ref lastRefusal, now);
-        if (last == 0 || clock.GetElapsedTime(last, now) > BetweenBursts) LogFull(log, Interlocked.Read(ref open), OpenFiles.Limit);
+        if (last == 0 || clock.GetElapsedTime(last, now) > BetweenBursts) LogFull(log, Interlocked.Read(ref open), most, OpenFiles.Limit);
     }
 
     [LoggerMessage(EventId = 510, Level = LogLevel.Warning,
-        Message = "{Count} clients are connected, and this node accepts no more: others get 503 until some disconnect. Its limit of open files is {Limit} (ulimit -n, or LimitNOFILE= of systemd)")]
-    private static partial void LogFull(ILogger log, long count, long limit);
+        Message = "{Count} clients are connected, and this node accepts no more: others get 503 until some disconnect. "
+            + "Its memory allows {Most} clients. Its limit of open files is {Limit} (ulimit -n, or LimitNOFILE= of systemd)")]
+    private static partial void LogFull(ILogger log, long count, int most, long limit);
 
     /// <summary>A refused client. It can send one request, and is disconnected when its time is over.</summary>
     private sealed class RefusedClient(ConnectionContext connection, TimeProvider clock) : IDisposable

@@ -75,7 +75,7 @@ internal sealed class ClusterPart : IAsyncDisposable
         : null;
 
     /// <summary>Connects the node to the cluster. From here on, others may call it, and it gossips.</summary>
-    public void Attach(ShardNode opened, ApiHost host)
+    public void Attach(ShardNode opened, ApiHost host, long watchBytes)
     {
         ILogger events = log.CreateLogger("gache.cluster");
         var saved = new FilePeerStore(
@@ -96,6 +96,7 @@ internal sealed class ClusterPart : IAsyncDisposable
             ConsentsTo = Founding.ConsentsTo,
             Calls = calls.Client,
             Requests = calls.Requests(host),
+            WatchBytes = watchBytes,
             Gossip = (first, wake) => Gossip(first, wake, opened.Folder, saved, events),
             Members = [.. options.ClusterMembers.Select(member => member.ToString())],
             ProcessNonce = calls.ProcessNonce,

@@ -14,8 +14,6 @@ namespace Gache.Server.Hosting;
 /// </remarks>
 internal sealed class LoneWatches : IDisposable
 {
-    private const long InFlightThroughLeader = WatchBounds.MaxInFlightBytesOfAll / 4; // in addition to the limit of its own watches: a member that becomes leader has both
-
     private readonly Lock gate = new();
     private readonly ShardNode node;
     private readonly NodeWatches own;
@@ -26,12 +24,14 @@ internal sealed class LoneWatches : IDisposable
     /// <summary>Creates the watches.</summary>
     /// <param name="node">The node.</param>
     /// <param name="calls">Calls the other members.</param>
-    public LoneWatches(ShardNode node, ICalls calls)
+    /// <param name="watchBytes">The most bytes that all watchers together may have in flight.</param>
+    public LoneWatches(ShardNode node, ICalls calls, long watchBytes)
     {
         this.node = node;
         var shard = new ShardAsCluster(() => node.Status);
-        own = new NodeWatches(new WatchesOptions { Status = () => node.Status, Replica = () => node.Replica });
-        ofLeader = new NodeWatches(new WatchesOptions { Status = () => node.Status, Replica = static () => null, Calls = calls, Map = () => shard.Map, View = () => shard.View, MaxInFlightBytes = InFlightThroughLeader });
+        own = new NodeWatches(new WatchesOptions { Status = () => node.Status, Replica = () => node.Replica, MaxInFlightBytes = watchBytes });
+        long throughLeader = watchBytes / 4; // in addition to the limit of its own watches: a member that becomes leader has both
+        ofLeader = new NodeWatches(new WatchesOptions { Status = () => node.Status, Replica = static () => null, Calls = calls, Map = () => shard.Map, View = () => shard.View, MaxInFlightBytes = throughLeader });
     }
 
     /// <summary>Returns the watches for a new client, and makes sure that their timer runs.</summary>

@@ -2,17 +2,33 @@ using System.Globalization;
 
 namespace Gache.Server.Hosting;
 
-/// <summary>The default limit of the store's memory: a quarter of the memory that this process may have.</summary>
+/// <summary>Finds out how much memory this process may have.</summary>
 internal static class MemoryBound
 {
     private const string CgroupRoot = "/sys/fs/cgroup";
     private const string MembershipFile = "/proc/self/cgroup";
     private const string MachineFile = "/proc/meminfo";
-    private const int Share = 4;
 
     /// <summary>Returns the limit in bytes.</summary>
-    public static long Default() =>
-        Math.Min(Math.Min(CgroupLimit(CgroupRoot, MembershipFile), MachineMemory(MachineFile)), ResourceLimits.Get(ResourceLimits.AddressSpace)) / Share;
+    public static long OfProcess() => Of(
+        Math.Min(CgroupLimit(CgroupRoot, MembershipFile), MachineMemory(MachineFile)),
+        ResourceLimits.Get(ResourceLimits.AddressSpace),
+        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+
+    /// <summary>Returns the lowest of the limits, in bytes.</summary>
+    /// <param name="systemBytes">The memory of the machine or of the container.</param>
+    /// <param name="addressBytes">The limit of the address space.</param>
+    /// <param name="heapBytes">The runtime's limit of its heap. In a container it is three quarters of the container's limit.</param>
+    internal static long Of(long systemBytes, long addressBytes, long heapBytes) =>
+        Math.Min(Math.Min(systemBytes, addressBytes), (heapBytes + 2) / 3 * 4);
+
+    /// <summary>Lowers the limit of the collected heap. The collector then frees garbage before the process outgrows its limit.</summary>
+    public static void LimitHeap(long bytes)
+    {
+        if (bytes >= GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) return;
+        AppContext.SetData("GCHeapHardLimit", (ulong)bytes);
+        GC.RefreshMemoryLimit();
+    }
 
     /// <summary>Returns the lowest memory limit of the process's cgroup and of those above it, in version 1 and 2; <see cref="long.MaxValue"/> if there is none.</summary>
     /// <remarks>In a container the path may be the host's, which does not exist there. The root is then the container's own cgroup.</remarks>

@@ -14,7 +14,9 @@ namespace Gache.Server.Hosting;
 internal static class NodeStart
 {
     /// <summary>Opens the folder and starts to listen. The caller must start the node.</summary>
-    public static ShardNode Open(ServerOptions options, JoinClient joins, ClusterKeys? keys, CallPart calls, ClusterPart? cluster, ILoggerFactory log) => new(new ShardNodeOptions
+    public static ShardNode Open(
+        ServerOptions options, MemoryPlan memory, JoinClient joins, ClusterKeys? keys, CallPart calls, ClusterPart? cluster, ILoggerFactory log
+    ) => new(new ShardNodeOptions
     {
         Folder = options.RaftDir,
         RaftAddress = options.AdvertisedRaft?.ToString(),
@@ -28,11 +30,8 @@ internal static class NodeStart
         AskForSlots = cluster is null ? null : cluster.AskForSlotsAsync,
         FindSuccessor = cluster is null ? null : cluster.FindSuccessorAsync,
         Changed = cluster is null ? static () => { } : cluster.ShardChanged,
-        Replica = new ReplicaOptions
-        {
-            RequestTimeout = options.RequestTimeout,
-            MaxStoreBytes = options.MaxMemoryBytes ?? MemoryBound.Default(),
-        },
+        Replica = memory.Replica with { RequestTimeout = options.RequestTimeout },
+        Raft = memory.Raft,
         Transport = (identity, events) => Connect(options, keys, identity, events, calls, log),
         JoinClient = joins,
         Loggers = log,

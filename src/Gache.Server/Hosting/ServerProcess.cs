@@ -21,10 +21,11 @@ namespace Gache.Server.Hosting;
 
 /// <summary>One run of the server, from options to exit code.</summary>
 /// <param name="options">The operator's options.</param>
+/// <param name="memory">The budgets of memory.</param>
 /// <param name="errors">Receives the reason if the server does not start.</param>
 /// <param name="log">Creates loggers.</param>
 /// <param name="notices">Informs the service manager, if there is one.</param>
-internal sealed partial class ServerProcess(ServerOptions options, TextWriter errors, ILoggerFactory log, ServiceNotices notices)
+internal sealed partial class ServerProcess(ServerOptions options, MemoryPlan memory, TextWriter errors, ILoggerFactory log, ServiceNotices notices)
 {
     /// <summary>The most time from the first signal to the end of the process.</summary>
     public static readonly TimeSpan StopDeadline = TimeSpan.FromSeconds(10);
@@ -54,6 +55,8 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
     /// <summary>Runs with the process's own signals, log and stderr.</summary>
     public static async Task<int> RunAsync(ServerOptions options)
     {
+        var memory = MemoryPlan.Of(MemoryBound.OfProcess(), options);
+        if (memory.HeapBytes is { } heapBytes) MemoryBound.LimitHeap(heapBytes);
         using var signals = new Signals();
         if (options.StopsWithStdin) signals.StopWhenEnds(Console.OpenStandardInput());
         using var errors = new StringWriter();
@@ -62,7 +65,7 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
         using (var notices = new ServiceNotices(
             Environment.GetEnvironmentVariable(ServiceNotices.Variable), TimeProvider.System, log.Factory.CreateLogger<ServiceNotices>()))
         {
-            exitCode = await new ServerProcess(options, errors, log.Factory, notices).RunAsync(signals.Stop).ConfigureAwait(false);
+            exitCode = await new ServerProcess(options, memory, errors, log.Factory, notices).RunAsync(signals.Stop).ConfigureAwait(false);
         }
 
         await Console.Error.WriteAsync(errors.ToString()).ConfigureAwait(false); // after the log, so that the reason is the last line
@@ -93,12 +96,18 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
         ClusterKeys? keys = key is null ? null : new ClusterKeys(key);
         ApiSecurity? security = SecurityOf(options, keys, own);
         using var files = new SecurityFiles(options, security, events, TimeProvider.System);
-        int most = security is null ? ClientConnections.Most : ClientConnections.MostOverTls(options.MaxMemoryBytes ?? MemoryBound.Default());
+        if (memory.Warning is not null) LogMemoryTooSmall(events, memory.Warning);
+        ApiSettings settings = SettingsOf(options, keys, () => memory.Warning is { } warning ? [warning, .. files.Warnings] : files.Warnings) with
+        {
+            Memory = new ByteBudget(memory.RequestBytes),
+            BufferBytes = memory.BufferBytes,
+        };
         ApiHost host;
         try
         {
             // Bind the port first: a second node that is started by mistake must not touch a folder.
-            host = await ApiHost.StartAsync(SettingsOf(options, keys, () => files.Warnings), options.Listen, options.Port, log, mostConnections: most, security: security).ConfigureAwait(false);
+            host = await ApiHost.StartAsync(settings, options.Listen, options.Port, log, mostConnections: memory.Connections, security: security)
+                .ConfigureAwait(false);
         }
         catch (Exception failure) when (BindFailure.Is(failure))
         {
@@ -107,7 +116,7 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
 
         await using (host.ConfigureAwait(false))
         {
-            var calls = new CallPart(keys, options.AllowsInsecureCluster, log);
+            var calls = new CallPart(keys, options.AllowsInsecureCluster, settings.Memory, log);
             await using ConfiguredAsyncDisposable callsEnd = calls.ConfigureAwait(false);
             ClusterPart? cluster;
             try
@@ -138,9 +147,9 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
         ShardNode? node = null;
         try
         {
-            node = NodeStart.Open(options, new JoinClient(http), keys, calls, cluster, log);
+            node = NodeStart.Open(options, memory, new JoinClient(http), keys, calls, cluster, log);
             if (cluster is null) ClusterPart.CheckThatNoneIsNeeded(node);
-            cluster?.Attach(node, host);
+            cluster?.Attach(node, host, memory.WatchBytes);
             node.Start();
         }
         catch (Exception failure) when (NodeStart.ExitCodeOf(failure) is not null)
@@ -149,7 +158,7 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
             return Refuse(NodeStart.ExitCodeOf(failure)!.Value, failure.Message);
         }
 
-        using var watches = new LoneWatches(node, calls.Client);
+        using var watches = new LoneWatches(node, calls.Client, memory.WatchBytes);
         if (cluster is null) ServeShard(host, calls, node, watches);
         using var idleMemory = new IdleMemory(TimeProvider.System);
         IReadOnlyCollection<string> addresses = host.Addresses;
@@ -271,4 +280,7 @@ internal sealed partial class ServerProcess(ServerOptions options, TextWriter er
 
     [LoggerMessage(EventId = 505, Level = LogLevel.Critical, Message = "this node must end ({Reason}): {Detail}")]
     private static partial void LogEnded(ILogger log, NodeEndReason reason, string detail);
+
+    [LoggerMessage(EventId = 530, Level = LogLevel.Warning, Message = "{Warning}")]
+    private static partial void LogMemoryTooSmall(ILogger log, string warning);
 }

@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Gache.Server.Access;
 using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Many;
@@ -8,8 +9,23 @@ namespace Gache.Server.Http;
 /// <summary>The options that the HTTP layer needs.</summary>
 internal sealed record ApiSettings
 {
+    /// <summary>The highest <see cref="BufferBytes"/>.</summary>
+    public const int LargestBufferBytes = 64 * 1024;
+
     /// <summary>The largest value in bytes, 1 to 8 MiB.</summary>
     public int MaxValueBytes { get; init; } = 1024 * 1024;
+
+    /// <summary>The memory for all bodies, answers and calls of other nodes. The budget of each kind is a part of it (P10).</summary>
+    public ByteBudget Memory { get; init; } = new(long.MaxValue);
+
+    /// <summary>The bytes that a connection buffers in each direction without a budget. Answers are written in pieces of this size.</summary>
+    public int BufferBytes { get; init; } = LargestBufferBytes;
+
+    /// <summary>The largest batch, and the largest command of the Redis protocol, in bytes. It leaves room for others in its budget.</summary>
+    public int MaxRequestBytes => (int)Math.Min(ManyLimits.MaxBatchBytes, Memory.LargestPartBytes / 4 * 3);
+
+    /// <summary>The largest reply of the Redis protocol, in bytes. Its values and the reply itself must both fit into one budget.</summary>
+    public int MaxReplyBytes => (int)Math.Min(ManyLimits.MaxBatchBytes, Memory.LargestPartBytes / 5 * 2);
 
     /// <summary>The bytes that the bodies of all running batches may take together. Transactions have the same limit of their own (P10).</summary>
     public long BatchBodiesBytes { get; init; } = BodyLimits.MaxBytesOfAll;

@@ -70,8 +70,8 @@ internal sealed partial class Dispatcher
 
         requests = new RequestLog(settings, counters, () => shard, log, microseconds, AccessLog);
         origins = new OriginRule(settings);
-        router = new RequestRouter(settings.Routing);
-        keys = new KeyEndpoint(settings, new ByteBudget(BodyLimits.MaxBytesOfAll), router);
+        router = new RequestRouter(settings.Routing) { Clients = new SlowClients(TimeProvider.System, settings.BufferBytes) };
+        keys = new KeyEndpoint(settings, settings.Memory.Part(BodyLimits.MaxBytesOfAll), router);
         cluster = new ClusterPage(settings, Access);
         join = new JoinEndpoint(new JoinHop(peers));
         backups = new BackupEndpoint(new BackupRelay(peers, router));

@@ -12,7 +12,8 @@ namespace Gache.Server.Redis;
 /// </remarks>
 /// <param name="input">The pipe. Between <see cref="Begin"/> and <see cref="End"/> one of its reads is open.</param>
 /// <param name="budget">Limits the memory of all commands that wait.</param>
-internal sealed class CommandInput(PipeReader input, ByteBudget budget) : IDisposable
+/// <param name="bufferBytes">The bytes that the pipe holds of every client anyway. They need no budget.</param>
+internal sealed class CommandInput(PipeReader input, ByteBudget budget, int bufferBytes) : IDisposable
 {
     /// <summary>The most bytes of one client's commands that wait until it reads replies.</summary>
     public const int MostBytes = 64 * 1024 * 1024;
@@ -31,19 +32,26 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget) : IDispo
     public ReadOnlySequence<byte> Begin(in ReadResult read)
     {
         last = read;
-        long length = read.Buffer.Length;
-        if (share.Bytes > 0) share.Become(Math.Clamp(length - ManyLimits.BytesAtOnce, 0, share.Bytes));
-        return length > ManyLimits.BytesAtOnce ? read.Buffer.Slice(0, ManyLimits.BytesAtOnce) : read.Buffer;
+        return read.Buffer.Length > ManyLimits.BytesAtOnce ? read.Buffer.Slice(0, ManyLimits.BytesAtOnce) : read.Buffer;
     }
 
     /// <summary>Releases the bytes that <see cref="Begin"/> returned.</summary>
     public void End(in ReadOnlySequence<byte> handled)
     {
         bool isMoreThere = last.Buffer.Length > handled.Length;
+        if (share.Bytes > 0) share.Become(Math.Clamp(last.Buffer.Length - handled.Length - bufferBytes, 0, share.Bytes));
         last = default;
         input.AdvanceTo(handled.End);
         // The next read returns at once: the pipe would wait for bytes that it has not shown yet.
         if (isMoreThere) input.CancelPendingRead();
+    }
+
+    /// <summary>Does <see cref="End"/>, and <see cref="Begin"/> with the bytes that have arrived since. Does not wait for any.</summary>
+    public ReadOnlySequence<byte> Next(in ReadOnlySequence<byte> handled)
+    {
+        End(handled);
+        input.CancelPendingRead();
+        return input.TryRead(out ReadResult read) ? Begin(read) : throw new InvalidOperationException("a cancelled read has not ended");
     }
 
     /// <summary>Receives more commands until the client has read its replies, or has sent everything.</summary>
@@ -54,7 +62,7 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget) : IDispo
         await flush.WaitAsync(ShortPause).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         while (!flush.IsCompleted && !last.IsCompleted)
         {
-            long needed = last.Buffer.Length - ManyLimits.BytesAtOnce; // the pipe holds this much of every client anyway
+            long needed = last.Buffer.Length - bufferBytes;
             if (last.Buffer.Length > MostBytes || (needed > share.Bytes && !share.TryGrow(needed - share.Bytes)))
             {
                 await flush.WaitAsync(LongestDeadlock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -146,14 +146,14 @@ internal sealed class ComputedRun(RedisSession session, Permit permit) : IDispos
             long began = Environment.TickCount64;
             keys.Restart();
             replies.Clear();
-            var scratch = new RespWriter(replies) { IsVersion3 = isVersion3, Most = StepRun.MostHeldBytes };
+            var scratch = new RespWriter(replies) { IsVersion3 = isVersion3, Most = session.Server.Settings.MaxReplyBytes };
             foreach (RespArgs args in calls)
             {
                 if (IsLate && Environment.TickCount64 - began > longestRound) return TooLong;
                 RedisCommand command = CommandTable.Find(args.Span(0))!;
                 if (command.Compute is { } compute) compute(keys, args, scratch);
                 else command.Answer!(session, args, scratch);
-                if (scratch.IsOver) return RedisErrors.ReplyTooLarge;
+                if (scratch.IsOver) return RedisErrors.ReplyTooLarge(scratch.Most);
             }
 
             if (keys.Unread.Count == 0) return session.Connection!.TakeRoom(replies.Written.Length);
@@ -184,7 +184,7 @@ internal sealed class ComputedRun(RedisSession session, Permit permit) : IDispos
     {
         long bytes = keys.ReadBytes + reads.Sum(static read => (long)read.Result.Value.Length);
         if (bytes > TxnCommand.MaxBytes) return $"ERR the keys of a transaction have at most {TxnCommand.MaxBytes} bytes";
-        if (bytes <= Math.Max(RedisConnection.FlushAt, held.Bytes) || held.TryGrow(bytes - held.Bytes)) return null;
+        if (bytes <= Math.Max(session.Server.FlushAt, held.Bytes) || held.TryGrow(bytes - held.Bytes)) return null;
         session.Server.Router.Clients.MakeRoom(session.Server.Answers);
         return "TRYAGAIN this node holds too many large values at once; nothing was changed";
     }

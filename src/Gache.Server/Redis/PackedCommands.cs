@@ -35,7 +35,7 @@ internal static class PackedCommands
                 bytes += places[i] < 0 ? 0 : items[places[i] + 1].Length;
             }
 
-            if (bytes > Math.Max(PackedItems.LengthOf(items), RedisConnection.FlushAt))
+            if (bytes > Math.Max(PackedItems.LengthOf(items), Http.ApiSettings.LargestBufferBytes))
             {
                 reply.Error("ERR the reply has more bytes than the whole hash: name each field once");
                 return;

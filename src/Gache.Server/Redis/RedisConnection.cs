@@ -23,14 +23,17 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     /// <summary>The most words of a command: its name, and keys with values.</summary>
     public const int MaxWords = (2 * ManyLimits.MaxLines) + 1;
 
-    /// <summary>The number of bytes that replies may have before they are sent to the client.</summary>
-    public const int FlushAt = 64 * 1024;
-
     /// <summary>An incomplete command that is larger than this takes its memory from the node's budget.</summary>
     private const int SmallBytes = 16 * 1024;
 
     /// <summary>Commands with more bytes than this may be only the first packet of their pipeline.</summary>
     private const int PacketBytes = 1_024;
+
+    /// <summary>The memory that a running command needs for each of its words, beside their bytes.</summary>
+    private const int WordBytes = 256;
+
+    /// <summary>Commands that run together need no budget for this many words.</summary>
+    private const int FewWords = SmallBytes / WordBytes;
 
     [ThreadStatic]
     private static int begun;
@@ -41,13 +44,14 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private readonly CommandInput received;
     private readonly PipeWriter output;
     private readonly ConnectionContext connection;
-    private readonly RespReader reader = new(ManyLimits.MaxBatchBytes, MaxWords);
+    private readonly RespReader reader;
     private readonly RespWriter reply;
     private readonly LateReplies late;
     private readonly List<RespArgs> calls = [];
     private readonly StepRun steps;
     private readonly BudgetShare share;
     private readonly BudgetShare answers; // for a large reply, until the client has read it
+    private readonly BudgetShare running;
     private SlowClients.Sender? sender; // while a large command arrives
     private byte[] kept = []; // the beginning of a command that is not complete
     private int keptBytes;
@@ -62,12 +66,14 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     {
         (this.connection, this.session, server) = (connection, session, session.Server);
         (input, output) = (connection.Transport.Input, connection.Transport.Output);
-        received = new CommandInput(input, server.Queued);
+        received = new CommandInput(input, server.Queued, server.Settings.BufferBytes);
         reply = new RespWriter(output) { MayLaterCommandsChange = MayLaterCommandsChange };
+        reader = new RespReader(server.Settings.MaxRequestBytes, MaxWords);
         late = new LateReplies(reply, output, WaitAsync);
         steps = new StepRun(session, reply, late, FlushAsync);
         share = new BudgetShare(server.Arriving);
         answers = new BudgetShare(server.Answers);
+        running = new BudgetShare(server.Running);
     }
 
     /// <summary>The bytes of the command that is arriving, and the free bytes of its buffer.</summary>
@@ -97,7 +103,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
             {
                 ReadResult read = sender is null ? await input.ReadAsync().ConfigureAwait(false) : await sender.WaitAsync(input.ReadAsync(), keptBytes).ConfigureAwait(false);
                 if (stopping.IsCancellationRequested || (read.Buffer.IsEmpty && read.IsCompleted)) break;
-                ReadOnlySequence<byte> arrived = received.Begin(read);
+                ReadOnlySequence<byte> arrived = ReceiveMore(received.Begin(read));
                 reply.BeginPipeline();
                 if (!await TakeAsync(arrived).ConfigureAwait(false)) break;
                 received.End(arrived);
@@ -116,6 +122,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         received.Dispose();
         share.Dispose();
         answers.Dispose();
+        running.Dispose();
         steps.Dispose();
     }
 
@@ -135,7 +142,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     /// <returns>The error if the budget is full; else null.</returns>
     public string? TakeRoom(long bytes)
     {
-        if (bytes <= FlushAt || bytes <= answers.Bytes || answers.TryGrow((int)bytes - answers.Bytes)) return null;
+        if (bytes <= server.FlushAt || bytes <= answers.Bytes || answers.TryGrow((int)bytes - answers.Bytes)) return null;
         server.Router.Clients.MakeRoom(server.Answers);
         return "TRYAGAIN this node is sending too many large replies at once; nothing was changed";
     }
@@ -145,10 +152,10 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     {
         for (ReadOnlyMemory<byte> rest = written; !rest.IsEmpty && !session.IsEnding;)
         {
-            int count = Math.Min(rest.Length, FlushAt);
+            int count = Math.Min(rest.Length, server.FlushAt);
             reply.Raw(rest.Span[..count]);
             rest = rest[count..];
-            if (reply.Unflushed >= FlushAt) await FlushAsync().ConfigureAwait(false);
+            if (reply.Unflushed >= server.FlushAt) await FlushAsync().ConfigureAwait(false);
         }
     }
 
@@ -178,10 +185,25 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         return true;
     }
 
+    /// <summary>Takes more of a pipeline while its bytes fill the connection's buffer and there is memory.</summary>
+    /// <returns>The last bytes that have arrived. Those before them are kept.</returns>
+    private ReadOnlySequence<byte> ReceiveMore(ReadOnlySequence<byte> arrived)
+    {
+        while (arrived.Length >= server.Settings.BufferBytes && keptBytes + arrived.Length < ManyLimits.BytesAtOnce)
+        {
+            long missing = (2 * (keptBytes + arrived.Length + server.Settings.BufferBytes)) - share.Bytes; // the array grows by doubling
+            if (missing > 0 && !share.TryGrow(missing)) break;
+            foreach (ReadOnlyMemory<byte> piece in arrived) Keep(piece.Span);
+            arrived = received.Next(arrived);
+        }
+
+        return arrived;
+    }
+
     private void Keep(ReadOnlySpan<byte> bytes)
     {
         int length = keptBytes + bytes.Length;
-        if (kept.Length < length) Array.Resize(ref kept, Math.Max(length, Math.Min(2 * kept.Length, ManyLimits.MaxBatchBytes)));
+        if (kept.Length < length) Array.Resize(ref kept, Math.Max(length, Math.Min(2 * kept.Length, server.Settings.MaxRequestBytes)));
         bytes.CopyTo(kept.AsSpan(keptBytes));
         keptBytes = length;
     }
@@ -229,6 +251,11 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private void BeginSkip(ReadOnlySpan<byte> beginning, string error)
     {
         isSkipping = true;
+        BreakTransaction(beginning, error);
+    }
+
+    private void BreakTransaction(ReadOnlySpan<byte> beginning, string error)
+    {
         if (session.Queue is not null) session.IsQueueBroken = true;
         else if (RespReader.IsWatch(beginning)) session.LoseWatch([], error);
     }
@@ -260,15 +287,26 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
                 // The client has sent a whole command and waits for its reply, so it is not slow. The memory stays reserved.
                 if (sender?.TryEnd() is false) return -1;
                 sender = null;
+                RespArgs last = calls[^1];
+                bool lacksMemory = last.Count > FewWords && running.Bytes < (long)last.Count * WordBytes;
+                if (lacksMemory) calls.RemoveAt(calls.Count - 1);
                 await CarryOutAsync().ConfigureAwait(false);
+                if (lacksMemory)
+                {
+                    BreakTransaction(bytes.Span[(at - last.Length)..], RedisErrors.TooManyRunning);
+                    reply.Error(RedisErrors.TooManyRunning);
+                }
+
+                if (running.Bytes > 0) running.Become(0);
                 calls.Clear();
                 reader.Release();
             }
 
             if (found == RespFound.TooLarge)
             {
-                BeginSkip(bytes.Span[at..], RedisErrors.CommandTooLarge);
-                reply.Error(RedisErrors.CommandTooLarge);
+                string error = RedisErrors.CommandTooLarge(server.Settings.MaxRequestBytes);
+                BeginSkip(bytes.Span[at..], error);
+                reply.Error(error);
             }
 
             if (found == RespFound.Incomplete) break;
@@ -283,7 +321,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     /// <summary>Finds the next commands, up to as many as run at once.</summary>
     private RespFound Gather(ReadOnlyMemory<byte> bytes, ref int at)
     {
-        int first = at;
+        int first = at, words = 0;
         while (true)
         {
             if (isSkipping)
@@ -306,6 +344,8 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
             hasSpoken = true;
             at += args.Length;
             calls.Add(args);
+            words += args.Count;
+            if (words > FewWords && !TryReserve(words)) return RespFound.Command;
             if (calls.Count == ManyLimits.LinesAtOnce || at - first >= ManyLimits.BytesAtOnce) return RespFound.Command;
         }
     }
@@ -319,6 +359,13 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         return mayMoreFollow;
     }
 
+    /// <summary>Reserves the memory for commands with this many words, in steps that spare most commands the shared counter (P10).</summary>
+    private bool TryReserve(int words)
+    {
+        long missing = ((long)words * WordBytes) - running.Bytes;
+        return missing <= 0 || running.TryGrow(missing + (2 * SmallBytes));
+    }
+
     private async ValueTask CarryOutAsync()
     {
         session.LastAt = Environment.TickCount64;
@@ -328,7 +375,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
             i += steps.Plan(calls, i);
             if (steps.IsPlanned) await steps.RunAsync().ConfigureAwait(false);
             else if (i < calls.Count) await AnswerAsync(calls[i++]).ConfigureAwait(false);
-            if (reply.Unflushed >= FlushAt) await FlushAsync().ConfigureAwait(false);
+            if (reply.Unflushed >= server.FlushAt) await FlushAsync().ConfigureAwait(false);
             if (answers.Bytes > 0) answers.Become(0);
         }
     }
@@ -439,7 +486,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         Waits++;
         Volatile.Write(ref flushingSince, Environment.TickCount64);
         server.Watch();
-        object? arriving = share.Bytes > 0 ? server.Arriving : null;
+        object? arriving = share.Bytes > 0 ? server.Arriving : running.Bytes > 0 ? server.Running : null;
         object? held = steps.HoldsAnswers || answers.Bytes > 0 ? server.Answers : arriving;
         Task<FlushResult> flushing = held is null ? flush.AsTask() : server.Router.Clients.WaitAsync(this, flush.AsTask(), held, arriving);
         if (!flushing.IsCompleted && !await received.ReceiveUntilAsync(flushing).ConfigureAwait(false))

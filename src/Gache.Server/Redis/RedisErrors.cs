@@ -30,16 +30,17 @@ internal static class RedisErrors
     /// <summary>Stands before an error after which clients would repeat a whole pipeline, if that could do harm.</summary>
     public const string BeforeUnrepeatable = "NOTAPPLIED ";
 
+    public const string TooManyRunning = "TRYAGAIN this node is running too many large commands at once";
     public const string Starting = "LOADING the node is starting";
     public const string OnlyForwards = "ERR this node has no shard, it only forwards commands on keys: ask another node";
 
-    public static readonly string ReplyTooLarge = $"ERR a reply has at most {StepRun.MostHeldBytes} bytes: ask for less at once";
+    public static string ReplyTooLarge(int mostBytes) => $"ERR a reply has at most {mostBytes} bytes: ask for less at once";
 
     public static readonly string JoinedTooLarge =
         $"ERR keys of one slot are read together, so they and their values have at most {ManyLimits.MaxJoinedBytes} bytes: ask for fewer";
 
-    public static readonly string CommandTooLarge =
-        $"ERR a command has at most {ManyLimits.MaxBatchBytes} bytes and {RedisConnection.MaxWords} words";
+    public static string CommandTooLarge(int mostBytes) =>
+        $"ERR a command has at most {mostBytes} bytes and {RedisConnection.MaxWords} words";
 
     public static readonly string KeyTooLong = $"ERR a key has at most {StoreLimits.MaxKeyBytes} bytes";
 

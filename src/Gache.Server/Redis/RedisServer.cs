@@ -36,18 +36,25 @@ internal sealed class RedisServer : IDisposable
     public RedisServer(ApiSettings settings, Dispatcher dispatcher, Meter meter)
     {
         (Settings, this.dispatcher) = (settings, dispatcher);
+        (Arriving, Queued, Running, Answers) = (Budget(), Budget(), Budget(), Budget());
         Places = new SlotLeaders(Router);
         Work = new ManyWork(settings with { ForwardTimeout = settings.RedisPatience * 15 / 16 }, Router); // a silent leader must not hold a connection for longer than its client waits
-        Plans = new DefaultObjectPool<StepPlan>(new PlanPolicy(settings.MaxValueBytes), MostPlans);
+        int keptPlans = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MostPlans); // an unused plan may keep 32 KiB
+        Plans = new DefaultObjectPool<StepPlan>(new PlanPolicy(settings.MaxValueBytes), keptPlans);
         Batch = new BatchRun(Work, Places, Router, followsLeader: true);
         lateMilliseconds = (long)settings.RedisPatience.TotalMilliseconds;
         timer = new Timer(static server => ((RedisServer)server!).Look(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
         meter.CreateObservableGauge("gache.redis.connections", () => Sessions.Count, null, "open connections that speak the Redis protocol");
+
+        ByteBudget Budget() => settings.Memory.Part(BodyLimits.MaxBytesOfAll);
     }
 
     /// <summary>The limits.</summary>
     public ApiSettings Settings { get; }
+
+    /// <summary>The number of bytes that replies may have before they are sent to the client.</summary>
+    public int FlushAt => Settings.BufferBytes;
 
     /// <summary>This node's part of a shard; null while it starts.</summary>
     public IShard? Shard => dispatcher.Shard;
@@ -81,13 +88,16 @@ internal sealed class RedisServer : IDisposable
     public KeyTurns Turns { get; } = new();
 
     /// <summary>Limits the memory of commands that are still arriving.</summary>
-    public ByteBudget Arriving { get; } = new(BodyLimits.MaxBytesOfAll);
+    public ByteBudget Arriving { get; }
 
     /// <summary>Limits the memory of commands that wait: for their EXEC, or until their client reads earlier replies.</summary>
-    public ByteBudget Queued { get; } = new(BodyLimits.MaxBytesOfAll);
+    public ByteBudget Queued { get; }
+
+    /// <summary>Limits the memory that long pipelines, and commands with many words, need while they run.</summary>
+    public ByteBudget Running { get; }
 
     /// <summary>Limits the memory of values that other nodes sent.</summary>
-    public ByteBudget Answers { get; } = new(BodyLimits.MaxBytesOfAll);
+    public ByteBudget Answers { get; }
 
     /// <summary>Counts commands.</summary>
     public RedisCounters Counters { get; } = new();

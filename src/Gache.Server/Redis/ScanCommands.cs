@@ -111,12 +111,13 @@ internal static class ScanCommands
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // a lone member returns pages at once, and other clients need this thread
         var found = new List<ReadOnlyMemory<byte>>();
         long bytes = 0, latest = Environment.TickCount64 + (long)(session.Server.Settings.RedisPatience.TotalMilliseconds * 7 / 8); // soon the client is told to repeat the command
+        int mostBytes = session.Server.Settings.MaxReplyBytes;
         for (ScanPosition at = ScanPosition.Start; !at.IsEnd;)
         {
             int before = found.Count;
             (at, string? error) = await PageAsync(session, pattern, at, ScanQuery.MaxKeysOfPage, found).ConfigureAwait(false);
             for (int i = before; i < found.Count; i++) bytes += found[i].Length;
-            if (error is null && (found.Count > MostKeys || bytes > StepRun.MostHeldBytes)) error = $"ERR more than {MostKeys} keys match, or more than {StepRun.MostHeldBytes} bytes of keys: use SCAN";
+            if (error is null && (found.Count > MostKeys || bytes > mostBytes)) error = $"ERR more than {MostKeys} keys match, or more than {mostBytes} bytes of keys: use SCAN";
             if (!at.IsEnd && Environment.TickCount64 > latest) error ??= "ERR KEYS takes too long here: use SCAN";
             error ??= session.Connection!.TakeRoom(bytes + ((long)found.Count * BytesOfListed));
             if (error is null) continue;

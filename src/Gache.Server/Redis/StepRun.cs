@@ -16,11 +16,6 @@ namespace Gache.Server.Redis;
 /// <remarks>A stretch of only reads, or of only writes, runs at once. The next stretch begins when it has ended (P14).</remarks>
 internal sealed class StepRun : IDisposable
 {
-    /// <summary>
-    /// The most bytes of values from other nodes that wait here for their replies. A command whose values have more is refused (P10).
-    /// </summary>
-    public const int MostHeldBytes = ManyLimits.MaxBatchBytes;
-
     private const int LeastShare = 16 * 1024;
 
     /// <summary>The reply from a hash or a list of this size takes little time.</summary>
@@ -55,6 +50,9 @@ internal sealed class StepRun : IDisposable
         (this.session, server, this.reply, this.late, this.flush) = (session, session.Server, reply, late, flush);
         share = new BudgetShare(server.Answers);
     }
+
+    /// <summary>The most bytes of values that wait here for their replies. A command whose values have more is refused (P10).</summary>
+    private int MostHeldBytes => server.Settings.MaxReplyBytes;
 
     private long Patience => (long)server.Settings.RedisPatience.TotalMilliseconds;
 
@@ -143,9 +141,9 @@ internal sealed class StepRun : IDisposable
             for (; next < plan.Commands.Count && IsDone(plan.Commands[next]); next++)
             {
                 bool isWritten = TryReply(plan.Commands[next], began);
-                if (isWritten && reply.Unflushed < RedisConnection.FlushAt) continue;
+                if (isWritten && reply.Unflushed < server.FlushAt) continue;
                 if (!isWritten) await ReplyLongAsync(next, began).ConfigureAwait(false);
-                if (reply.Unflushed >= RedisConnection.FlushAt) await flush().ConfigureAwait(false);
+                if (reply.Unflushed >= server.FlushAt) await flush().ConfigureAwait(false);
                 await JudgeAgainAsync().ConfigureAwait(false);
             }
 
@@ -256,7 +254,7 @@ internal sealed class StepRun : IDisposable
         for (int i = one.First; i < one.First + one.Count; i++)
             if (PackedItems.MayBe(plan.Steps[i].Result.Value.Span)) unpacked += plan.Steps[i].Result.Value.Length;
 
-        return unpacked > RedisConnection.FlushAt || bytes > (one.Command!.Name == "GET" ? RedisConnection.FlushAt : LargeReplyBytes);
+        return unpacked > server.FlushAt || bytes > (one.Command!.Name == "GET" ? server.FlushAt : LargeReplyBytes);
     }
 
     private void Reply(RespWriter to, in PlannedCommand one, long bytes, string? error, long began)
@@ -286,7 +284,7 @@ internal sealed class StepRun : IDisposable
     /// </summary>
     private async ValueTask ReplyLongAsync(int command, long began)
     {
-        if (unpacked > RedisConnection.FlushAt)
+        if (unpacked > server.FlushAt)
         {
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             unpacked = 0;
@@ -294,7 +292,7 @@ internal sealed class StepRun : IDisposable
 
         PlannedCommand one = plan.Commands[command];
         ReadOnlyMemory<byte> value = plan.Steps[one.First].Result.Value;
-        if (one.Command!.Name != "GET" || value.Length <= RedisConnection.FlushAt || PackedItems.Is(value.Span))
+        if (one.Command!.Name != "GET" || value.Length <= server.FlushAt || PackedItems.Is(value.Span))
         {
             long bytes = BytesOf(one);
             string? error = session.Connection!.TakeRoom(bytes);
@@ -424,7 +422,7 @@ internal sealed class StepRun : IDisposable
     private bool MayGoOnAlone(in PlannedCommand one)
     {
         long bytes = BytesOf(one);
-        return !IsLate && bytes <= MostHeldBytes && (bytes <= RedisConnection.FlushAt || HasRoom(HeldBytes()));
+        return !IsLate && bytes <= MostHeldBytes && (bytes <= server.FlushAt || HasRoom(HeldBytes()));
     }
 
     private bool HasRoom(long held)
@@ -445,7 +443,7 @@ internal sealed class StepRun : IDisposable
     {
         if (session.Connection!.TakeRoom(copied) is null) return true;
         long kept = 0;
-        StepsHere.ReopenFrom(steps, steps.FindIndex(step => (kept += step.CopiedBytes) > RedisConnection.FlushAt));
+        StepsHere.ReopenFrom(steps, steps.FindIndex(step => (kept += step.CopiedBytes) > server.FlushAt));
         return false;
     }
 
@@ -493,14 +491,14 @@ internal sealed class StepRun : IDisposable
             if (part is [{ IsRead: true } one]) isAnyOpen = !StepsHere.TryEnd(one, await own.ReadAsync(one.Permit, one.Key, level).ConfigureAwait(false));
             else if (part[0].IsRead)
             {
-                held = await StepsHere.ReadAsync(own, plan.Reads, part, level, held).ConfigureAwait(false);
+                held = await StepsHere.ReadAsync(own, plan.Reads, part, level, held, MostHeldBytes).ConfigureAwait(false);
                 if (held > MostHeldBytes)
                 {
                     if (!IsDone(plan.Commands[first])) await RunElsewhereAsync(own, first).ConfigureAwait(false); // the values of later commands fill the memory
                     return;
                 }
 
-                if (held > RedisConnection.FlushAt)
+                if (held > server.FlushAt)
                 {
                     for (; counted < from + part.Count; counted++) copied += steps[counted].CopiedBytes;
                     if (!HasRoomForCopies(steps, copied)) return;

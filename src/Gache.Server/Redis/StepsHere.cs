@@ -9,9 +9,9 @@ namespace Gache.Server.Redis;
 internal static class StepsHere
 {
     /// <summary>Reads keys. If a read stays open, all later reads stay open, too, so that no read shows an older state than one before it.</summary>
-    /// <returns>The bytes of the values that wait for their replies. If they exceed <see cref="StepRun.MostHeldBytes"/>, the remaining reads must
+    /// <returns>The bytes of the values that wait for their replies. If they exceed <paramref name="mostHeld"/>, the remaining reads must
     /// wait.</returns>
-    public static async ValueTask<long> ReadAsync(IShard own, KeyReads reads, List<RedisStep> steps, ReadLevel level, long held)
+    public static async ValueTask<long> ReadAsync(IShard own, KeyReads reads, List<RedisStep> steps, ReadLevel level, long held, int mostHeld)
     {
         reads.Begin();
         foreach (RedisStep step in steps) reads.Add(step.Key, step.Slot, step.SkipsValue);
@@ -20,8 +20,8 @@ internal static class StepsHere
         for (long before = held; ended < steps.Count; held += steps[ended++].Trim())
         {
             if (!steps[ended].IsJoined) before = held;
-            if (held <= StepRun.MostHeldBytes && TryEnd(steps[ended], reads[ended])) continue;
-            if (held - before <= StepRun.MostHeldBytes) ReopenFrom(steps, ended); // otherwise their command is refused for its size
+            if (held <= mostHeld && TryEnd(steps[ended], reads[ended])) continue;
+            if (held - before <= mostHeld) ReopenFrom(steps, ended); // otherwise their command is refused for its size
             break;
         }
 

@@ -83,14 +83,14 @@ public sealed class FrameTests
     [Fact]
     public void A_body_over_the_memory_limit_is_checked_and_dropped_while_small_bodies_still_fit()
     {
-        var tight = new ByteBudget(CallLimits.ReservedForSmallBytes + (1024 * 1024));
+        var tight = new ByteBudget(2 * 1024 * 1024);
         var assembler = new FrameAssembler(tight);
         byte[] large = Frames.Request(1, Calling.Bytes(2 * 1024 * 1024)), small = Frames.Request(2, Calling.Bytes(100));
         Assert.Equal(FrameRead.Whole, Give(assembler, large, out ReceivedFrame dropped));
         Assert.True(dropped.IsDropped && dropped.Body.IsEmpty);
         Assert.Equal(0, tight.Taken);
 
-        tight.Take(CallLimits.ReservedForSmallBytes); // more than large bodies may use
+        tight.Take(tight.LimitBytes - CallLimits.ReservedForSmallBytes(tight.LimitBytes)); // all that large bodies may use
         Assert.Equal(FrameRead.Whole, Give(assembler, small, out ReceivedFrame kept));
         Assert.False(kept.IsDropped);
         Assert.Equal(100, kept.Body.Length);

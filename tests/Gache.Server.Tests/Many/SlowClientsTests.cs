@@ -23,7 +23,7 @@ public sealed class SlowClientsTests
         Assert.Equal(200, (await node.AskAsync("POST", "/key/large", body: new string('v', LargeBytes))).Status);
         using RawConnection reader = await node.ConnectAsync();
         long began = Stopwatch.GetTimestamp(); // taken before the client can stall, as this thread may continue much later
-        await SendBatchAsync(reader, 200 * 1024);
+        await SendBatchAsync(reader, 250 * 1024);
         RawAnswer other = await UntilAsync(node, status => status == 429);
         AssertProblem.Is(other, 429, "overloaded", isRetryable: true);
         await UntilAsync(node, status => status == 200);

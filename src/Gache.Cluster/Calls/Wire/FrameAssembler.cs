@@ -92,7 +92,10 @@ internal sealed class FrameAssembler(ByteBudget budget)
         if (needed > body.Length)
         {
             int next = Math.Min(head.BodyLength, Math.Max(Math.Max(needed, body.Length * 2), CallLimits.SmallBodyBytes));
-            if (!budget.TryTake(next - held, keptFree: head.BodyLength <= CallLimits.SmallBodyBytes ? 0 : CallLimits.ReservedForSmallBytes))
+            bool hasRoom = head.BodyLength <= CallLimits.SmallBodyBytes
+                ? budget.TryTakeSmall(next - held)
+                : budget.TryTake(next - held, keptFree: CallLimits.ReservedForSmallBytes(budget.LimitBytes));
+            if (!hasRoom)
             {
                 budget.Return(held);
                 held = 0;

@@ -10,9 +10,11 @@ namespace Gache.Server.Http.Bodies;
 /// Kestrel's own minimum rate is an average: a client that was quick at first may stand still for minutes. No client is cut off while there is room, however slow it
 /// is, or for a budget of which it holds nothing. The object that counts a budget identifies it.
 /// </remarks>
-internal sealed class SlowClients(TimeProvider time)
+/// <param name="time">The clock.</param>
+/// <param name="pieceBytes">An answer is written to the client's connection in pieces of this many bytes.</param>
+internal sealed class SlowClients(TimeProvider time, int pieceBytes = ApiSettings.LargestBufferBytes)
 {
-    /// <summary>An answer is written to the client's connection in pieces of this many bytes.</summary>
+    /// <summary>The progress that a client must make, in bytes (<see cref="LongestStandstill"/>).</summary>
     public const int SliceBytes = 64 * 1024;
 
     /// <summary>A client stands still if it reads or sends less than <see cref="SliceBytes"/> in this time. It may then be cut off if others find no room.</summary>
@@ -34,7 +36,7 @@ internal sealed class SlowClients(TimeProvider time)
         PipeWriter writer = context.Response.BodyWriter;
         for (ReadOnlyMemory<byte> rest = bytes; !rest.IsEmpty;)
         {
-            int count = Math.Min(rest.Length, SliceBytes);
+            int count = Math.Min(rest.Length, pieceBytes);
             ValueTask<FlushResult> flush = writer.WriteAsync(rest[..count]);
             FlushResult taken = flush.IsCompletedSuccessfully ? flush.Result : await WaitAsync(context, flush.AsTask(), held, alsoHeld).ConfigureAwait(false);
             if (taken.IsCompleted || taken.IsCanceled) return false;
@@ -91,7 +93,7 @@ internal sealed class SlowClients(TimeProvider time)
             foreach (Standstill one in waiting)
             {
                 if (!one.IsCutOff && time.GetElapsedTime(one.Since) < LongestStandstill) return false;
-                if (one.Held != budget && one.AlsoHeld != budget) continue;
+                if (!Helps(one.Held) && !Helps(one.AlsoHeld)) continue;
                 if (one.IsCutOff) return true;
                 one.IsCutOff = true;
                 slow = one;
@@ -101,6 +103,19 @@ internal sealed class SlowClients(TimeProvider time)
 
         slow?.Request.Abort();
         return slow is not null;
+
+        bool Helps(object? held) => held == budget || (budget is ByteBudget part && held is ByteBudget other && part.GainsFrom(other));
+    }
+
+    /// <summary>Takes a share for an answer whose size is not known yet. Makes room if the budget is used up.</summary>
+    /// <remarks>A reduced budget has only a few such shares, and a few clients use it up. So the request then waits for its turn.</remarks>
+    /// <returns>False if there was no room.</returns>
+    public ValueTask<bool> TakeAnswerShareAsync(BudgetShare share, int bytes, CancellationToken gone)
+    {
+        if (share.TryGrow(bytes)) return new(true);
+        if (share.Budget.IsReduced) return new(WaitForRoomAsync(share, bytes, gone));
+        MakeRoom(share.Budget);
+        return new(false);
     }
 
     /// <summary>Takes a share of a budget. If the budget is used up, makes room once and waits up to <see cref="LongestStandstill"/>.</summary>

@@ -8,7 +8,7 @@ namespace Gache.Server.Http.Bodies;
 internal static class ValueBody
 {
     /// <summary>A streamed body takes its share of the budget in steps of this size.</summary>
-    private const int StepBytes = 64 * 1024;
+    private const int StepBytes = BudgetShare.SmallBytes;
 
     /// <summary>How a streamed body ended.</summary>
     public enum End
@@ -40,12 +40,12 @@ internal static class ValueBody
 
     /// <summary>Reads a body of known length into <paramref name="destination"/>.</summary>
     /// <exception cref="BadHttpRequestException">The body was cut off, or came too slowly.</exception>
-    public static async Task ReadAsync(PipeReader reader, Memory<byte> destination)
+    public static async Task ReadAsync(PipeReader reader, Memory<byte> destination, SlowClients.Sender sender)
     {
         int filled = 0;
         while (filled < destination.Length)
         {
-            ReadResult read = await reader.ReadAsync().ConfigureAwait(false);
+            ReadResult read = await sender.WaitAsync(reader.ReadAsync(), filled).ConfigureAwait(false);
             read.Buffer.CopyTo(destination.Span[filled..]);
             filled += (int)read.Buffer.Length;
             reader.AdvanceTo(read.Buffer.End);

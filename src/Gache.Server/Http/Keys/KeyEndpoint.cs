@@ -21,7 +21,7 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
     private const string Allowed = "GET, HEAD, POST, PUT, DELETE";
 
     private readonly WriteKey writes = new(settings, bodies, router);
-    private readonly ReadKey reads = new(router);
+    private readonly ReadKey reads = new(settings, router);
 
     /// <summary>Answers a request whose path begins with <c>/key/</c>; <paramref name="rawKey"/> is what follows.</summary>
     public Task AnswerAsync(HttpContext context, Grant grant, IShard shard, ReadOnlySpan<char> rawKey, ReadOnlySpan<char> rawQuery)

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Primitives;
 namespace Gache.Server.Http.Keys;
 
 /// <summary>Answers GET and HEAD on a key.</summary>
-internal sealed class ReadKey(RequestRouter router)
+internal sealed class ReadKey(ApiSettings settings, RequestRouter router)
 {
     /// <summary>Reads the key and answers. It does not await if the replica answers at once.</summary>
     public Task AnswerAsync(HttpContext context, Permit permit, IShard shard, byte[] key, int slot, ReadLevel level, WaitingTerms? terms)
@@ -69,7 +69,7 @@ internal sealed class ReadKey(RequestRouter router)
             return Task.CompletedTask;
         }
 
-        return ValueAnswer.SendAsync(context, answer);
+        return ValueAnswer.SendAsync(context, answer, settings.BufferBytes);
     }
 
     /// <summary>Checks If-Match, which comes first (RFC 9110, 13.2.2), even before "not found".</summary>

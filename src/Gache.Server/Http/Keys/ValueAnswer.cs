@@ -8,9 +8,6 @@ namespace Gache.Server.Http.Keys;
 /// <summary>Answers with the value of an existing key.</summary>
 internal static class ValueAnswer
 {
-    /// <summary>Larger values are sent in slices of this size, so that a slow reader does not make the server hold a second copy.</summary>
-    private const int SliceBytes = 64 * 1024;
-
     /// <summary>Sets the headers for the revision and for the time that the key has left.</summary>
     public static void Describe(IHeaderDictionary headers, ReadAnswer answer)
     {
@@ -19,7 +16,8 @@ internal static class ValueAnswer
     }
 
     /// <summary>Sends the headers and the value, or only the headers for HEAD. Disposes the answer.</summary>
-    public static Task SendAsync(HttpContext context, ReadAnswer answer)
+    /// <remarks>A large value is sent in slices, so that a slow reader does not make the server hold a second copy.</remarks>
+    public static Task SendAsync(HttpContext context, ReadAnswer answer, int sliceBytes)
     {
         HttpResponse response = context.Response;
         Describe(response.Headers, answer);
@@ -31,7 +29,7 @@ internal static class ValueAnswer
             return Task.CompletedTask;
         }
 
-        if (answer.Value.Length > SliceBytes) return SendSlicesAsync(context, answer);
+        if (answer.Value.Length > sliceBytes) return SendSlicesAsync(context, answer, sliceBytes);
 
         // The pipe has copied the bytes when WriteAsync returns, so the memory can go back to the store.
         ValueTask<FlushResult> flush = response.BodyWriter.WriteAsync(answer.Value);
@@ -41,7 +39,7 @@ internal static class ValueAnswer
         return Task.CompletedTask;
     }
 
-    private static async Task SendSlicesAsync(HttpContext context, ReadAnswer answer)
+    private static async Task SendSlicesAsync(HttpContext context, ReadAnswer answer, int sliceBytes)
     {
         PipeWriter writer = context.Response.BodyWriter;
         long began = RequestTime.Now;
@@ -49,7 +47,7 @@ internal static class ValueAnswer
         {
             for (ReadOnlyMemory<byte> rest = answer.Value; !rest.IsEmpty;)
             {
-                int count = Math.Min(rest.Length, SliceBytes);
+                int count = Math.Min(rest.Length, sliceBytes);
                 FlushResult flush = await writer.WriteAsync(rest[..count]).ConfigureAwait(false);
                 if (flush.IsCompleted) break; // the client has gone
                 rest = rest[count..];

@@ -77,7 +77,8 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
 
             command = Begin(write, key, length);
             long began = RequestTime.Now;
-            await ValueBody.ReadAsync(context.Request.BodyReader, command.Value).ConfigureAwait(false);
+            using SlowClients.Sender sender = router.Clients.Receive(context, bodies);
+            await ValueBody.ReadAsync(context.Request.BodyReader, command.Value, sender).ConfigureAwait(false);
             RequestTime.Note(context, RequestTime.Spent.ByClient, began);
         }
 
@@ -91,8 +92,9 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         {
             var body = new ByteWriter();
             long began = RequestTime.Now;
+            using SlowClients.Sender sender = router.Clients.Receive(context, bodies);
             ValueBody.End end = await ValueBody.ReadStreamAsync(
-                context.Request.BodyReader, write.HasValue ? settings.MaxValueBytes : 0, body, share).ConfigureAwait(false);
+                context.Request.BodyReader, write.HasValue ? settings.MaxValueBytes : 0, body, share, sender).ConfigureAwait(false);
             RequestTime.Note(context, RequestTime.Spent.ByClient, began);
             if (end != ValueBody.End.Complete)
             {
@@ -169,12 +171,12 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
 
     /// <summary>Answers a touch with the value of the key.</summary>
     /// <remarks>The local state has the touch applied, and so everything that was acknowledged before the request came (P6). No quorum needs to be asked again.</remarks>
-    private static async Task SendValueAsync(HttpContext context, Permit permit, IShard shard, CommandDraft command)
+    private async Task SendValueAsync(HttpContext context, Permit permit, IShard shard, CommandDraft command)
     {
         ReadAnswer answer = await shard.ReadAsync(permit, Command.KeyOf(command.Bytes), ReadLevel.Stale).ConfigureAwait(false);
         if (answer.IsFound && await permit.HoldsAsync().ConfigureAwait(false))
         {
-            await ValueAnswer.SendAsync(context, answer).ConfigureAwait(false);
+            await ValueAnswer.SendAsync(context, answer, settings.BufferBytes).ConfigureAwait(false);
             return;
         }
 
@@ -199,8 +201,11 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
     private Task RefuseTooLarge(HttpContext context) => ProblemAnswer.SendAsync(
         context, ProblemTable.ValueTooLarge, $"a value has at most {settings.MaxValueBytes} bytes here (--max-value)");
 
-    private static Task RefuseOverBudget(HttpContext context) =>
-        ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is receiving too many large values at once");
+    private Task RefuseOverBudget(HttpContext context)
+    {
+        router.Clients.MakeRoom(bodies);
+        return ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is receiving too many large values at once");
+    }
 }
 
 /// <summary>A POST, PUT or DELETE as its head describes it.</summary>

@@ -28,7 +28,7 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
     {
         Permit permit = grant.Present; // for all lines
         using var share = new BudgetShare(bodies);
-        if (await ManyBody.TakeAsync(context, share, ManyLimits.MaxBatchBytes, ProblemTable.BatchTooLarge, clients).ConfigureAwait(false) is not { } body) return;
+        if (await ManyBody.TakeAsync(context, share, settings.MaxRequestBytes, ProblemTable.BatchTooLarge, clients).ConfigureAwait(false) is not { } body) return;
         (int lines, bool isAny) = Count(body.Span);
         if (lines > ManyLimits.MaxLines || !isAny)
         {
@@ -54,9 +54,9 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
             List<BatchLine> window = Take(grant, permit, ref rest, ref taken);
             if (window.Count == 0) continue;
             using var windowShare = new BudgetShare(answers);
-            bool hasRoom = windowShare.TryGrow(window.Exists(line => line.IsRead) ? BodyLimits.AnswerShareBytes : window.Count * SharePerLine);
-            if (!hasRoom) clients.MakeRoom(answers);
-            else if (!hasLostRight) window = await RunAsync(context, shard, window, windowShare, results).ConfigureAwait(false);
+            int shareBytes = window.Exists(line => line.IsRead) ? BodyLimits.AnswerShareBytes : window.Count * SharePerLine;
+            bool hasRoom = await clients.TakeAnswerShareAsync(windowShare, shareBytes, context.RequestAborted).ConfigureAwait(false);
+            if (hasRoom && !hasLostRight) window = await RunAsync(context, shard, window, windowShare, results).ConfigureAwait(false);
             if (context.RequestAborted.IsCancellationRequested) return;
             hasLostRight |= window.Exists(static line => line.HasLostRight); // later lines may follow from the refused one
             Declined refused = hasLostRight ? Refused.OfEnded(permit) : new Declined(ProblemTable.Overloaded, "this node is carrying out too many batches at once");

@@ -38,9 +38,8 @@ internal sealed class ListKeys(ManyWork work, SlotLeaders places, RequestRouter 
         WalkStop? stop;
         while (true)
         {
-            if (!share.TryGrow(BodyLimits.AnswerShareBytes))
+            if (!await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, context.RequestAborted).ConfigureAwait(false))
             {
-                clients.MakeRoom(answers);
                 await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is sending too many pages at once").ConfigureAwait(false);
                 return;
             }

@@ -30,12 +30,12 @@ internal sealed class ManyEndpoints
         this.router = router;
         var places = new SlotLeaders(router);
         var work = new ManyWork(settings, router);
-        var answers = new ByteBudget(ManyLimits.MaxAnswerBytes);
+        ByteBudget answers = settings.Memory.Part(ManyLimits.MaxAnswerBytes);
         SlowClients clients = router.Clients;
         list = new ListKeys(work, places, router, answers, clients, watches);
         deletions = new DeleteKeys(work, places, router);
-        batch = new BatchEndpoint(settings, new BatchRun(work, places, router), new ByteBudget(settings.BatchBodiesBytes), answers, clients);
-        transactions = new TxnEndpoint(settings, router, new ByteBudget(settings.BatchBodiesBytes), clients); // not the batches' budget: slow readers of batches hold that
+        batch = new BatchEndpoint(settings, new BatchRun(work, places, router), settings.Memory.Part(settings.BatchBodiesBytes), answers, clients);
+        transactions = new TxnEndpoint(settings, router, settings.Memory.Part(settings.BatchBodiesBytes), clients); // not the batches' budget: slow readers of batches hold that
     }
 
     /// <summary>Answers the request.</summary>

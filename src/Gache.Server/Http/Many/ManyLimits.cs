@@ -8,7 +8,7 @@ internal static class ManyLimits
     /// <summary>The most lines of a batch.</summary>
     public const int MaxLines = 10_000;
 
-    /// <summary>The most bytes of a batch.</summary>
+    /// <summary>The most bytes of a batch. With little memory it is less (<see cref="ApiSettings.MaxRequestBytes"/>).</summary>
     public const int MaxBatchBytes = 16 * 1024 * 1024;
 
     /// <summary>The most lines of a batch that run at once.</summary>

@@ -18,7 +18,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
 {
     private static readonly SemaphoreSlim LargeAnswers = new(ManyLimits.MaxLargeAnswers);
 
-    private readonly ByteBudget reading = new(settings.ReadingTransactions); // counts transactions, not bytes
+    private readonly ByteBudget reading = settings.Memory.Part((long)settings.ReadingTransactions * TxnCommand.MaxAnswerBytes);
 
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Grant grant, IShard shard)
@@ -68,10 +68,10 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         }
 
         // Check this before the transaction is proposed or forwarded. Only apply knows how long the answer is, and then it cannot be refused any more (P10, P11).
-        if (txn.Reads && !place.TryGrow(1))
+        if (txn.Reads && !await clients.TakeAnswerShareAsync(place, TxnCommand.MaxAnswerBytes, context.RequestAborted).ConfigureAwait(false))
         {
-            clients.MakeRoom(reading);
-            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, $"{settings.ReadingTransactions} transactions that read are already running at this node").ConfigureAwait(false);
+            const string busy = "too many transactions that read are already running at this node";
+            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, busy).ConfigureAwait(false);
             return;
         }
 

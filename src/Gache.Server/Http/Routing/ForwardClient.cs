@@ -23,8 +23,8 @@ internal sealed class ForwardClient(ICalls calls, ApiSettings settings, SlowClie
     /// <summary>How long the answer to a waiting request is awaited after its right has ended. Two nodes hear of that at nearly the same time.</summary>
     private static readonly TimeSpan PatienceAfterEnd = TimeSpan.FromMilliseconds(500);
 
-    private readonly ByteBudget bodies = new(BodyLimits.MaxBytesOfAll);
-    private readonly ByteBudget answers = new(BodyLimits.MaxBytesOfAll);
+    private readonly ByteBudget bodies = settings.Memory.Part(BodyLimits.MaxBytesOfAll);
+    private readonly ByteBudget answers = settings.Memory.Part(BodyLimits.MaxBytesOfAll);
 
     /// <summary>Calls other nodes.</summary>
     public ICalls Calls => calls;

@@ -25,7 +25,7 @@ internal sealed class RequestRouter(RoutingMode mode)
     private Func<ReplicaStatus>? status;
 
     /// <summary>Slow clients that hold a part of a limited budget. All requests that may be forwarded share this list.</summary>
-    public SlowClients Clients { get; } = new(TimeProvider.System);
+    public SlowClients Clients { get; init; } = new(TimeProvider.System);
 
     /// <summary>This node's part in the cluster, or null for a node without a cluster port, which knows only its own shard.</summary>
     public ClusterNode? Cluster { get; private set; }

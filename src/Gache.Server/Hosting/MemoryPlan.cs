@@ -1,0 +1,162 @@
+using System.Runtime.CompilerServices;
+using Gache.Cluster.Watches;
+using Gache.Primitives;
+using Gache.Raft;
+using Gache.Replication;
+using Gache.Server.Http;
+using Gache.Server.Options;
+
+namespace Gache.Server.Hosting;
+
+/// <summary>Divides the memory that the process may have among all its uses (P10). DESIGN.md, "Memory", explains the shares.</summary>
+/// <remarks>Each budget is a share of the heap. It is at least what the largest value needs, and at most the default of its option.</remarks>
+internal sealed class MemoryPlan
+{
+    /// <summary>The least memory in which a node with default options fits.</summary>
+    public const long LeastLimitBytes = 128 * MiB;
+
+    /// <summary>The connections that a node accepts however little memory it has.</summary>
+    public const int LeastConnections = 128;
+
+    private const long KiB = 1024;
+    private const long MiB = 1024 * KiB;
+
+    /// <summary>The most that key, options and head add to a value.</summary>
+    private const long CommandOverheadBytes = 64 * KiB;
+
+    /// <summary>The least memory for requests. A transaction of the largest size fits into it.</summary>
+    private const long LeastRequestBytes = 11 * MiB;
+
+    /// <summary>The memory that OpenSSL uses for a connection, outside the heap.</summary>
+    private const long TlsBytes = 24 * KiB;
+
+    private readonly long tlsBytes;
+
+    private MemoryPlan(long limitBytes, long storeBytes, int maxValueBytes, bool usesTls, long programBytes)
+    {
+        (ReplicaOptions replica, RaftOptions raft) = (new(), new());
+        long preimageBytes = Math.Min(storeBytes / 8, replica.MaxPreimageBytes);
+        long allocatorBytes = storeBytes / 8;
+        long heap = limitBytes - programBytes - storeBytes - preimageBytes - allocatorBytes;
+        long commandBytes = maxValueBytes + CommandOverheadBytes;
+
+        RequestBytes = Math.Max(heap / 6, Math.Max(LeastRequestBytes, 5 * commandBytes));
+        WatchBytes = Math.Clamp(heap / 32, MiB, WatchBounds.MaxInFlightBytesOfAll);
+        Replica = replica with
+        {
+            MaxStoreBytes = storeBytes,
+            MaxPreimageBytes = preimageBytes,
+            MaxQueuedBytes = Math.Clamp(heap / 12, Math.Max(5 * MiB, 2 * commandBytes), replica.MaxQueuedBytes),
+            MaxWaitingBytes = Math.Clamp(heap / 64, commandBytes, replica.MaxWaitingBytes),
+            MaxBatchBytes = Math.Clamp(heap / 128, 512 * KiB, replica.MaxBatchBytes),
+        };
+        Raft = raft with
+        {
+            MaxBytesPerMessage = Math.Min(Replica.MaxBatchBytes, raft.MaxBytesPerMessage),
+            MaxInflightBytes = Math.Min(4 * Replica.MaxBatchBytes, raft.MaxInflightBytes),
+        };
+
+        // A batch is encoded for the log and for each of two followers. Followers that are behind get entries from the disk.
+        long replicationBytes = (3 * Math.Max(Replica.MaxBatchBytes, commandBytes)) + (2 * Raft.MaxInflightBytes) + raft.MaxCacheBytes;
+        long usedBytes = (4 * MiB) + (Math.Max(0, heap) / 16) // the node's own objects, and garbage
+            + (2 * RequestBytes) // a request is copied once on its way
+            + Replica.MaxQueuedBytes + Replica.MaxWaitingBytes + WatchBytes + replicationBytes;
+
+        // Connections get the rest. They get larger buffers only if there is memory for all of them.
+        long forEach = (heap - usedBytes) / ClientConnections.Most;
+        BufferBytes = ApiSettings.LargestBufferBytes;
+        tlsBytes = usesTls ? TlsBytes : 0;
+        while (BufferBytes > BudgetShare.SmallBytes && ConnectionBytes > forEach) BufferBytes /= 2;
+        Connections = (int)Math.Clamp((heap - usedBytes) / ConnectionBytes, LeastConnections, ClientConnections.Most);
+
+        SumBytes = limitBytes - heap + usedBytes + (Connections * ConnectionBytes);
+        bool hasLessThanDefault = Connections < ClientConnections.Most || BufferBytes < ApiSettings.LargestBufferBytes;
+        HeapBytes = hasLessThanDefault && SumBytes <= limitBytes ? heap - (Connections * tlsBytes) : null;
+    }
+
+    /// <summary>The memory of the program itself, in bytes: code, stacks and what libraries allocate. A runtime that compiles needs more.</summary>
+    public static long ProgramBytes => (RuntimeFeature.IsDynamicCodeSupported ? 32 : 20) * MiB;
+
+    /// <summary>The memory for bodies, answers and calls of other nodes together, in bytes (<see cref="ApiSettings.Memory"/>).</summary>
+    public long RequestBytes { get; }
+
+    /// <summary>The most bytes of changes that are on their way to all watchers.</summary>
+    public long WatchBytes { get; }
+
+    /// <summary>The limits of the replica: store, queue, batches and waiting requests.</summary>
+    public ReplicaOptions Replica { get; private set; }
+
+    /// <summary>The limits of messages to followers.</summary>
+    public RaftOptions Raft { get; }
+
+    /// <summary>The most connections of clients.</summary>
+    public int Connections { get; }
+
+    /// <summary>See <see cref="ApiSettings.BufferBytes"/>.</summary>
+    public int BufferBytes { get; }
+
+    /// <summary>The memory of the process when every budget is used up, in bytes.</summary>
+    public long SumBytes { get; }
+
+    /// <summary>The limit for the collected heap, in bytes. Null leaves it to the runtime: memory is ample, or too small for any plan.</summary>
+    public long? HeapBytes { get; private set; }
+
+    /// <summary>Says what does not fit into the memory, and what to do; null if all fits.</summary>
+    public string? Warning { get; private set; }
+
+    private long ConnectionBytes => (2L * BufferBytes) + tlsBytes;
+
+    /// <summary>Makes the plan for a node of this program.</summary>
+    public static MemoryPlan Of(long limitBytes, ServerOptions options) =>
+        Of(limitBytes, options.MaxMemoryBytes, options.MaxValueBytes, options.ClusterKeyFile is not null, ProgramBytes);
+
+    /// <summary>Makes a plan. It keeps the operator's options even if they do not fit, and then has a <see cref="Warning"/>.</summary>
+    /// <param name="limitBytes">The memory that the process may have.</param>
+    /// <param name="maxMemoryBytes">The limit of the store; null for a quarter of <paramref name="limitBytes"/>.</param>
+    /// <param name="maxValueBytes">The largest value.</param>
+    /// <param name="usesTls">True if clients connect over TLS.</param>
+    /// <param name="programBytes">See <see cref="ProgramBytes"/>.</param>
+    public static MemoryPlan Of(long limitBytes, long? maxMemoryBytes, int maxValueBytes, bool usesTls, long programBytes)
+    {
+        long storeBytes = maxMemoryBytes ?? limitBytes / 4;
+        MemoryPlan plan = With(limitBytes, Math.Min(storeBytes, limitBytes));
+        if (plan.SumBytes <= limitBytes) return plan;
+
+        // The store may never become so large. Until it does, the budgets of a node with the default store serve the clients best.
+        long usualBytes = Math.Min(storeBytes, limitBytes / 4);
+        plan = With(limitBytes, usualBytes);
+        string advice;
+        if (plan.SumBytes <= limitBytes)
+        {
+            long most = Boundary(usualBytes / MiB, limitBytes / MiB, store => With(limitBytes, store).SumBytes <= limitBytes);
+            advice = $"--max-memory {ByteSize.Format(storeBytes)} leaves too little for requests: lower it to {most}MiB, or give it more";
+        }
+        else
+        {
+            long least = Boundary(4096, 0, limit => With(limit, Math.Min(maxMemoryBytes ?? limit, limit / 4)).SumBytes <= limit);
+            advice = maxValueBytes > OptionTable.DefaultMaxValueBytes
+                ? $"with --max-value {ByteSize.Format(maxValueBytes)} it needs {least}MiB: give it that, or lower --max-value"
+                : $"it needs {ByteSize.Format(LeastLimitBytes)}: give it that";
+        }
+
+        plan.Replica = plan.Replica with { MaxStoreBytes = storeBytes };
+        plan.HeapBytes = null;
+        plan.Warning = $"this node may use {limitBytes / MiB}MiB of memory, and can run out of it under load; {advice}";
+        return plan;
+
+        MemoryPlan With(long limit, long store) => new(limit, store, maxValueBytes, usesTls, programBytes);
+    }
+
+    /// <summary>Returns the size in MiB that still fits, between one that fits and one that does not.</summary>
+    private static long Boundary(long fittingMiB, long otherMiB, Func<long, bool> fitsBytes)
+    {
+        while (Math.Abs(fittingMiB - otherMiB) > 1)
+        {
+            long middle = (fittingMiB + otherMiB) / 2;
+            if (fitsBytes(middle * MiB)) fittingMiB = middle;
+            else otherMiB = middle;
+        }
+
+        return fittingMiB;
+    }
+}
