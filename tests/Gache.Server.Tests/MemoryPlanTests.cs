@@ -32,7 +32,7 @@ public sealed partial class MemoryPlanTests
             Assert.Equal(limit / 4, plan.Replica.MaxStoreBytes);
 
             long heap = (2 * plan.RequestBytes) + plan.WatchBytes + plan.Replica.MaxQueuedBytes + plan.Replica.MaxWaitingBytes
-                + (3 * plan.Replica.MaxBatchBytes) + (2 * plan.Raft.MaxInflightBytes) + (2L * plan.Connections * plan.BufferBytes);
+                + (3 * plan.Replica.MaxBatchBytes) + (2 * plan.Raft.MaxInflightBytes) + (4L * plan.Connections * plan.BufferBytes);
             long others = (programMiB * MiB) + plan.Replica.MaxStoreBytes + plan.Replica.MaxPreimageBytes;
             Assert.InRange(plan.SumBytes, heap + others, limit);
             if (plan.HeapBytes is { } heapLimit) Assert.InRange(heapLimit, heap, limit - others);

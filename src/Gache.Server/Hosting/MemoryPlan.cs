@@ -16,7 +16,7 @@ internal sealed class MemoryPlan
     public const long LeastLimitBytes = 128 * MiB;
 
     /// <summary>The connections that a node accepts however little memory it has.</summary>
-    public const int LeastConnections = 128;
+    public const int LeastConnections = 100;
 
     private const long KiB = 1024;
     private const long MiB = 1024 * KiB;
@@ -104,7 +104,8 @@ internal sealed class MemoryPlan
     /// <summary>Says what does not fit into the memory, and what to do; null if all fits.</summary>
     public string? Warning { get; private set; }
 
-    private long ConnectionBytes => (2L * BufferBytes) + tlsBytes;
+    /// <summary>The memory of a busy connection: a buffer for each direction, and the commands that it runs without a budget.</summary>
+    private long ConnectionBytes => (4L * BufferBytes) + tlsBytes;
 
     /// <summary>Makes the plan for a node of this program.</summary>
     public static MemoryPlan Of(long limitBytes, ServerOptions options) =>
