@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using Gache.Raft;
 using Gache.Replication.Transport;
+using Gache.Replication.Transport.Outbound;
 using Gache.Replication.Transport.Wire;
 using Xunit;
 
@@ -35,6 +37,16 @@ public sealed class PressureTests
         {
             release.Set();
         }
+    }
+
+    [Fact]
+    public void A_full_window_and_the_message_that_exceeds_it_fit_into_the_bulk_queue()
+    {
+        using Peer a = new(1);
+        var raft = new RaftOptions();
+        CoreMessage largest = a.Append(a.Id, raft.MaxEntriesPerMessage, (int)(raft.MaxBytesPerMessage / raft.MaxEntriesPerMessage));
+        long messages = (raft.MaxInflightBytes / raft.MaxBytesPerMessage) + 1;
+        Assert.InRange(messages * PeerFrame.SizeOf(largest), raft.MaxInflightBytes, SendBounds.Bulk.Bytes);
     }
 
     [Fact]
