@@ -16,7 +16,9 @@ public sealed class ByteBudget(long limitBytes, Func<long>? heldElsewhere = null
     /// <summary>True if this is a part that is smaller than was asked for, because the whole is small.</summary>
     public bool IsReduced { get; private init; }
 
-    /// <summary>The highest limit that a part can have, in bytes. It is half of this budget, so that no part leaves the others nothing.</summary>
+    /// <summary>
+    /// The highest limit that a part can have, in bytes. It is half of this budget, so that no part leaves the others nothing.
+    /// </summary>
     public long LargestPartBytes => limitBytes / 2;
 
     /// <summary>The bytes that are taken now.</summary>
@@ -24,9 +26,13 @@ public sealed class ByteBudget(long limitBytes, Func<long>? heldElsewhere = null
 
     private long FreeBytes => limitBytes - Taken;
 
-    /// <summary>Creates a budget for one kind of use. All parts together stay within this budget, whatever the sum of their limits is.</summary>
+    /// <summary>
+    /// Creates a budget for one kind of use. All parts together stay within this budget, whatever the sum of their limits is.
+    /// </summary>
     /// <param name="wantedBytes">The limit of the part, unless <see cref="LargestPartBytes"/> is lower.</param>
-    /// <param name="heldElsewhere">Returns bytes that count towards the part's limit, but are not taken from it. Null if there are none.</param>
+    /// <param name="heldElsewhere">
+    /// Returns bytes that count towards the part's limit, but are not taken from it. Null if there are none.
+    /// </param>
     public ByteBudget Part(long wantedBytes, Func<long>? heldElsewhere = null) =>
         new(Math.Min(wantedBytes, LargestPartBytes), heldElsewhere) { Whole = this, IsReduced = wantedBytes > LargestPartBytes };
 
@@ -44,7 +50,9 @@ public sealed class ByteBudget(long limitBytes, Func<long>? heldElsewhere = null
         return false;
     }
 
-    /// <summary>Takes a few bytes even if <see cref="Whole"/> is used up, so that large uses of other parts do not stop small ones here.</summary>
+    /// <summary>
+    /// Takes a few bytes even if <see cref="Whole"/> is used up, so that large uses of other parts do not stop small ones here.
+    /// </summary>
     /// <returns>False if this budget itself is used up.</returns>
     public bool TryTakeSmall(long bytes)
     {

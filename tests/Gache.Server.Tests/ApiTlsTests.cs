@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Gache.Primitives.Keys;
-using Gache.Server.Hosting;
 using Gache.Server.Tls;
 using Xunit;
 

@@ -74,6 +74,20 @@ public sealed partial class MemoryPlanTests
         Assert.Null(plan.HeapBytes);
     }
 
+    [Theory]
+    [InlineData(3700, null, false)]
+    [InlineData(4096, 2048, false)]
+    [InlineData(4096, 3072, true)]
+    [InlineData(8192, 6144, true)]
+    public void A_machine_of_4_GiB_keeps_its_connections_queues_and_watches_with_any_store(int limitMiB, int? storeMiB, bool warns)
+    {
+        MemoryPlan plan = Plan(limitMiB, storeMiB);
+        Assert.Equal((12_000, WatchBounds.MaxInFlightBytesOfAll), (plan.Connections, plan.WatchBytes));
+        Assert.Equal(new ReplicaOptions { MaxStoreBytes = plan.Replica.MaxStoreBytes }, plan.Replica);
+        Assert.Equal(new RaftOptions(), plan.Raft);
+        Assert.Equal(warns, plan.Warning is not null);
+    }
+
     [Fact]
     public void A_larger_store_and_TLS_leave_memory_for_fewer_connections()
     {

@@ -66,7 +66,9 @@ public sealed class SecurityFilesTests : IDisposable
     {
         string pipe = Fifo.Make(folder);
         using var notices = new ServiceNotices(null, TimeProvider.System, NullLogger<ServiceNotices>.Instance);
-        var node = new ServerProcess(Read(["--cluster-key", pipe]), TextWriter.Null, NullLoggerFactory.Instance, notices);
+        ServerOptions options = Read(["--cluster-key", pipe]);
+        var memory = MemoryPlan.Of(MemoryBound.OfProcess(), options);
+        var node = new ServerProcess(options, memory, TextWriter.Null, NullLoggerFactory.Instance, notices);
 
         Assert.Equal(0, await Fifo.RunAsync(() => node.RunAsync(Task.FromResult(PosixSignal.SIGTERM)).GetAwaiter().GetResult()));
 

@@ -18,7 +18,8 @@ public sealed class SmallMemoryTests
         await using TestNode node = await StartAsync();
         Assert.Equal(200, (await node.AskAsync("POST", "/key/a", body: Largest)).Status);
         Assert.Equal(Largest, (await node.AskAsync("GET", "/key/a")).Text);
-        Assert.Contains(Largest, (await node.AskAsync("POST", "/batch", body: """{"op":"get","key":"a"}""")).Text, StringComparison.Ordinal);
+        string batch = (await node.AskAsync("POST", "/batch", body: """{"op":"get","key":"a"}""")).Text;
+        Assert.Contains(Largest, batch, StringComparison.Ordinal);
         Assert.StartsWith("+OK", await RedisAsync(node, "SET", "b", Largest), StringComparison.Ordinal);
         Assert.Equal(Largest, (await node.AskAsync("GET", "/key/b")).Text);
     }
@@ -53,5 +54,6 @@ public sealed class SmallMemoryTests
         return System.Text.Encoding.ASCII.GetString(await connection.ReadToEndAsync());
     }
 
-    private Task<TestNode> StartAsync() => TestNode.StartAsync(settings => settings with { Memory = memory, BufferBytes = Plan.BufferBytes });
+    private Task<TestNode> StartAsync() =>
+        TestNode.StartAsync(settings => settings with { Memory = memory, BufferBytes = Plan.BufferBytes });
 }

@@ -34,7 +34,9 @@ public static class CallLimits
     /// <summary>The most bytes in the unanswered requests and unsent answers of one connection. The receiver reads no further until there are fewer.</summary>
     internal const long MaxServedBytes = 32 * 1024 * 1024;
 
-    /// <summary>The same for all connections together, if the node has the memory. Above this a request is read, dropped and refused.</summary>
+    /// <summary>
+    /// The same for all connections together, if the node has the memory. Above this a request is read, dropped and refused.
+    /// </summary>
     public const long MaxBytesOfAllConnections = 256 * 1024 * 1024;
 
     /// <summary>Returns the part of a budget that only small bodies may use, so that gossip gets through under any load.</summary>

@@ -29,9 +29,16 @@ internal sealed class LoneWatches : IDisposable
     {
         this.node = node;
         var shard = new ShardAsCluster(() => node.Status);
-        own = new NodeWatches(new WatchesOptions { Status = () => node.Status, Replica = () => node.Replica, MaxInFlightBytes = watchBytes });
+        own = new NodeWatches(new WatchesOptions
+        {
+            Status = () => node.Status, Replica = () => node.Replica, MaxInFlightBytes = watchBytes,
+        });
         long throughLeader = watchBytes / 4; // in addition to the limit of its own watches: a member that becomes leader has both
-        ofLeader = new NodeWatches(new WatchesOptions { Status = () => node.Status, Replica = static () => null, Calls = calls, Map = () => shard.Map, View = () => shard.View, MaxInFlightBytes = throughLeader });
+        ofLeader = new NodeWatches(new WatchesOptions
+        {
+            Status = () => node.Status, Replica = static () => null, Calls = calls, Map = () => shard.Map, View = () => shard.View,
+            MaxInFlightBytes = throughLeader,
+        });
     }
 
     /// <summary>Returns the watches for a new client, and makes sure that their timer runs.</summary>

@@ -9,7 +9,9 @@ using Gache.Server.Options;
 namespace Gache.Server.Hosting;
 
 /// <summary>Divides the memory that the process may have among all its uses (P10). DESIGN.md, "Memory", explains the shares.</summary>
-/// <remarks>Each budget is a share of the heap. It is at least what the largest value needs, and at most the default of its option.</remarks>
+/// <remarks>
+/// Each budget is a share of the heap. It is at least what the largest value needs, and at most the default of its option.
+/// </remarks>
 internal sealed class MemoryPlan
 {
     /// <summary>The least memory in which a node with default options fits.</summary>
@@ -17,6 +19,11 @@ internal sealed class MemoryPlan
 
     /// <summary>The connections that a node accepts however little memory it has.</summary>
     public const int LeastConnections = 100;
+
+    /// <summary>
+    /// From this limit on, a large store does not lower connections, queues or watches. A machine of 4 GiB has this much.
+    /// </summary>
+    public const long LargeLimitBytes = 3584 * MiB;
 
     private const long KiB = 1024;
     private const long MiB = 1024 * KiB;
@@ -40,15 +47,16 @@ internal sealed class MemoryPlan
         long heap = limitBytes - programBytes - storeBytes - preimageBytes - allocatorBytes;
         long commandBytes = maxValueBytes + CommandOverheadBytes;
 
+        bool isLarge = limitBytes >= LargeLimitBytes;
         RequestBytes = Math.Max(heap / 6, Math.Max(LeastRequestBytes, 5 * commandBytes));
-        WatchBytes = Math.Clamp(heap / 32, MiB, WatchBounds.MaxInFlightBytesOfAll);
+        WatchBytes = Within(heap / 32, MiB, WatchBounds.MaxInFlightBytesOfAll);
         Replica = replica with
         {
             MaxStoreBytes = storeBytes,
             MaxPreimageBytes = preimageBytes,
-            MaxQueuedBytes = Math.Clamp(heap / 12, Math.Max(5 * MiB, 2 * commandBytes), replica.MaxQueuedBytes),
-            MaxWaitingBytes = Math.Clamp(heap / 64, commandBytes, replica.MaxWaitingBytes),
-            MaxBatchBytes = Math.Clamp(heap / 128, 512 * KiB, replica.MaxBatchBytes),
+            MaxQueuedBytes = Within(heap / 12, Math.Max(5 * MiB, 2 * commandBytes), replica.MaxQueuedBytes),
+            MaxWaitingBytes = Within(heap / 64, commandBytes, replica.MaxWaitingBytes),
+            MaxBatchBytes = Within(heap / 128, 512 * KiB, replica.MaxBatchBytes),
         };
         Raft = raft with
         {
@@ -67,14 +75,18 @@ internal sealed class MemoryPlan
         BufferBytes = ApiSettings.LargestBufferBytes;
         tlsBytes = usesTls ? TlsBytes : 0;
         while (BufferBytes > BudgetShare.SmallBytes && ConnectionBytes > forEach) BufferBytes /= 2;
-        Connections = (int)Math.Clamp((heap - usedBytes) / ConnectionBytes, LeastConnections, ClientConnections.Most);
+        Connections = (int)Within((heap - usedBytes) / ConnectionBytes, LeastConnections, ClientConnections.Most);
 
         SumBytes = limitBytes - heap + usedBytes + (Connections * ConnectionBytes);
         bool hasLessThanDefault = Connections < ClientConnections.Most || BufferBytes < ApiSettings.LargestBufferBytes;
         HeapBytes = hasLessThanDefault && SumBytes <= limitBytes ? heap - (Connections * tlsBytes) : null;
+
+        long Within(long share, long least, long most) => isLarge ? most : Math.Clamp(share, least, most);
     }
 
-    /// <summary>The memory of the program itself, in bytes: code, stacks and what libraries allocate. A runtime that compiles needs more.</summary>
+    /// <summary>
+    /// The memory of the program itself, in bytes: code, stacks and what libraries allocate. A runtime that compiles needs more.
+    /// </summary>
     public static long ProgramBytes => (RuntimeFeature.IsDynamicCodeSupported ? 32 : 20) * MiB;
 
     /// <summary>The memory for bodies, answers and calls of other nodes together, in bytes (<see cref="ApiSettings.Memory"/>).</summary>
@@ -98,7 +110,9 @@ internal sealed class MemoryPlan
     /// <summary>The memory of the process when every budget is used up, in bytes.</summary>
     public long SumBytes { get; }
 
-    /// <summary>The limit for the collected heap, in bytes. Null leaves it to the runtime: memory is ample, or too small for any plan.</summary>
+    /// <summary>
+    /// The limit for the collected heap, in bytes. Null leaves it to the runtime: memory is ample, or too small for any plan.
+    /// </summary>
     public long? HeapBytes { get; private set; }
 
     /// <summary>Says what does not fit into the memory, and what to do; null if all fits.</summary>

@@ -15,7 +15,8 @@ internal static class NodeStart
 {
     /// <summary>Opens the folder and starts to listen. The caller must start the node.</summary>
     public static ShardNode Open(
-        ServerOptions options, MemoryPlan memory, JoinClient joins, ClusterKeys? keys, CallPart calls, ClusterPart? cluster, ILoggerFactory log
+        ServerOptions options, MemoryPlan memory, JoinClient joins, ClusterKeys? keys, CallPart calls, ClusterPart? cluster,
+        ILoggerFactory log
     ) => new(new ShardNodeOptions
     {
         Folder = options.RaftDir,

@@ -25,7 +25,8 @@ namespace Gache.Server.Hosting;
 /// <param name="errors">Receives the reason if the server does not start.</param>
 /// <param name="log">Creates loggers.</param>
 /// <param name="notices">Informs the service manager, if there is one.</param>
-internal sealed partial class ServerProcess(ServerOptions options, MemoryPlan memory, TextWriter errors, ILoggerFactory log, ServiceNotices notices)
+internal sealed partial class ServerProcess(
+    ServerOptions options, MemoryPlan memory, TextWriter errors, ILoggerFactory log, ServiceNotices notices)
 {
     /// <summary>The most time from the first signal to the end of the process.</summary>
     public static readonly TimeSpan StopDeadline = TimeSpan.FromSeconds(10);
@@ -97,7 +98,8 @@ internal sealed partial class ServerProcess(ServerOptions options, MemoryPlan me
         ApiSecurity? security = SecurityOf(options, keys, own);
         using var files = new SecurityFiles(options, security, events, TimeProvider.System);
         if (memory.Warning is not null) LogMemoryTooSmall(events, memory.Warning);
-        ApiSettings settings = SettingsOf(options, keys, () => memory.Warning is { } warning ? [warning, .. files.Warnings] : files.Warnings) with
+        string[] warnings = memory.Warning is null ? [] : [memory.Warning];
+        ApiSettings settings = SettingsOf(options, keys, () => [.. warnings, .. files.Warnings]) with
         {
             Memory = new ByteBudget(memory.RequestBytes),
             BufferBytes = memory.BufferBytes,
@@ -106,8 +108,8 @@ internal sealed partial class ServerProcess(ServerOptions options, MemoryPlan me
         try
         {
             // Bind the port first: a second node that is started by mistake must not touch a folder.
-            host = await ApiHost.StartAsync(settings, options.Listen, options.Port, log, mostConnections: memory.Connections, security: security)
-                .ConfigureAwait(false);
+            host = await ApiHost.StartAsync(
+                settings, options.Listen, options.Port, log, mostConnections: memory.Connections, security: security).ConfigureAwait(false);
         }
         catch (Exception failure) when (BindFailure.Is(failure))
         {

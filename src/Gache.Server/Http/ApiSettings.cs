@@ -18,10 +18,14 @@ internal sealed record ApiSettings
     /// <summary>The memory for all bodies, answers and calls of other nodes. The budget of each kind is a part of it (P10).</summary>
     public ByteBudget Memory { get; init; } = new(long.MaxValue);
 
-    /// <summary>The bytes that a connection buffers in each direction without a budget. Answers are written in pieces of this size.</summary>
+    /// <summary>
+    /// The bytes that a connection buffers in each direction without a budget. Answers are written in pieces of this size.
+    /// </summary>
     public int BufferBytes { get; init; } = LargestBufferBytes;
 
-    /// <summary>The largest batch, and the largest command of the Redis protocol, in bytes. It leaves room for others in its budget.</summary>
+    /// <summary>
+    /// The largest batch, and the largest command of the Redis protocol, in bytes. It leaves room for others in its budget.
+    /// </summary>
     public int MaxRequestBytes => (int)Math.Min(ManyLimits.MaxBatchBytes, Memory.LargestPartBytes / 4 * 3);
 
     /// <summary>The largest reply of the Redis protocol, in bytes. Its values and the reply itself must both fit into one budget.</summary>

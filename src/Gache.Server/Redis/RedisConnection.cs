@@ -359,7 +359,9 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         return mayMoreFollow;
     }
 
-    /// <summary>Reserves the memory for commands with this many words, in steps that spare most commands the shared counter (P10).</summary>
+    /// <summary>
+    /// Reserves the memory for commands with this many words, in steps that spare most commands the shared counter (P10).
+    /// </summary>
     private bool TryReserve(int words)
     {
         long missing = ((long)words * WordBytes) - running.Bytes;

@@ -117,7 +117,8 @@ internal static class ScanCommands
             int before = found.Count;
             (at, string? error) = await PageAsync(session, pattern, at, ScanQuery.MaxKeysOfPage, found).ConfigureAwait(false);
             for (int i = before; i < found.Count; i++) bytes += found[i].Length;
-            if (error is null && (found.Count > MostKeys || bytes > mostBytes)) error = $"ERR more than {MostKeys} keys match, or more than {mostBytes} bytes of keys: use SCAN";
+            if (error is null && (found.Count > MostKeys || bytes > mostBytes))
+                error = $"ERR more than {MostKeys} keys match, or more than {mostBytes} bytes of keys: use SCAN";
             if (!at.IsEnd && Environment.TickCount64 > latest) error ??= "ERR KEYS takes too long here: use SCAN";
             error ??= session.Connection!.TakeRoom(bytes + ((long)found.Count * BytesOfListed));
             if (error is null) continue;

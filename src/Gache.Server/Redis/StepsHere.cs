@@ -11,7 +11,8 @@ internal static class StepsHere
     /// <summary>Reads keys. If a read stays open, all later reads stay open, too, so that no read shows an older state than one before it.</summary>
     /// <returns>The bytes of the values that wait for their replies. If they exceed <paramref name="mostHeld"/>, the remaining reads must
     /// wait.</returns>
-    public static async ValueTask<long> ReadAsync(IShard own, KeyReads reads, List<RedisStep> steps, ReadLevel level, long held, int mostHeld)
+    public static async ValueTask<long> ReadAsync(
+        IShard own, KeyReads reads, List<RedisStep> steps, ReadLevel level, long held, int mostHeld)
     {
         reads.Begin();
         foreach (RedisStep step in steps) reads.Add(step.Key, step.Slot, step.SkipsValue);

@@ -1,6 +1,8 @@
 namespace Gache.Server.Http.Bodies;
 
-/// <summary>Limits of the memory for bodies and answers (P10). With little memory they are lower (<see cref="ApiSettings.Memory"/>).</summary>
+/// <summary>
+/// Limits of the memory for bodies and answers (P10). With little memory they are lower (<see cref="ApiSettings.Memory"/>).
+/// </summary>
 internal static class BodyLimits
 {
     /// <summary>The most bytes of all bodies of one kind that are still arriving, or of all answers that are still being sent: 128 MiB. This is twice the bound of

@@ -28,7 +28,8 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
     {
         Permit permit = grant.Present; // for all lines
         using var share = new BudgetShare(bodies);
-        if (await ManyBody.TakeAsync(context, share, settings.MaxRequestBytes, ProblemTable.BatchTooLarge, clients).ConfigureAwait(false) is not { } body) return;
+        if (await ManyBody.TakeAsync(context, share, settings.MaxRequestBytes, ProblemTable.BatchTooLarge, clients)
+            .ConfigureAwait(false) is not { } body) return;
         (int lines, bool isAny) = Count(body.Span);
         if (lines > ManyLimits.MaxLines || !isAny)
         {

@@ -34,8 +34,10 @@ internal sealed class ManyEndpoints
         SlowClients clients = router.Clients;
         list = new ListKeys(work, places, router, answers, clients, watches);
         deletions = new DeleteKeys(work, places, router);
-        batch = new BatchEndpoint(settings, new BatchRun(work, places, router), settings.Memory.Part(settings.BatchBodiesBytes), answers, clients);
-        transactions = new TxnEndpoint(settings, router, settings.Memory.Part(settings.BatchBodiesBytes), clients); // not the batches' budget: slow readers of batches hold that
+        ByteBudget batches = settings.Memory.Part(settings.BatchBodiesBytes);
+        batch = new BatchEndpoint(settings, new BatchRun(work, places, router), batches, answers, clients);
+        // Transactions have their own budget: slow readers of batches hold that of batches.
+        transactions = new TxnEndpoint(settings, router, settings.Memory.Part(settings.BatchBodiesBytes), clients);
     }
 
     /// <summary>Answers the request.</summary>

@@ -68,7 +68,8 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         }
 
         // Check this before the transaction is proposed or forwarded. Only apply knows how long the answer is, and then it cannot be refused any more (P10, P11).
-        if (txn.Reads && !await clients.TakeAnswerShareAsync(place, TxnCommand.MaxAnswerBytes, context.RequestAborted).ConfigureAwait(false))
+        if (txn.Reads
+            && !await clients.TakeAnswerShareAsync(place, TxnCommand.MaxAnswerBytes, context.RequestAborted).ConfigureAwait(false))
         {
             const string busy = "too many transactions that read are already running at this node";
             await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, busy).ConfigureAwait(false);
