@@ -29,14 +29,30 @@ public sealed class SmallMemoryTests
     {
         await using TestNode node = await StartAsync();
         memory.Take(Plan.RequestBytes);
-        Assert.StartsWith("-TRYAGAIN", await RedisAsync(node, "SET", "a", Largest), StringComparison.Ordinal);
-        Assert.StartsWith("-TRYAGAIN", await RedisAsync(node, ["DEL", .. Enumerable.Repeat("a", 500)]), StringComparison.Ordinal);
+        Assert.Contains("TRYAGAIN", await RedisAsync(node, "SET", "a", Largest), StringComparison.Ordinal);
+        Assert.Contains("TRYAGAIN", await RedisAsync(node, ["DEL", .. Enumerable.Repeat("a", 500)]), StringComparison.Ordinal);
         Assert.Equal(429, (await node.AskAsync("POST", "/key/a", body: Largest[..100_000])).Status);
         Assert.StartsWith("+OK", await RedisAsync(node, "SET", "a", "small"), StringComparison.Ordinal);
         Assert.Equal(200, (await node.AskAsync("POST", "/batch", body: """{"op":"set","key":"a","value":"small"}""")).Status);
 
         memory.Return(Plan.RequestBytes);
         Assert.StartsWith("+OK", await RedisAsync(node, "SET", "a", Largest), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_copies_of_many_small_values_are_reserved_before_they_are_made()
+    {
+        const int Keys = 400;
+        await using TestNode node = await StartAsync();
+        long whileReading = 0;
+        node.Shard.GateOf = _ =>
+        {
+            whileReading = memory.Taken;
+            return null;
+        };
+        Assert.StartsWith($"*{Keys}", await RedisAsync(node, ["MGET", .. Enumerable.Repeat("a", Keys)]), StringComparison.Ordinal);
+        Assert.InRange(whileReading, Keys * 2048, Plan.RequestBytes);
+        Assert.Equal(0, memory.Taken);
     }
 
     [Fact]

@@ -24,6 +24,9 @@ internal sealed class StepRun : IDisposable
     /// <summary>A larger reply is written apart, and then sent in pieces.</summary>
     private const int LargeReplyBytes = 1024 * 1024;
 
+    /// <summary>The store copies values up to this size for a read. Larger ones stay in its own memory.</summary>
+    private const int MostCopyBytes = 2 * 1024;
+
     private static readonly StepPlan None = new(0);
 
     private readonly RedisSession session;
@@ -32,6 +35,7 @@ internal sealed class StepRun : IDisposable
     private readonly LateReplies late;
     private readonly Func<ValueTask> flush;
     private readonly BudgetShare share;
+    private readonly BudgetShare copying; // while the replica reads
     private StepPlan plan = None; // only while there are commands
     private List<RedisStep> stretch = None.Steps; // the steps that may run now
     private int afterStretch; // the index of the first command that must wait for them
@@ -49,10 +53,14 @@ internal sealed class StepRun : IDisposable
     {
         (this.session, server, this.reply, this.late, this.flush) = (session, session.Server, reply, late, flush);
         share = new BudgetShare(server.Answers);
+        copying = new BudgetShare(server.Running);
     }
 
     /// <summary>The most bytes of values that wait here for their replies. A command whose values have more is refused (P10).</summary>
     private int MostHeldBytes => server.Settings.MaxReplyBytes;
+
+    /// <summary>The number of reads whose copies need no budget.</summary>
+    private int FewReads => server.FlushAt / MostCopyBytes;
 
     private long Patience => (long)server.Settings.RedisPatience.TotalMilliseconds;
 
@@ -167,6 +175,7 @@ internal sealed class StepRun : IDisposable
     {
         foreach (RedisStep step in plan.Steps) step.Release(); // if the connection ended in the middle
         share.Dispose();
+        copying.Dispose();
     }
 
     /// <summary>Refuses the remaining steps whose right has ended, if the client has read replies slowly since the last call (P13).</summary>
@@ -435,6 +444,17 @@ internal sealed class StepRun : IDisposable
 
     private long HeldBytes() => stretch.Sum(static step => (long)step.Trim());
 
+    /// <summary>Returns the end of a group of this many steps. Joined reads stay in one group.</summary>
+    private static int EndOfGroup(List<RedisStep> steps, int from, int count)
+    {
+        int until = Math.Min(from + count, steps.Count);
+        while (until < steps.Count && steps[until].IsJoined) until++;
+        return until;
+    }
+
+    /// <summary>Reserves the most that reads can copy: a replica serves all clients before any counts its copies (P10).</summary>
+    private bool TryReserveCopies(int reads) => reads <= FewReads || copying.TryGrow((long)reads * MostCopyBytes);
+
     /// <summary>
     /// Reserves memory for the small values that were read here, which are copies (P10). If the budget is full, keeps only the first ones. The others are
     /// read again when the client has read these.
@@ -484,14 +504,15 @@ internal sealed class StepRun : IDisposable
                 return;
             }
 
-            until = Math.Min(from + ManyLimits.LinesAtOnce, steps.Count);
-            while (until < steps.Count && steps[until].IsJoined) until++;
+            until = EndOfGroup(steps, from, ManyLimits.LinesAtOnce);
+            if (steps[from].IsRead && !TryReserveCopies(until - from)) until = EndOfGroup(steps, from, FewReads);
             List<RedisStep> part = until - from == steps.Count ? steps : steps.GetRange(from, until - from);
             bool isAnyOpen;
             if (part is [{ IsRead: true } one]) isAnyOpen = !StepsHere.TryEnd(one, await own.ReadAsync(one.Permit, one.Key, level).ConfigureAwait(false));
             else if (part[0].IsRead)
             {
                 held = await StepsHere.ReadAsync(own, plan.Reads, part, level, held, MostHeldBytes).ConfigureAwait(false);
+                if (copying.Bytes > 0) copying.Become(0);
                 if (held > MostHeldBytes)
                 {
                     if (!IsDone(plan.Commands[first])) await RunElsewhereAsync(own, first).ConfigureAwait(false); // the values of later commands fill the memory

@@ -27,6 +27,7 @@ internal static class StepsHere
         }
 
         for (int i = ended; i < steps.Count; i++) reads[i].Dispose();
+        reads.Begin(); // or it would keep the copies that the steps release, while the client reads slowly (P10)
         return held;
     }
 
