@@ -23,6 +23,9 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
 
     private const int SharePerLine = 256; // for a window without reads: its results are small
 
+    /// <summary>Results are sent when they have this many bytes. Their text has no budget, so this follows the memory.</summary>
+    private int FlushAt => ManyLimits.BytesAtOnce / ApiSettings.LargestBufferBytes * settings.BufferBytes;
+
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Grant grant, IShard shard)
     {
@@ -98,7 +101,7 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
     private bool HasRoom(List<BatchLine> lines, BudgetShare share)
     {
         long bytes = BytesOf(lines);
-        if (bytes > ManyLimits.MaxBatchBytes) return false;
+        if (bytes > settings.MaxReplyBytes) return false;
         if (bytes <= share.Bytes || share.TryGrow(bytes - share.Bytes)) return true;
         clients.MakeRoom(answers);
         return false;
@@ -113,9 +116,9 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
         {
             using (var json = new Utf8JsonWriter(results, JsonText.Options)) lines[i].Write(json);
             results.WriteByte((byte)'\n');
-            if (results.Length < ManyLimits.BytesAtOnce && i + 1 < count) continue;
+            if (results.Length < FlushAt && i + 1 < count) continue;
             if (!await clients.SendAsync(context, results.WrittenMemory, bodies, answers).ConfigureAwait(false)) return false;
-            results.ClearAndTrim(ManyLimits.BytesAtOnce);
+            results.ClearAndTrim(FlushAt);
             await JudgeAsync(lines.Skip(i + 1)).ConfigureAwait(false); // the client may have read slowly (P13)
         }
 

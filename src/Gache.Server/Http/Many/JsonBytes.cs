@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Unicode;
 
@@ -36,7 +37,7 @@ internal static class JsonBytes
     {
         try
         {
-            if (element.ValueKind == JsonValueKind.String) return System.Text.Encoding.UTF8.GetBytes(element.GetString()!);
+            if (element.ValueKind == JsonValueKind.String) return ReadString(element);
             if (element.ValueKind != JsonValueKind.Object) return null;
             byte[]? bytes = null;
             foreach (JsonProperty property in element.EnumerateObject())
@@ -50,5 +51,12 @@ internal static class JsonBytes
         {
             return null;
         }
+    }
+
+    /// <summary>Reads a string. One without escapes needs no copy in UTF-16, which has twice its size (P10).</summary>
+    private static byte[] ReadString(JsonElement element)
+    {
+        ReadOnlySpan<byte> raw = JsonMarshal.GetRawUtf8Value(element)[1..^1];
+        return !raw.Contains((byte)'\\') && Utf8.IsValid(raw) ? raw.ToArray() : System.Text.Encoding.UTF8.GetBytes(element.GetString()!);
     }
 }
