@@ -35,7 +35,7 @@ public sealed partial class MemoryPlanTests
                 + (3 * plan.Replica.MaxBatchBytes) + (2 * plan.Raft.MaxInflightBytes) + (4L * plan.Connections * plan.BufferBytes);
             long others = (programMiB * MiB) + plan.Replica.MaxStoreBytes + plan.Replica.MaxPreimageBytes;
             Assert.InRange(plan.SumBytes, heap + others, limit);
-            if (plan.HeapBytes is { } heapLimit) Assert.InRange(heapLimit, heap, limit - others);
+            if (plan.HeapBytes is { } heapLimit) Assert.InRange(heapLimit, heap, limit - others + plan.Replica.MaxPreimageBytes);
             else Assert.True(limit > 2L << 30, "the collector needs a limit where memory is scarce");
         }
     }

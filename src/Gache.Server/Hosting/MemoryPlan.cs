@@ -79,7 +79,10 @@ internal sealed class MemoryPlan
 
         SumBytes = limitBytes - heap + usedBytes + (Connections * ConnectionBytes);
         bool hasLessThanDefault = Connections < ClientConnections.Most || BufferBytes < ApiSettings.LargestBufferBytes;
-        HeapBytes = hasLessThanDefault && SumBytes <= limitBytes ? heap - (Connections * tlsBytes) : null;
+
+        // A full heap surely ends the node. So its limit includes the store's reserves, which are seldom in use at the same time.
+        long mostHeapBytes = heap + preimageBytes + allocatorBytes - (Connections * tlsBytes);
+        HeapBytes = hasLessThanDefault && SumBytes <= limitBytes ? mostHeapBytes : null;
 
         long Within(long share, long least, long most) => isLarge ? most : Math.Clamp(share, least, most);
     }
