@@ -86,7 +86,8 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
         Timing? mean = commits.TakeMean();
         if (mean?.Time < bestTime) bestTime = mean.Value.Time;
         if (mean?.Time < Slow) ForgetTests();
-        if ((mean ?? commits.Pending) is not { } timing || timing.Time < Slow) return;
+        Timing timing = mean ?? commits.Pending ?? new Timing(tester.PendingWrite, 0); // a write without entries holds proposals, too
+        if (timing.Time < Slow) return;
 
         bool wasWon = wins.Values.Any(win => win.LastTest == test.Number);
         if (!wasWon && state.Since(test.Tick) < PauseTicks && timing.Time < 2 * test.Time) return;
@@ -133,7 +134,8 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
         // No test is needed if the followers have synced everything, in a fraction of the time that the sync here has run.
         TimeSpan sync = tester.PendingWrite;
         TimeSpan ofFollowers = sync - (state.Since(uncommittedTick) * ReplicaOptions.Tick);
-        if (sync >= HangingSync && core.CommitIndex == core.LastIndex && IsMuchFaster(ofFollowers, than: sync) && core.TransferLeadership())
+        bool isAloneBehind = core.CommitIndex == core.LastIndex && core.DurableIndex < core.LastIndex;
+        if (sync >= HangingSync && isAloneBehind && IsMuchFaster(ofFollowers, than: sync) && core.TransferLeadership())
             return Begin(sync, $"a sync of its disk has run for {InMilliseconds(sync)}. Check the disk");
 
         if (wins.Count == 0 || FindHeir() is not { IsNone: false } heir) return null;

@@ -9,7 +9,7 @@ internal sealed class Stall(StepState state, Freshness freshness)
     private const long AfterTicks = 200; // less than the time after which the queue refuses all writes
 
     private readonly RaftCore core = state.Core;
-    private (ulong Index, ulong Term, long SinceTick) progress;
+    private (ulong Index, ulong Term, long SinceTick)? waiting;
     private (ulong Term, LeaderCondition Condition) heard;
 
     /// <summary>True if nothing was applied here for two seconds, although this leader or the shard has more entries.</summary>
@@ -35,11 +35,12 @@ internal sealed class Stall(StepState state, Freshness freshness)
     /// <summary>Checks for progress. Called at the end of each step.</summary>
     public void Observe()
     {
-        ulong wanted = state.IsLeader ? core.LastIndex : freshness.ShardCommit;
-        bool isWaiting = state.AppliedIndex < wanted && core.IsLeaderHeard && progress.Term == core.Term;
-        if (!isWaiting || progress.Index != state.AppliedIndex) progress = (state.AppliedIndex, core.Term, state.NowTick);
+        bool hasWork = state.IsLeader ? state.AppliedIndex < core.LastIndex || core.IsWriting : state.AppliedIndex < freshness.ShardCommit;
+        if (!hasWork || !core.IsLeaderHeard) waiting = null;
+        else if ((waiting?.Index, waiting?.Term) != (state.AppliedIndex, core.Term))
+            waiting = (state.AppliedIndex, core.Term, state.NowTick);
         bool wasStalled = IsStalled;
-        IsStalled = state.Since(progress.SinceTick) >= AfterTicks;
+        IsStalled = state.NowTick - waiting?.SinceTick >= AfterTicks;
         if (IsStalled && !wasStalled && state.IsLeader) state.Logger.CommitsNothing(Leader.Describe());
     }
 }

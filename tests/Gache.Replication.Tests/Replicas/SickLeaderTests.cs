@@ -136,6 +136,21 @@ public sealed class SickLeaderTests : IDisposable
     }
 
     [Fact]
+    public void A_leader_whose_disk_hangs_in_a_write_without_entries_hands_over()
+    {
+        Seat sick = room.Leader;
+        room.Tick(Second);
+        bool holds = true;
+        sick.HoldsBackground = () => holds;
+        while (sick.Log.BytesSinceSnapshot < 2 * Room.ReplicaSizes.SnapshotAfterBytes) room.Write("k", 400);
+        room.Tick(Second);
+        (sick.HoldsLog, holds) = (true, false);
+        room.Until("it writes the mark of its snapshot", () => sick.Core.IsWriting);
+        Assert.Equal(sick.Core.LastIndex, sick.Core.DurableIndex);
+        room.Until("another leads", () => !sick.Leads && room.Seats.Exists(seat => seat.Leads), withinTicks: 3 * Second);
+    }
+
+    [Fact]
     public void Many_quick_syncs_do_not_hide_a_disk_that_blocks_for_most_of_each_second()
     {
         Seat sick = room.Leader;
