@@ -64,17 +64,16 @@ public class PlantedFaultsTests
     /// </summary>
     private static ulong LikelySeed(PlantedFault fault) => fault switch
     {
-        PlantedFault.ReadConfirmedByEarlierRound => 2,
+        PlantedFault.ReadConfirmedByEarlierRound => 3,
         PlantedFault.RecoveredTailTrusted => 16,
-        PlantedFault.DamagedMemberVotes => 3,
-        PlantedFault.NotAppliedOnTruncation => 28,
-        PlantedFault.HandedSlotServed => 2,
-        PlantedFault.LateReleaseErases => 7,
-        PlantedFault.OlderStreamTakesOver => 5,
-        PlantedFault.RepeatNotScheduled => 3,
-        PlantedFault.RecoveredSlotsTaken => 4,
-        PlantedFault.HandedToLostStays => 7,
-        PlantedFault.RightsFromBeforePause => 5,
+        PlantedFault.DamagedMemberVotes => 12,
+        PlantedFault.NotAppliedOnTruncation => 3,
+        PlantedFault.LateReleaseErases => 2,
+        PlantedFault.OlderStreamTakesOver => 59,
+        PlantedFault.RepeatNotScheduled => 2,
+        PlantedFault.FirstCallerJoined => 2,
+        PlantedFault.RecoveredSlotsTaken => 9,
+        PlantedFault.RightsFromBeforePause => 15,
         _ => 1,
     };
 }
