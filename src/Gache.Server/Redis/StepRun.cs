@@ -35,7 +35,7 @@ internal sealed class StepRun : IDisposable
     private readonly LateReplies late;
     private readonly Func<ValueTask> flush;
     private readonly BudgetShare share;
-    private readonly BudgetShare copying; // while the replica reads
+    private readonly BudgetShare copying; // while the replica or the leader reads
     private StepPlan plan = None; // only while there are commands
     private List<RedisStep> stretch = None.Steps; // the steps that may run now
     private int afterStretch; // the index of the first command that must wait for them
@@ -403,15 +403,18 @@ internal sealed class StepRun : IDisposable
         for (int next = 0; next < steps.Count;)
         {
             part.Clear();
+            int most = Math.Min(steps.Count - next, ManyLimits.LinesAtOnce);
+            if (steps[next].IsRead && !TryReserveCopies(most)) most = FewReads;
             for (int bytes = 0; next < steps.Count; next++)
             {
-                if (!steps[next].IsJoined && (part.Count >= ManyLimits.LinesAtOnce || bytes >= ManyLimits.BytesAtOnce)) break;
+                if (!steps[next].IsJoined && (part.Count >= most || bytes >= ManyLimits.BytesAtOnce)) break;
                 if (steps[next].IsDone) continue;
                 part.Add(steps[next]);
                 bytes += steps[next].Bytes;
             }
 
             await server.Batch.RunAsync(own, part, mayGoOn, waitsForLeaders: !hasMissedLeader, gone.Token).ConfigureAwait(false);
+            if (copying.Bytes > 0) copying.Become(0);
             if (part.Exists(static step => !step.IsDone) || !mayGoOn()) break;
         }
 

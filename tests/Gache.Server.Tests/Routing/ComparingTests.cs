@@ -10,7 +10,7 @@ public sealed class ComparingTests
     [Fact]
     public async Task Keys_are_listed_only_after_it()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { IsJoinable = true });
         node.Shard.LooksAtKeys = true;
         var nodes = new TwoNodes();
         node.Host.Dispatcher.Router.Attach(nodes.Member, null!, () => node.Shard.Status);
