@@ -192,7 +192,13 @@ public sealed class BackupTests
         const string Start = "ExecStart=";
         string[] lines = [.. File.ReadLines(Path.Combine(ServerBinary.Root, "deploy/systemd/gache-backup.service")).Where(line => line.StartsWith(Start, StringComparison.Ordinal))];
         Assert.Equal(4, lines.Length);
-        return lines.Select(line => line[Start.Length..].Replace("${NODE}", api, StringComparison.Ordinal).Split(' '));
+        return lines.Select(line => line[Start.Length..].Split('\'')).Select(string[] (parts) =>
+        {
+            if (parts is not [string shell, string script, ""]) return parts[0].Split(' ');
+            script = script.Replace("$$", "$", StringComparison.Ordinal);
+            script = script.Replace("/usr/bin/gache", ServerBinary.Path, StringComparison.Ordinal);
+            return [.. shell.TrimEnd().Split(' '), $"NODE={api}; {script}"];
+        });
     }
 
     /// <summary>Returns the command that cron starts in a container.</summary>
