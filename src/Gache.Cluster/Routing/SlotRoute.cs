@@ -28,7 +28,7 @@ public enum RouteKind
 /// <summary>Where a request belongs. This is a hint. The node that gets the request decides by its own log.</summary>
 /// <param name="Kind">The result in short.</param>
 /// <param name="Peer">The owner's leader, if that is another node.</param>
-/// <param name="Shard">The owner as text, if one is known. For people.</param>
+/// <param name="Shard">The id of the owner as text, if one is known.</param>
 public readonly record struct SlotRoute(RouteKind Kind, ClusterPeer? Peer = null, string? Shard = null);
 
 /// <summary>Decides where a request for a slot belongs. The state that this node has applied counts first, then gossip.</summary>

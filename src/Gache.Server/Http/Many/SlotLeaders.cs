@@ -24,12 +24,22 @@ internal sealed class SlotLeaders(RequestRouter router)
     public SlotLeader Find(IShard own, int slot)
     {
         SlotRoute route = router.Find(slot);
-        if (route.Kind == RouteKind.Elsewhere) return new SlotLeader(route.Peer);
-        if (route.Kind != RouteKind.Here) return new SlotLeader(Nowhere: router.WhyNowhere(slot, route));
+        ReplicaStatus status = own.Status;
+        bool isOwn = GoesToOwnLeader(route, status);
+        if (!isOwn && route.Kind == RouteKind.Elsewhere) return new SlotLeader(route.Peer);
+        if (!isOwn) return new SlotLeader(Nowhere: router.WhyNowhere(slot, route));
         if (RequestRouter.OtherLeaderOf(own) is { } api && router.NodeAt(api) is { } leader) return new SlotLeader(leader);
-        return router.Cluster is null || own.Status.Role == ReplicaRole.Leader ? default : new SlotLeader(Nowhere: new Declined(
+        return router.Cluster is null || status.Role == ReplicaRole.Leader ? default : new SlotLeader(Nowhere: new Declined(
             ProblemTable.NoLeader, $"slot {slot} belongs to this node's shard, which has no leader: an election is running, or a majority of its nodes cannot be reached"));
     }
+
+    /// <summary>Returns true if a slot goes to the leader that this node's replica knows, whichever leader gossip names.</summary>
+    /// <remarks>
+    /// Gossip may give the shard a slot that a follower's log lacks yet. All slots of the shard must go one way, to keep their order (P14).
+    /// A leader that has not compared its slots must still wait. A node outside the shard knows its leader only by gossip.
+    /// </remarks>
+    public static bool GoesToOwnLeader(SlotRoute route, ReplicaStatus status) => route.Kind == RouteKind.Here
+        || (status.Role is not (ReplicaRole.Leader or ReplicaRole.Outside) && route.Shard == status.Shard.ToString());
 
     /// <summary>
     /// Returns the facts from which <see cref="Find"/> takes the leaders of shards. While they are equal, no leader has changed.
