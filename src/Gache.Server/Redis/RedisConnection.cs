@@ -66,7 +66,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     {
         (this.connection, this.session, server) = (connection, session, session.Server);
         (input, output) = (connection.Transport.Input, connection.Transport.Output);
-        received = new CommandInput(input, server.Queued, server.Settings.BufferBytes);
+        received = new CommandInput(input, server.Unread, server.Settings.BufferBytes);
         reply = new RespWriter(output) { MayLaterCommandsChange = MayLaterCommandsChange };
         reader = new RespReader(server.Settings.MaxRequestBytes, MaxWords);
         late = new LateReplies(reply, output, WaitAsync);

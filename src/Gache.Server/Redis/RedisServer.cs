@@ -36,7 +36,7 @@ internal sealed class RedisServer : IDisposable
     public RedisServer(ApiSettings settings, Dispatcher dispatcher, Meter meter)
     {
         (Settings, this.dispatcher) = (settings, dispatcher);
-        (Arriving, Queued, Running, Answers) = (Budget(), Budget(), Budget(), Budget());
+        (Arriving, Queued, Unread, Running, Answers) = (Budget(), Budget(), Budget(), Budget(), Budget());
         Places = new SlotLeaders(Router);
         Work = new ManyWork(settings with { ForwardTimeout = settings.RedisPatience * 15 / 16 }, Router); // a silent leader must not hold a connection for longer than its client waits
         int keptPlans = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MostPlans); // an unused plan may keep 32 KiB
@@ -90,8 +90,11 @@ internal sealed class RedisServer : IDisposable
     /// <summary>Limits the memory of commands that are still arriving.</summary>
     public ByteBudget Arriving { get; }
 
-    /// <summary>Limits the memory of commands that wait: for their EXEC, or until their client reads earlier replies.</summary>
+    /// <summary>Limits the memory of commands that wait for their EXEC, and of watched keys.</summary>
     public ByteBudget Queued { get; }
+
+    /// <summary>Limits the memory of commands that wait until their client reads earlier replies.</summary>
+    public ByteBudget Unread { get; }
 
     /// <summary>Limits the memory that long pipelines, and commands with many words, need while they run.</summary>
     public ByteBudget Running { get; }
