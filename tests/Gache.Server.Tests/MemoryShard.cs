@@ -171,7 +171,7 @@ internal sealed class MemoryShard : IShard, IDisposable
         {
             for (int i = 0; i < reads.Count; i++)
             {
-                ReadAnswer one = refusals[i] is { } refusal ? new ReadAnswer(refusal) : Read(reads.KeyAt(i));
+                ReadAnswer one = (refusals[i] ?? reads.NoRoom) is { } refusal ? new ReadAnswer(refusal) : Read(reads.KeyAt(i));
                 if (one.Value.Length is > 0 and <= SmallBytes || (one.IsFound && reads.SkipsValueAt(i)))
                 {
                     one.Dispose();

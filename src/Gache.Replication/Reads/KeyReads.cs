@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Memory;
 
@@ -10,6 +11,7 @@ public sealed class KeyReads
     /// <summary>Once the copies of small values have more bytes than this, the remaining keys are refused (P10).</summary>
     public const int MostCopiedBytes = 16 * 1024 * 1024;
 
+    private const int FreeCopiedBytes = 64 * 1024; // they need no budget
     private const int MostKeptBytes = 16 * 1024;
     private const int MostKeptKeys = 64;
 
@@ -21,12 +23,17 @@ public sealed class KeyReads
     private ReadAnswer[] answers = [];
     private byte[] buffer = []; // for small values; large ones are pinned
     private int filled;
+    private BudgetShare? room;
+    private long copied;
 
     /// <summary>Creates an empty object.</summary>
     public KeyReads() => Operation = new KeyReadsOperation(this);
 
     /// <summary>The number of keys.</summary>
     public int Count { get; private set; }
+
+    /// <summary>The refusal for the remaining keys once no more values may be copied; null until then.</summary>
+    public Refusal? NoRoom { get; private set; }
 
     /// <summary>The sum of the keys' lengths.</summary>
     internal int KeyBytes { get; private set; }
@@ -64,11 +71,22 @@ public sealed class KeyReads
     }
 
     /// <summary>Sets the answer for a key. Only the shard that carries out the reads calls this.</summary>
-    public void Answer(int index, in ReadAnswer answer) => answers[index] = answer;
+    public void Answer(int index, in ReadAnswer answer)
+    {
+        answers[index] = answer;
+        if (answer.MustDispose) return;
+        copied += answer.Value.Length;
+        bool hasRoom = room is null || copied <= FreeCopiedBytes + room.Bytes || room.TryGrow(FreeCopiedBytes);
+        if (!hasRoom || copied > MostCopiedBytes) NoRoom = TooManyCopies;
+    }
 
     /// <summary>Removes all keys. Values that were read stay valid.</summary>
-    public void Begin()
+    /// <param name="copies">
+    /// Grows with the copies of the next small values. If it cannot, the remaining keys are refused (P10). Null needs no budget.
+    /// </param>
+    public void Begin(BudgetShare? copies = null)
     {
+        (room, copied, NoRoom) = (copies, 0, null);
         keys.AsSpan(0, Count).Clear();
         answers.AsSpan(0, Count).Clear();
         (Count, KeyBytes) = (0, 0);
@@ -93,7 +111,6 @@ public sealed class KeyReads
     internal int Serve(KeyValueStore store, Func<ulong> now)
     {
         int served = 0;
-        long copied = 0;
         for (int i = 0; i < Count; i++)
         {
             if (i % KeyValueStore.MaxExpected == 0)
@@ -102,10 +119,9 @@ public sealed class KeyReads
                 store.Expect(keys.AsSpan(i, ahead), slots.AsSpan(i, ahead));
             }
 
-            Refusal? refusal = !store.IsServed(slots[i]) ? Requests.Refusals.NotServed : copied > MostCopiedBytes ? TooManyCopies : null;
-            answers[i] = refusal is null ? Read(store, i, now) : new ReadAnswer(refusal);
+            Refusal? refusal = !store.IsServed(slots[i]) ? Requests.Refusals.NotServed : NoRoom;
+            Answer(i, refusal is null ? Read(store, i, now) : new ReadAnswer(refusal));
             if (refusal is null) served++;
-            if (!answers[i].MustDispose) copied += answers[i].Value.Length;
         }
 
         return served;

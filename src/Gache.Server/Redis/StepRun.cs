@@ -514,7 +514,7 @@ internal sealed class StepRun : IDisposable
             if (part is [{ IsRead: true } one]) isAnyOpen = !StepsHere.TryEnd(one, await own.ReadAsync(one.Permit, one.Key, level).ConfigureAwait(false));
             else if (part[0].IsRead)
             {
-                held = await StepsHere.ReadAsync(own, plan.Reads, part, level, held, MostHeldBytes).ConfigureAwait(false);
+                held = await StepsHere.ReadAsync(own, plan.Reads, part, level, held, MostHeldBytes, copying).ConfigureAwait(false);
                 if (copying.Bytes > 0) copying.Become(0);
                 if (held > MostHeldBytes)
                 {

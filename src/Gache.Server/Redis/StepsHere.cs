@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
@@ -12,9 +13,9 @@ internal static class StepsHere
     /// <returns>The bytes of the values that wait for their replies. If they exceed <paramref name="mostHeld"/>, the remaining reads must
     /// wait.</returns>
     public static async ValueTask<long> ReadAsync(
-        IShard own, KeyReads reads, List<RedisStep> steps, ReadLevel level, long held, int mostHeld)
+        IShard own, KeyReads reads, List<RedisStep> steps, ReadLevel level, long held, int mostHeld, BudgetShare copies)
     {
-        reads.Begin();
+        reads.Begin(copies);
         foreach (RedisStep step in steps) reads.Add(step.Key, step.Slot, step.SkipsValue);
         await own.ReadAsync(steps[0].Permit, reads, level).ConfigureAwait(false);
         int ended = 0;

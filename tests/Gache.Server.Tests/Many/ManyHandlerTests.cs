@@ -82,5 +82,20 @@ public sealed class ManyHandlerTests
         Assert.Null(shard.Stored("k"u8));
     }
 
+    [Theory]
+    [InlineData(1 << 20, null)]
+    [InlineData(128 << 10, "too many values are read at once")]
+    public async Task Joined_reads_stop_copying_when_the_budget_is_used_up(int budgetBytes, string? refusal)
+    {
+        using var shard = new MemoryShard();
+        await ShardWork.RunAsync(shard, [Set(new string('x', 2_000))], abandoned: TestContext.Current.CancellationToken);
+        var budget = new ByteBudget(budgetBytes);
+        using var share = new BudgetShare(budget);
+        Step[] steps = [.. Enumerable.Range(0, 400).Select(i => new Step(TestNode.Free, null, "k"u8.ToArray()) { IsJoined = i > 0 })];
+        StepEnd[] ends = await ShardWork.RunAsync(shard, steps, share, TestContext.Current.CancellationToken);
+        Assert.All(ends, end => Assert.Equal(refusal, end.Answer.Refusal?.Detail));
+        Assert.Equal(refusal is null ? 400 * 2_000 : 0, budget.Taken);
+    }
+
     private static Step Set(string value) => ManyWire.StepOf(TestNode.Free, Command.EncodeSet("k"u8, System.Text.Encoding.UTF8.GetBytes(value)));
 }

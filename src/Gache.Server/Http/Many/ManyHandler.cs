@@ -55,7 +55,7 @@ internal sealed class ManyHandler(Func<IShard?> shard, ByteBudget budget, Func<S
     {
         SlotSet? old = outdated();
         List<Step> served = old is null ? steps : steps.FindAll(step => !old.Contains(step.Slot));
-        StepEnd[] ends = served.Count > 0 ? await ShardWork.RunAsync(here, served, share.TryGrow, abandoned).ConfigureAwait(false) : [];
+        StepEnd[] ends = served.Count > 0 ? await ShardWork.RunAsync(here, served, share, abandoned).ConfigureAwait(false) : [];
         if (served.Count == steps.Count) return ends;
         int next = 0;
         return [.. steps.Select(step => old!.Contains(step.Slot) ? StepEnd.Refused(StartedFromOldData) : ends[next++])];

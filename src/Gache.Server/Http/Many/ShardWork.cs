@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -25,24 +26,27 @@ internal static class ShardWork
     /// <summary>Carries out steps. Writes run in their order, and so do reads. A read and a write do so only on one key.</summary>
     /// <param name="shard">The shard.</param>
     /// <param name="steps">The steps.</param>
-    /// <param name="tryHold">Takes room for a value before it is copied. Returns false if there is none; the read is then refused. Null needs no room.</param>
+    /// <param name="share">Grows for a value before it is copied. If it cannot, the read is refused. Null needs no room.</param>
     /// <param name="abandoned">Cancelled when nobody takes the results any more. Then no further step begins, because the client may have gone on: an old write
     /// would overwrite a newer one.</param>
     /// <returns>One result for each step. Once the values fill the answer, or the steps take too long, the rest is deferred: it was not carried out, and the caller
     /// asks for it again.</returns>
-    public static async Task<StepEnd[]> RunAsync(IShard shard, IReadOnlyList<Step> steps, Func<long, bool>? tryHold = null, CancellationToken abandoned = default)
+    public static async Task<StepEnd[]> RunAsync(
+        IShard shard, IReadOnlyList<Step> steps, BudgetShare? share = null, CancellationToken abandoned = default)
     {
         var ends = new StepEnd[steps.Count]; // all are deferred at first
         long bytes = 0;
         bool isFull = false;
         long began = Stopwatch.GetTimestamp();
         var reads = new KeyReads();
+        using BudgetShare? copying = share is null ? null : new BudgetShare(share.Budget); // while the replica reads
         for (int from = 0; from < steps.Count && !isFull && !abandoned.IsCancellationRequested;)
         {
             if (from > 0 && !await steps[from].Permit.HoldsAsync().ConfigureAwait(false)) break; // all steps are of one client
             int end = EndOfRound(steps, from);
             var writes = new Task<WriteAnswer>[end - from];
             reads.Clear(); // the results have copies of the values
+            reads.Begin(copying);
             Task reading = Task.CompletedTask;
             using (shard.Gather())
             {
@@ -56,6 +60,7 @@ internal static class ShardWork
             }
 
             await reading.ConfigureAwait(false);
+            copying?.Become(0);
             for (int i = from, next = 0; i < end;)
             {
                 if (!steps[i].IsRead)
@@ -72,7 +77,8 @@ internal static class ShardWork
                 isFull |= bytes > 0 && bytes + (count > 1 ? size : 0) >= ManyLimits.ReadBytesOfGroup;
                 StepEnd? instead = isFull ? default(StepEnd)
                     : size > ManyLimits.MaxJoinedBytes ? new StepEnd(StepEndKind.TooLarge)
-                    : size > 0 && tryHold?.Invoke(size) is false ? StepEnd.Refused(NoRoom)
+                    : reads[next + count - 1].Refusal is { Code: RefusalCode.Overloaded } full ? StepEnd.Refused(full)
+                    : size > 0 && share?.TryGrow(size) is false ? StepEnd.Refused(NoRoom)
                     : null;
                 bytes += size;
                 for (; count > 0; count--)
