@@ -25,7 +25,8 @@ internal sealed class TestDeadline(string? configFile) : XunitTestFramework(conf
     /// <param name="environment">The variables of the process.</param>
     public static TimeSpan For(bool isExplicit, IDictionary environment)
     {
-        if (environment[Variable] is string { Length: > 0 } seconds) return TimeSpan.FromSeconds(int.Parse(seconds, CultureInfo.InvariantCulture));
+        if (environment[Variable] is string { Length: > 0 } seconds)
+            return TimeSpan.FromSeconds(int.Parse(seconds, CultureInfo.InvariantCulture));
         return isExplicit || environment.Keys.Cast<string>().Any(ChoosesLongForm) ? TimeSpan.Zero : Usual;
     }
 

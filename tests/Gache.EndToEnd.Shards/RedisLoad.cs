@@ -151,5 +151,6 @@ internal sealed class RedisLoad : IAsyncDisposable
         return null;
     }
 
-    private static bool IsForLater(string reply) => RepeatedCommands.IsForLater(reply) || reply.StartsWith("-LOADING ", StringComparison.Ordinal);
+    private static bool IsForLater(string reply) =>
+        RepeatedCommands.IsForLater(reply) || reply.StartsWith("-LOADING ", StringComparison.Ordinal);
 }

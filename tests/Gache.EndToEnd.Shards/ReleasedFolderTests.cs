@@ -88,7 +88,8 @@ public sealed class ReleasedFolderTests : IDisposable
     private Node Node(int number, params string[] extra) =>
         new($"node{number}", folder[$"tmp/node{number}"], null, extra) { HasRaft = false, From = folder.Path };
 
-    private static string Packed(string version, string file) => Path.Combine(ServerBinary.Root, "tests/Gache.EndToEnd/Released", version, file);
+    private static string Packed(string version, string file) =>
+        Path.Combine(ServerBinary.Root, "tests/Gache.EndToEnd/Released", version, file);
 
     private static JsonDocument Read(string version, string file) => JsonDocument.Parse(File.ReadAllBytes(Packed(version, file)));
 

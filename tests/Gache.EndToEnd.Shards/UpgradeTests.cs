@@ -22,7 +22,9 @@ public sealed partial class UpgradeTests
     /// <summary>How often all nodes change to the present version and back.</summary>
     private static readonly int Rounds = int.TryParse(Environment.GetEnvironmentVariable("GACHE_UPGRADES"), CultureInfo.InvariantCulture, out int rounds) ? rounds : 1;
 
-    /// <summary>True in the long form, which compares the replicas after each node's change. The short form does so once each way.</summary>
+    /// <summary>
+    /// True in the long form, which compares the replicas after each node's change. The short form does so once each way.
+    /// </summary>
     private static bool IsLong => Rounds > 1;
 
     [Fact]

@@ -36,7 +36,9 @@ internal sealed class UpgradeUsers : IDisposable
         await AllNodesKnowAsync(nodes);
     }
 
-    /// <summary>Adds a user through each node and revokes one of its two tokens. All nodes must agree on these and all earlier tokens.</summary>
+    /// <summary>
+    /// Adds a user through each node and revokes one of its two tokens. All nodes must agree on these and all earlier tokens.
+    /// </summary>
     public async Task ChangeAsync(IReadOnlyList<Node> nodes)
     {
         foreach (Node node in nodes)

@@ -4,10 +4,14 @@ using Gache.Primitives;
 
 namespace Gache.Server.Options;
 
-/// <summary>Finds the node on this machine by the variables that configure it. A service or a container gives them to its tools, too.</summary>
+/// <summary>
+/// Finds the node on this machine by the variables that configure it. A service or a container gives them to its tools, too.
+/// </summary>
 internal static class LocalNode
 {
-    /// <summary>Returns the API address that <c>GACHE_PORT</c> and <c>GACHE_LISTEN</c> give a node. Ignores values that a node refuses.</summary>
+    /// <summary>
+    /// Returns the API address that <c>GACHE_PORT</c> and <c>GACHE_LISTEN</c> give a node. Ignores values that a node refuses.
+    /// </summary>
     public static HostPort Address(IDictionary environment)
     {
         var draft = new OptionsDraft();

@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Gache.Store.Memory;
 
-/// <summary>Allocates the memory for slabs of values and for very large values. Freed memory goes back to the system. Not thread-safe.</summary>
+/// <summary>
+/// Allocates the memory for slabs of values and for very large values. Freed memory goes back to the system. Not thread-safe.
+/// </summary>
 /// <remarks>The last few freed chunks are kept, so that a value that replaces another needs no new pages.</remarks>
 internal sealed unsafe class ValueChunks
 {

@@ -2,7 +2,9 @@ using System.Numerics;
 
 namespace Gache.Store.Memory;
 
-/// <summary>Allocates the memory of large values, and moves them together when many were freed. DESIGN.md, "Large values", explains it.</summary>
+/// <summary>
+/// Allocates the memory of large values, and moves them together when many were freed. DESIGN.md, "Large values", explains it.
+/// </summary>
 /// <remarks>Any thread may free. Only the thread that owns the store allocates and compacts.</remarks>
 internal sealed unsafe class ValueHeap
 {
@@ -45,7 +47,9 @@ internal sealed unsafe class ValueHeap
         }
     }
 
-    /// <summary>Allocates a place of at least this many bytes, more than 2 KiB. Sets only its <see cref="LargeBytes.SlabOffset"/>.</summary>
+    /// <summary>
+    /// Allocates a place of at least this many bytes, more than 2 KiB. Sets only its <see cref="LargeBytes.SlabOffset"/>.
+    /// </summary>
     public LargeBytes Allocate(int bytes)
     {
         (int index, int placeBytes) = SizeOf(bytes);
@@ -98,7 +102,9 @@ internal sealed unsafe class ValueHeap
         }
     }
 
-    /// <summary>Moves values out of slabs until these can be freed: two for each value that was freed since the last call, and two more.</summary>
+    /// <summary>
+    /// Moves values out of slabs until these can be freed: two for each value that was freed since the last call, and two more.
+    /// </summary>
     public void Compact(IRecords records)
     {
         lock (gate) // so that no reader frees a value while its key is looked up

@@ -65,7 +65,8 @@ internal sealed class ReleasedProgram
         string kept = Directory.CreateDirectory(Path.Combine(CacheFolder(), "gache", "released")).FullName;
         string built = Path.Combine(kept, $"{commit}-server");
         string program = Path.Combine(built, "gache");
-        await using FileStream turn = await Wait.ForAsync($"no other test process builds {commit}", () => Lock($"{built}.lock"), BuildTimeout);
+        await using FileStream turn =
+            await Wait.ForAsync($"no other test process builds {commit}", () => Lock($"{built}.lock"), BuildTimeout);
         if (Directory.Exists(built)) return program;
 
         string work = $"{built}.sources";

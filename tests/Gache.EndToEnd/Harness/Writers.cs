@@ -35,7 +35,9 @@ internal sealed class Writers : IAsyncDisposable
     /// <summary>Keys whose write got no answer, or the answer "unknown".</summary>
     public ConcurrentDictionary<string, string> Unknown { get; } = new();
 
-    /// <summary>How long each writer rests after a write. A test that waits long saves the processors, and has fewer keys to check.</summary>
+    /// <summary>
+    /// How long each writer rests after a write. A test that waits long saves the processors, and has fewer keys to check.
+    /// </summary>
     public TimeSpan Rest { get; set; }
 
     public int Attempts => Volatile.Read(ref attempts);

@@ -104,7 +104,8 @@ public sealed class LargeValueTests
         for (int i = 2_000; i < 4_000; i++) store.Set(BitConverter.GetBytes(i), StoreDriver.Value(3_000, i));
 
         Assert.All(pinned, one => Assert.True(one.Value.Memory.Span.SequenceEqual(StoreDriver.Value(3_000, one.Seed))));
-        for (int i = 0; i < 4_000; i += 10) Assert.True(store.Get(BitConverter.GetBytes(i)).AsSpan().SequenceEqual(StoreDriver.Value(3_000, i)));
+        for (int i = 0; i < 4_000; i += 10)
+            Assert.True(store.Get(BitConverter.GetBytes(i)).AsSpan().SequenceEqual(StoreDriver.Value(3_000, i)));
         pinned.ForEach(static one => one.Value.Release());
         store.Dispose();
         Assert.Equal(0, store.NativeBytes);

@@ -192,7 +192,9 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
         while (Volatile.Read(ref asking) > 0) await PauseAsync();
     }
 
-    /// <summary>Pauses for a millisecond. <c>Task.Delay</c> waits for the kernel's next tick, which takes up to ten times as long.</summary>
+    /// <summary>
+    /// Pauses for a millisecond. <c>Task.Delay</c> waits for the kernel's next tick, which takes up to ten times as long.
+    /// </summary>
     private static async Task PauseAsync()
     {
         TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
