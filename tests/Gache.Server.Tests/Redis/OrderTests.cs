@@ -241,8 +241,9 @@ public sealed class OrderTests
             socket.NoDelay = true;
             await using var stream = new NetworkStream(socket, ownsSocket: true);
             var transport = new Transport(PipeReader.Create(stream, new(bufferSize: 64 * 1024)), PipeWriter.Create(stream));
-            await using var connection = new DefaultConnectionContext("1", transport, transport);
-            await server.Server.ServeAsync(connection);
+
+            // The context is not disposed: its Abort cancels on the thread pool, and would then end the process.
+            await server.Server.ServeAsync(new DefaultConnectionContext("1", transport, transport));
         }
     }
 

@@ -446,7 +446,9 @@ public sealed class RedisBoundsTests
         using var meter = new Meter("Gache.Server.Tests");
         using var server = new RedisServer(new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3" }, node.Host.Dispatcher, meter);
         (Pipe toNode, Pipe toClient) = (new Pipe(), new Pipe(new PipeOptions(pauseWriterThreshold: 2, resumeWriterThreshold: 1)));
-        await using var connection = new DefaultConnectionContext("1", new Transport(toNode.Reader, toClient.Writer), new Transport(toClient.Reader, toNode.Writer));
+
+        // The context is not disposed: its Abort cancels on the thread pool, and would then end the process.
+        var connection = new DefaultConnectionContext("1", new Transport(toNode.Reader, toClient.Writer), new Transport(toClient.Reader, toNode.Writer));
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.Gate = gate.Task;
         Task serving = server.ServeAsync(connection);
