@@ -15,8 +15,8 @@ internal sealed class TestDeadline(string? configFile) : XunitTestFramework(conf
     /// <summary>The variable that sets another deadline, in seconds. 0 means none.</summary>
     public const string Variable = "GACHE_TEST_DEADLINE";
 
-    // The first end-to-end tests in a new clone also wait for a build, perhaps on a busy machine.
-    private static readonly TimeSpan Usual = TimeSpan.FromMinutes(10);
+    // The first end-to-end tests in a new clone also wait for a native build. That alone can take seven minutes on a busy machine.
+    private static readonly TimeSpan Usual = TimeSpan.FromMinutes(20);
 
     private readonly string? configFile = configFile;
 
@@ -27,8 +27,12 @@ internal sealed class TestDeadline(string? configFile) : XunitTestFramework(conf
     {
         if (environment[Variable] is string { Length: > 0 } seconds)
             return TimeSpan.FromSeconds(int.Parse(seconds, CultureInfo.InvariantCulture));
-        return isExplicit || environment.Keys.Cast<string>().Any(ChoosesLongForm) ? TimeSpan.Zero : Usual;
+        return IsLongForm(isExplicit, environment) ? TimeSpan.Zero : Usual;
     }
+
+    /// <summary>Returns true for a test that runs only when it is named, and in a run whose variables choose a long form.</summary>
+    public static bool IsLongForm(bool isExplicit, IDictionary environment) =>
+        isExplicit || environment.Keys.Cast<string>().Any(ChoosesLongForm);
 
     protected override ITestFrameworkDiscoverer CreateDiscoverer(Assembly assembly) =>
         new Discoverer(new XunitTestAssembly(assembly, configFile));
@@ -43,8 +47,12 @@ internal sealed class TestDeadline(string? configFile) : XunitTestFramework(conf
         protected override ValueTask<bool> FindTestsForMethod(
             IXunitTestMethod testMethod, ITestFrameworkDiscoveryOptions discoveryOptions, Func<ITestCase, ValueTask<bool>> discoveryCallback)
         {
-            foreach (var fact in testMethod.FactAttributes.OfType<Xunit.FactAttribute>().Where(fact => fact.Timeout == 0))
-                fact.Timeout = (int)For(fact.Explicit, environment).TotalMilliseconds;
+            foreach (var fact in testMethod.FactAttributes.OfType<Xunit.FactAttribute>())
+            {
+                if (fact.Timeout == 0) fact.Timeout = (int)For(fact.Explicit, environment).TotalMilliseconds;
+                if (fact.Explicit) fact.DisableParallelization = true; // most of them measure
+            }
+
             return base.FindTestsForMethod(testMethod, discoveryOptions, discoveryCallback);
         }
     }

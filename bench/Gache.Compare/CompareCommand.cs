@@ -18,7 +18,8 @@ internal static class CompareCommand
     {
         Option<int?> rounds = NumberOption.Create("--rounds", "N", "number of interleaved rounds; medians and spreads are taken over them [5; failover 20]", 1, 1_000);
         Option<int?> seconds = NumberOption.Create("--seconds", "N", "duration of each measurement, in seconds [5]", 1, 3_600);
-        Option<int?> mostKeys = NumberOption.Create("--most-keys", "N", "growth: the largest number of keys [10000000]", 10_000, 100_000_000);
+        Option<int?> mostKeys = NumberOption.Create(
+            "--most-keys", "N", "growth, collections: the most keys or items [10000000]", 10_000, 100_000_000);
         Option<int?> mostCallers = NumberOption.Create("--most-connections", "N", "growth: the largest number of connections [10000]", 10, 10_000);
         var only = new Option<string?>("--only") { HelpName = "NAMES", Description = "names of contestants, separated by commas [all that are installed]" };
         var dry = new Option<bool>("--dry-run") { Description = "only prints, and does not change docs/performance.md" };
@@ -38,11 +39,8 @@ internal static class CompareCommand
         Command Word(string name, string what, int defaultRounds, Func<Workbench, CompareOptions, CancellationToken, Task> run)
         {
             var word = name == "builds" ? new Command(name, what) { other, rounds, seconds } : new Command(name, what) { rounds, seconds, only, dry };
-            if (name == "growth")
-            {
-                word.Options.Add(mostKeys);
-                word.Options.Add(mostCallers);
-            }
+            if (name is "growth" or "collections") word.Options.Add(mostKeys);
+            if (name == "growth") word.Options.Add(mostCallers);
 
             word.SetAction(async (parse, _) =>
             {
@@ -68,7 +66,10 @@ internal static class CompareCommand
 
         var root = new Command("bench");
         compare = Word("compare", compare.Description!, 5, PeersMode.RunAsync);
-        compare.Subcommands.Add(Word("redis", "Compares gache with Redis and Garnet: redis-benchmark sends commands to each.", 5, RedisMode.RunAsync));
+        compare.Subcommands.Add(Word(
+            "redis", "Compares gache with Redis and Garnet: redis-benchmark sends commands to each.", 5, RedisServerMode.RunAsync));
+        compare.Subcommands.Add(Word("commands", "Measures HSET, mixed pipelines, scripts and channels.", 5, CommandsMode.RunAsync));
+        compare.Subcommands.Add(Word("collections", "Measures collections and blocking, beside Redis.", 5, CollectionsMode.RunAsync));
         compare.Subcommands.Add(Word("growth", "Measures 10 thousand to 10 million keys, 10 to 10,000 connections, and values of 1 byte to 1 MiB.", 5, GrowthMode.RunAsync));
         compare.Subcommands.Add(Word("failover", "Measures the longest gap between acknowledged writes when the leader of three nodes is killed, and when it is paused.", 20, FailoverMode.RunAsync));
         compare.Subcommands.Add(Word("elections", "Counts the elections of three healthy nodes under full load. Each is a false alarm.", 5, ElectionsMode.RunAsync));

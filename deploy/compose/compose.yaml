@@ -22,6 +22,8 @@ x-node: &node
     - gache1:9000,gache2:9000,gache3:9000
     - --routing
     - proxy
+    - --redis-mode
+    - standalone
   restart: unless-stopped
   # A stop takes up to 10 s.
   stop_grace_period: 30s

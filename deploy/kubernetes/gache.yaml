@@ -112,6 +112,8 @@ spec:
             - gache-0.gache:9000,gache-1.gache:9000,gache-2.gache:9000
             - --routing
             - proxy
+            - --redis-mode
+            - standalone
           env:
             - name: POD_NAME
               valueFrom:

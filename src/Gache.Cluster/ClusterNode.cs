@@ -184,6 +184,13 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     /// <inheritdoc/>
     public bool Knows(ShardId shard) => view.Nodes.Any(node => node.Record.Shard == shard);
 
+    /// <inheritdoc cref="SlotSender.Hold"/>
+    public void HoldMoves(TimeSpan time) => source.Hold(time);
+
+    /// <summary>Returns the highest feature level that a node of a shard announces, or 0 if none does.</summary>
+    public uint LevelOf(ShardId shard) =>
+        view.Nodes.Where(node => node.Record.Shard == shard).Select(node => node.Record.FeatureLevel).DefaultIfEmpty().Max();
+
     /// <summary>True if <see cref="Map"/> has lost shards, too; see <see cref="Gossiper.TellsLost"/>.</summary>
     public bool TellsLost => gossip.TellsLost;
 

@@ -54,6 +54,9 @@ public sealed class WriteAheadLog : IDisposable
     /// <summary>True if <see cref="PrepareAhead"/> has something to do. Cheap enough to read after every sync.</summary>
     public bool NeedsPreparing => failure is null && chain.NeedsPreparing;
 
+    /// <summary>The size of the largest entry, in bytes.</summary>
+    public int MaxEntryBytes => folder.Options.MaxEntryBytes;
+
     /// <summary>True if the next segment exists, in which the log continues when the current one is full.</summary>
     public bool HasNextSegment => chain.HasSpare;
 

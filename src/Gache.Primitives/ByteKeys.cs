@@ -3,7 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Gache.Primitives;
 
 /// <summary>Compares byte arrays by their content, and allows look-ups with spans.</summary>
-public sealed class ByteKeys : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+public sealed class ByteKeys
+    : IEqualityComparer<byte[]>, IEqualityComparer<ReadOnlyMemory<byte>>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     private ByteKeys()
     {
@@ -17,6 +18,12 @@ public sealed class ByteKeys : IEqualityComparer<byte[]>, IAlternateEqualityComp
 
     /// <inheritdoc/>
     public int GetHashCode([DisallowNull] byte[] obj) => GetHashCode(obj.AsSpan());
+
+    /// <inheritdoc/>
+    bool IEqualityComparer<ReadOnlyMemory<byte>>.Equals(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceEqual(y.Span);
+
+    /// <inheritdoc/>
+    int IEqualityComparer<ReadOnlyMemory<byte>>.GetHashCode(ReadOnlyMemory<byte> obj) => GetHashCode(obj.Span);
 
     /// <inheritdoc/>
     public bool Equals(ReadOnlySpan<byte> alternate, byte[] other) => alternate.SequenceEqual(other);

@@ -22,6 +22,9 @@ public sealed class ByteWriter(int capacity = 256) : IBufferWriter<byte>
     /// <summary>Removes the written bytes and keeps the buffer.</summary>
     public void Clear() => Length = 0;
 
+    /// <summary>Keeps only the first <paramref name="length"/> bytes.</summary>
+    public void Truncate(int length) => Length = Math.Min(Length, length);
+
     /// <summary>Removes the written bytes. A buffer that is longer than <paramref name="keepAtMost"/> bytes is replaced by one of that length.</summary>
     public void ClearAndTrim(int keepAtMost)
     {

@@ -101,11 +101,40 @@ public enum PlantedFault
     /// <summary>A node that was paused uses its copy of the rights without asking whether they have changed meanwhile (breaks P13).</summary>
     RightsFromBeforePause,
 
-    /// <summary>The reads of a Redis pipeline do not wait for its earlier writes to other keys (breaks P14).</summary>
+    /// <summary>The reads of a Redis pipeline do not wait for its earlier writes to other shards (breaks P14).</summary>
     ReadsBesideWrites,
 
     /// <summary>A Redis command on several keys of one slot reads them at different moments (breaks P14).</summary>
     KeysOfSlotReadApart,
+
+    /// <summary>A leader rehearses commands before it has applied its whole log.</summary>
+    RehearsedBeforeApplied,
+
+    /// <summary>An entry with effects gets a later time than its rehearsal had.</summary>
+    EffectsStampedLater,
+
+    /// <summary>A rehearsed request that changed nothing is answered at once, although it saw changes that may never commit.</summary>
+    UnchangedAnsweredEarly,
+
+    /// <summary>A rehearsal does not take back the removal of a key.</summary>
+    RemovalNotUndone,
+
+    /// <summary>A renamed collection loses its items, as if it had been removed.</summary>
+    RenamedHeadDropped,
+
+    /// <summary>A moving collection loses its items when its head arrives a second time.</summary>
+    ImportDropsItems,
+
+    /// <summary>A blocking command is not woken for an item that came between its try and its wait.</summary>
+    WaitMissesEarlierPush,
+
+    /// <summary>A leader runs a forwarded request in a later term than the one that the request names (breaks P11).</summary>
+    RequestRunInLaterTerm,
+
+    /// <summary>
+    /// A rehearsed change keeps the key's revision, so a transaction of the same rehearsal misses the change of a watched key.
+    /// </summary>
+    RehearsedRevisionKept,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -25,6 +25,7 @@ public sealed partial class RaftCore
     private int transferTicks;
     private ulong firstOfTerm; // our no-op; nothing of this term is committed before it
     private long uncommittedBytes;
+    private ulong announcedIndex;
     private readonly Queue<(ulong Index, int Weight)> uncommitted = new();
 
     /// <summary>The leader's followers. Empty on other nodes.</summary>
@@ -70,6 +71,10 @@ public sealed partial class RaftCore
     /// <summary>Registers a read on the leader.</summary>
     /// <returns>The number of the round that will confirm the read (<see cref="Outputs.Reads"/>), or 0 if this node does not lead.</returns>
     public ulong RequestRead() => role == Role.Leader ? reads.Register() : 0;
+
+    /// <summary>Tells each follower at once when this entry is committed. Otherwise it may hear only with the next heartbeat.</summary>
+    /// <param name="index">An entry that this leader has proposed. It replaces the one of the last call.</param>
+    public void AnnounceCommitOf(ulong index) => announcedIndex = index;
 
     /// <summary>If true, no read round starts. Registered reads are collected for the next one.</summary>
     public bool GathersReads { get; set; }
@@ -352,7 +357,11 @@ public sealed partial class RaftCore
             ConfirmReads(); // a lone voter needs no answers
         }
 
-        foreach (Progress follower in followers.Values) SendAppends(follower, outputs);
+        foreach (Progress follower in followers.Values)
+        {
+            SendAppends(follower, outputs);
+            if (follower.SentCommit < announcedIndex && Math.Min(commitIndex, follower.Match) >= announcedIndex) SendHeartbeat(follower);
+        }
     }
 
     private void ConfirmReads()
@@ -374,11 +383,15 @@ public sealed partial class RaftCore
         }
     }
 
-    private void SendHeartbeat(Progress follower) => Send(new Message
+    private void SendHeartbeat(Progress follower)
     {
-        Kind = MessageKind.Heartbeat, From = id, To = follower.Node, Term = term, Commit = Math.Min(commitIndex, follower.Match), Round = reads.Current,
-        HintIndex = log.LastIndex, RestTicks = restTicks,
-    });
+        follower.SentCommit = Math.Min(commitIndex, follower.Match);
+        Send(new Message
+        {
+            Kind = MessageKind.Heartbeat, From = id, To = follower.Node, Term = term, Commit = follower.SentCommit, Round = reads.Current,
+            HintIndex = log.LastIndex, RestTicks = restTicks,
+        });
+    }
 
     private void SendAppends(Progress follower, Outputs outputs)
     {
@@ -418,6 +431,7 @@ public sealed partial class RaftCore
             Kind = MessageKind.Append, From = id, To = follower.Node, Term = term, LogIndex = previous, LogTerm = previousTerm,
             Commit = commitIndex, Entries = entries,
         });
+        follower.SentCommit = Math.Min(commitIndex, previous + (ulong)entries.Length);
         if (follower.State == ProgressState.Probe)
         {
             follower.IsProbeOut = true;

@@ -54,6 +54,9 @@ public enum RefusalCode
 
     /// <summary>A member of the shard runs a version that cannot apply such a command, or has not said its version yet. Surely not applied.</summary>
     MemberTooOld,
+
+    /// <summary>The shard cannot be upgraded while it moves slots to other shards. Surely not applied.</summary>
+    SlotsLeaving,
 }
 
 /// <summary>An answer without a result. It is a value, not an exception, because exceptions are for faults.</summary>

@@ -60,6 +60,9 @@ public sealed class Replica : ITransportEvents
     private readonly ParkedOperations parked = new();
     private readonly WriteQueue writes;
     private readonly WriteProposer proposer;
+    private readonly Rehearser rehearser;
+    private readonly StoreLoan loan;
+    private readonly Receipts receipts;
     private readonly TimeEntries expiry;
     private readonly ReadQueue reads;
     private readonly ConditionWaits waits;
@@ -85,6 +88,7 @@ public sealed class Replica : ITransportEvents
     // The last step saw these.
     private (Role Role, ulong Term, NodeId Leader) observed;
     private long observedSlots;
+    private long observedTick;
     private ulong observedConfiguration = ulong.MaxValue;
 
     /// <summary>Creates a replica. It does nothing before its first input.</summary>
@@ -107,6 +111,7 @@ public sealed class Replica : ITransportEvents
         answers = new Answers(limits, Counters, Stages);
         writes = new WriteQueue(Stages, limits.OfWrites);
         waits = new ConditionWaits(state, limits, answers, writes, ServeAgain);
+        ItemWaits = new ItemWaits(state, answers);
         reads = new ReadQueue(state, limits, answers, waits, parts.Time);
         expiry = new TimeEntries(state);
 
@@ -134,7 +139,11 @@ public sealed class Replica : ITransportEvents
         installer = new SnapshotInstaller(state, parts.Snapshots, new SnapshotIntake(parts.Snapshots, parts.Background, parts.FreeDiskBytes, Post), taker, snapshots, comparison, History, parts.Transport);
 
         proposer = new WriteProposer(state, writes, answers, waits, space, levels, parts.Pacer);
-        applier = new Applier(state, writes, proposer, answers, Stages, snapshots, comparison, space, parts.RememberAdopted);
+        loan = new StoreLoan(parts.HandOver, () => guard.Signal());
+        rehearser = new Rehearser(state, answers, reads, space, levels, loan);
+        receipts = new Receipts(parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, answers.AfterStep);
+        applier = new Applier(
+            state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, parts.RememberAdopted);
         quiet = new QuietTime(state, expiry);
         status = new StatusSource(state, members, limits, waits, reads, space, comparison, files, stall, slow);
 
@@ -156,6 +165,9 @@ public sealed class Replica : ITransportEvents
 
     /// <summary>The latest changes that were applied here, for watches.</summary>
     public ChangeHistory History { get; }
+
+    /// <summary>The blocking commands that wait here.</summary>
+    public ItemWaits ItemWaits { get; }
 
     /// <summary>The counters of this replica.</summary>
     public ReplicaCounters Counters => state.Counters;
@@ -202,6 +214,9 @@ public sealed class Replica : ITransportEvents
         set => waits.TryDeclined = value;
     }
 
+    private bool HasRequests =>
+        writes.Count > 0 || writes.Proposed.Count > 0 || reads.Count > 0 || !rehearser.IsIdle || proposer.HasInherited;
+
     /// <summary>Handles the requests that the caller makes until it disposes of the result in one step, if no step is running. Await none of them before.</summary>
     /// <param name="onlyWrites">True if all of them are writes. While a sync runs they only wait for its end, so they need no step.</param>
     public Together Gather(bool onlyWrites = false) => new(!(onlyWrites && holdsWrites) && guard.Hold() ? guard : null);
@@ -214,16 +229,33 @@ public sealed class Replica : ITransportEvents
     /// <summary>Writes as <see cref="WriteAsync(byte[])"/> does, unless the caller gives up before the command is proposed.</summary>
     /// <param name="command">The command. Do not change it after this call.</param>
     /// <param name="abandoned">Cancelled when the caller gives up. The command then cannot overwrite what its client writes next.</param>
-    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(byte[] command, CancellationToken abandoned)
+    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(byte[] command, CancellationToken abandoned) =>
+        Write(command, outlastsLeadership: false, abandoned);
+
+    /// <summary>
+    /// Writes as <see cref="WriteAsync(byte[])"/> does. If leadership is lost meanwhile, waits for the outcome in the log.
+    /// </summary>
+    /// <param name="command">The command. Do not change it after this call.</param>
+    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(byte[] command) => Write(command, outlastsLeadership: true, default);
+
+    /// <summary>Runs commands on the store, and waits until their results are committed or confirmed.</summary>
+    /// <param name="request">The commands. Leave it alone until the task has completed.</param>
+    /// <returns>A task that completes on the thread that ran the step.</returns>
+    public ValueTask RunAsync(StoreRequest request)
     {
-        WriteOperation operation = WriteOperation.Rent(command, Command.NeedsSpace(command));
-        operation.Abandoned = abandoned;
-        ValueTask<WriteAnswer> answer = operation.AsValueTask();
+        ArgumentNullException.ThrowIfNull(request);
+        RequestOperation operation = request.Operation;
+        ValueTask answer = operation.Begin();
+        (bool isWrite, int count) = (operation.IsWrite, operation.Count);
+        bool isLinearizable = operation.Level == ReadLevel.Linearizable;
         if (!Enqueue(operation)) return answer;
-        parts.Pacer.Arrived();
-        if (!holdsWrites) guard.Signal();
+        if (isWrite) parts.Pacer.Arrived(count);
+        if (!(isWrite ? holdsWrites : holdsReads && isLinearizable && !reads.AreGathered(default))) guard.Signal();
         return answer;
     }
+
+    /// <inheritdoc cref="Receipts.Expect"/>
+    public ReceiptWait ExpectReceipt(ulong term) => receipts.Expect(term);
 
     /// <summary>Writes as <see cref="WriteAsync(byte[])"/> does, once the command's condition holds. Writes that wait for the same key go in order of
     /// arrival.</summary>
@@ -276,7 +308,7 @@ public sealed class Replica : ITransportEvents
     public async ValueTask<ReadAnswer> ReadAsync(ReadOnlyMemory<byte> key, ReadTerms terms, CancellationToken gone)
     {
         ArgumentNullException.ThrowIfNull(terms);
-        ReadOperation operation = ReadOperation.Rent(key, terms.Level);
+        ReadOperation operation = ReadOperation.Rent(key, terms.Level, terms.MaxPackedBytes);
         var request = new WaitingRead(operation, key, terms);
         operation.Waiting = request;
         ValueTask<ReadAnswer> answer = operation.AsValueTask();
@@ -374,8 +406,9 @@ public sealed class Replica : ITransportEvents
         {
             state.IsStopping = true;
             waits.RefuseAll(Refusals.ShuttingDown);
+            ItemWaits.EndAll();
             while (!state.IsLeader && writes.TryTake(out WriteOperation? write)) answers.Refuse(write, Refusals.ShuttingDown);
-            transfer.HandOverWhenIdle(stopped, state.NowTick + withinTicks, () => writes.Count == 0 && writes.Proposed.Count == 0 && reads.Count == 0);
+            transfer.HandOverWhenIdle(stopped, state.NowTick + withinTicks, () => !HasRequests);
         });
         return stopped.Task;
     }
@@ -399,9 +432,9 @@ public sealed class Replica : ITransportEvents
         Status = status.Describe(); // backups and counts of keys go by it
     });
 
-    /// <summary>Refuses all writes from now on. Reads continue.</summary>
+    /// <summary>Refuses all writes from now on, because another shard continues instead of this one. Reads continue.</summary>
     /// <param name="why">The reason, and what an operator can do. Clients get this text, and <see cref="ReplicaStatus.Alarms"/> has it.</param>
-    public void StopWrites(string why) => Post(() => TakeNoWrites(why));
+    public void StopWrites(string why) => Post(() => TakeNoWrites(new Alarm(AlarmCode.ShardSuperseded, why)));
 
     /// <summary>Records that one tick (10 ms) has passed.</summary>
     public void Tick()
@@ -495,6 +528,17 @@ public sealed class Replica : ITransportEvents
         return new ChangeHistory(parts.Store, identity.Node, identity.Nonce, bytes, options.MaxStoreBytes, file);
     }
 
+    private ValueTask<WriteAnswer> Write(byte[] command, bool outlastsLeadership, CancellationToken abandoned)
+    {
+        WriteOperation operation = WriteOperation.Rent(command, Command.NeedsSpace(command));
+        (operation.Abandoned, operation.OutlastsLeadership) = (abandoned, outlastsLeadership);
+        ValueTask<WriteAnswer> answer = operation.AsValueTask();
+        if (!Enqueue(operation)) return answer;
+        parts.Pacer.Arrived(1);
+        if (!holdsWrites) guard.Signal();
+        return answer;
+    }
+
     private Task<T> Signal<T>(Task<T> answer)
     {
         guard.Signal();
@@ -533,32 +577,40 @@ public sealed class Replica : ITransportEvents
     /// <returns>True if there is more to do at once.</returns>
     private bool Step()
     {
-        bool more = false;
+        (bool more, bool isLent, bool mayLend) = (false, loan.IsOut, false);
         try
         {
-            if (state.HasEnded)
+            if (isLent)
+            {
+                if (!state.HasEnded) KeepCoreAlive();
+            }
+            else if (state.HasEnded)
             {
                 RefuseEverything();
                 closed.TrySetResult();
             }
             else
             {
+                EndLoan();
                 TakeTicks();
-                TakeMessages();
+                TakeMessages(isLent: false);
                 TakeDurableWrites();
                 while (events.TryDequeue(out Action? next)) next();
                 if (state.IsLeader) state.Clock.Lead(core.Term);
                 requests.TakeAll();
                 transfer.Continue();
                 TakeRequests();
-                Propose();
+                bool awaitsApply = !Propose(out mayLend);
                 DrainCore();
                 PerformOutputs();
-                more = Apply();
+                ulong applied = state.AppliedIndex;
+                more = Apply() || (awaitsApply && state.AppliedIndex != applied);
                 more |= waits.SeeChanges() && (writes.Count > 0 || reads.Count > 0);
-                reads.ServeConfirmed();
+                ItemWaits.SeeChanges();
+                if (!expiry.HoldsReads) more |= reads.ServeConfirmed();
                 while (inspections.TryDequeue(out Action<bool>? look)) look(!state.IsLoading);
                 Observe();
+                isLent = !state.HasEnded && (applier.TryLend() || (mayLend && rehearser.TryLend()));
             }
         }
         catch (Exception failure) // after any fault the node ends, because it could give wrong answers
@@ -568,7 +620,28 @@ public sealed class Replica : ITransportEvents
 
         more |= Publish();
         answers.HandOver();
-        return more;
+        return more && !isLent; // the end of the loan starts the next step
+    }
+
+    /// <summary>The step while another thread has the store. Requests, events and committed entries wait.</summary>
+    private void KeepCoreAlive()
+    {
+        PassTicks();
+        TakeMessages(isLent: true);
+        TakeDurableWrites();
+        if (state.IsLeader) state.Clock.Lead(core.Term);
+        DrainCore();
+        PerformOutputs();
+    }
+
+    private void EndLoan()
+    {
+        loan.ThrowIfFailed();
+        applier.EndLoan();
+        if (!rehearser.HasLent) return;
+        PassTicks();
+        (int commands, long bytes) = rehearser.EndLoan(mayPropose: !transfer.HoldsProposals);
+        if (commands > 0) proposer.ProposeBatch(commands, bytes);
     }
 
     /// <summary>
@@ -579,8 +652,8 @@ public sealed class Replica : ITransportEvents
     private bool Publish()
     {
         bool isBusy = state.HasEnded || state.IsStopping || state.IsLoading || taker.IsBusy || core.IsWriting || state.IsAnythingDue
-            || writes.Proposed.Count > 0 || writes.Count > 0 || reads.Count > 0 || parked.Count > 0;
-        bool isSooner = quiet.Publish(isBusy, doRequestsWait: waits.Count > 0);
+            || HasRequests || parked.Count > 0 || loan.IsOut;
+        bool isSooner = quiet.Publish(isBusy, doRequestsWait: waits.Count > 0 || ItemWaits.HasTurns);
         bool heldReads = holdsReads;
         holdsWrites = !state.HasEnded && state.IsLeader && (core.IsWriting || parts.Pacer.IsPacing);
         holdsReads = !state.HasEnded && reads.AreHeld;
@@ -589,20 +662,25 @@ public sealed class Replica : ITransportEvents
         return (!holdsWrites || (heldReads && !holdsReads) || reads.AreGathered(answers.Load)) && !incoming.IsEmpty;
     }
 
-    private void TakeTicks()
+    private void PassTicks()
     {
         // The ticker sleeps while nothing is due. Count the ticks that have passed before looking at what has arrived.
-        int passed = Interlocked.Exchange(ref ticks, 0) + (TakePassedTicks?.Invoke() ?? 0);
-        if (passed == 0) return;
-        long before = state.NowTick;
-        for (int i = 0; i < passed; i++)
+        for (int left = Interlocked.Exchange(ref ticks, 0) + (TakePassedTicks?.Invoke() ?? 0); left > 0; left--)
         {
             state.Tick();
             if (!members.Own.IsMute) core.Tick();
         }
+    }
 
-        long now = state.NowTick;
+    private void TakeTicks()
+    {
+        PassTicks();
+        (long before, long now) = (observedTick, state.NowTick);
+        if (now == before) return;
+        int passed = (int)(now - before);
+        observedTick = now;
         proposer.Expire();
+        rehearser.Expire();
         reads.Expire();
         while (parked.TakeExpired(now) is { } operation) answers.Refuse(operation, Refusals.NoLeader);
         waits.Expire();
@@ -629,7 +707,7 @@ public sealed class Replica : ITransportEvents
         if (space.IsOwnLow) installer.GiveUpDead();
     }
 
-    private void TakeMessages()
+    private void TakeMessages(bool isLent)
     {
         while (arrivals.TryDequeue(out (PeerMessage Message, NodeId From, ulong Order) arrival))
         {
@@ -637,7 +715,7 @@ public sealed class Replica : ITransportEvents
             switch (arrival.Message)
             {
                 case CoreMessage message: Take(message, arrival.From, arrival.Order); break;
-                case SnapshotChunk chunk when !members.Own.IsMute: installer.Take(chunk); break;
+                case SnapshotChunk chunk when !members.Own.IsMute && !isLent: installer.Take(chunk); break; // it is sent again
                 case SnapshotChunkAnswer answer: sender.Take(answer, state.NowTick); break;
                 case LostDataNotice notice: Take(notice); break;
                 case SpeedTestMessage test when members.Own.NotServing is null: slow.Take(test, arrival.From); break;
@@ -708,6 +786,7 @@ public sealed class Replica : ITransportEvents
         // The role may have changed in this step. Requests of earlier steps still come before those that arrive now: a caller may have sent several writes of one key.
         if (state.IsLeader && parked.Count > 0) DispatchParked();
         while (!state.IsLeader && writes.TryTake(out WriteOperation? write)) Park(write);
+        while (!state.IsLeader && rehearser.TakeWaiting() is { } request) Park(request);
 
         writes.NoteLength(oldest: 0); // waiting writes may have timed out, and others may have become ready
         Operation? next = incoming.TakeAll();
@@ -728,7 +807,7 @@ public sealed class Replica : ITransportEvents
     {
         if (state.IsStopping) answers.Refuse(operation, Refusals.ShuttingDown);
         else if (members.Own.NotServing is { } why) answers.Refuse(operation, why);
-        else if (state.NoWrites is { } stopped && operation is WriteOperation) answers.Refuse(operation, stopped);
+        else if (state.NoWrites is { } stopped && operation.IsWrite) answers.Refuse(operation, stopped);
         else if (operation is RoundOperation { Level: ReadLevel.Stale } stale) reads.ServeStale(stale);
         else if (state.IsLeader) StartAtLeader(operation);
         else if (core.IsLeaderHeard && state.LeaderApi is not null) answers.Refuse(operation, Refusals.NotLeading(state));
@@ -738,7 +817,8 @@ public sealed class Replica : ITransportEvents
 
     private void StartAtLeader(Operation operation)
     {
-        if (operation is RoundOperation read) reads.Start(read);
+        if (operation is RequestOperation { IsWrite: true } commands) rehearser.Add(commands);
+        else if (operation is RoundOperation read) reads.Start(read);
         else if (operation.Waiting is WaitingWrite { IsLast: false } request) waits.Start(request);
         else writes.Add((WriteOperation)operation);
     }
@@ -761,12 +841,28 @@ public sealed class Replica : ITransportEvents
         }
     }
 
-    private void Propose()
+    /// <summary>Proposes what waits.</summary>
+    /// <param name="mayLend">True if a long request may begin at the end of this step.</param>
+    /// <returns>False if proposals must wait until more of the log is applied.</returns>
+    private bool Propose(out bool mayLend)
     {
-        if (!state.IsLeader || core.IsWriting || state.IsLoading || taker.IsFull || transfer.HoldsProposals) return;
+        mayLend = false;
+        if (!state.IsLeader || core.IsWriting || state.IsLoading || taker.IsFull || transfer.HoldsProposals) return true;
         if (snapshots.WantsFixedIndex) snapshots.LeadToFixedIndex();
-        proposer.ProposeBatch();
+        if (!expiry.TryBeginTerm()) return false;
+        if (rehearser.IsLongDue) return mayLend = rehearser.IsLogApplied;
+        (int Commands, long Bytes) rehearsed = default;
+        if (rehearser.IsWaiting)
+        {
+            // Nothing else is proposed meanwhile. Otherwise the log would never be applied as a whole.
+            if (!rehearser.IsLogApplied) return false;
+            if (parts.Pacer.IsPacing || !core.TakesProposals) return true;
+            rehearsed = rehearser.Rehearse();
+        }
+
+        proposer.ProposeBatch(rehearsed.Commands, rehearsed.Bytes);
         expiry.ProposeIfDue();
+        return true;
     }
 
     private void DrainCore()
@@ -821,6 +917,8 @@ public sealed class Replica : ITransportEvents
             Status = status.Describe(); // refusals name the leader from now on, and the node must find it here to forward them
         }
 
+        // Moves and Redis commands go by the level in the status, also right after an upgrade.
+        if (!state.IsLoading && store.FeatureLevel != Status.FeatureLevel) Status = status.Describe();
         if (store.SlotsVersion != observedSlots)
         {
             observedSlots = store.SlotsVersion;
@@ -877,8 +975,10 @@ public sealed class Replica : ITransportEvents
 
         // These writes were never proposed, and reads have no effect. Both may wait for the next leader.
         waits.StopLeading(Park);
+        ItemWaits.EndAll();
         while (writes.TryTake(out WriteOperation? write)) Park(write);
         while (reads.TakeUnconfirmed() is { } read) Park(read);
+        while (rehearser.TakeWaiting() is { } request) Park(request);
         sender.Stop();
         members.StopLeading(Refusals.NotLeading(state));
         levels.StopLeading(Refusals.NotLeading(state));
@@ -891,10 +991,10 @@ public sealed class Replica : ITransportEvents
         state.WriteInBackground(() => parts.RememberMembers(known));
     }
 
-    private void TakeNoWrites(string why)
+    private void TakeNoWrites(Alarm why)
     {
         if (state.NoWrites is not null) return;
-        Refusal refusal = state.NoWrites = new Refusal(RefusalCode.NotServing, why);
+        Refusal refusal = state.BecomeReadOnly(why);
         waits.RefuseWrites(refusal);
         while (writes.TryTake(out WriteOperation? write)) answers.Refuse(write, refusal);
         Status = status.Describe();
@@ -929,8 +1029,8 @@ public sealed class Replica : ITransportEvents
     {
         if (state.HasEnded) return;
         state.NoteEnd();
-        RefuseEverything();
-        Status = status.Describe() with { MayServe = false, Alarms = [how.Detail] };
+        if (!loan.IsOut) RefuseEverything(); // otherwise the step after the loan does it, because apply may be calling the observers
+        Status = status.Describe() with { MayServe = false, Alarms = [new Alarm(AlarmCode.Ended, how.Detail)] };
         parts.End(how);
     }
 
@@ -939,9 +1039,12 @@ public sealed class Replica : ITransportEvents
     {
         proposer.LoseLeadership();
         while (writes.TryTake(out WriteOperation? write)) answers.Refuse(write, Refusals.ShuttingDown);
+        rehearser.RefuseAll();
+        receipts.End();
         reads.RefuseAll(Refusals.ShuttingDown);
         foreach ((Operation operation, _) in parked.TakeAll()) answers.Refuse(operation, Refusals.ShuttingDown);
         waits.RefuseAll(Refusals.ShuttingDown);
+        ItemWaits.EndAll();
         for (Operation? next = incoming.TakeAll(); next is not null;)
         {
             Operation operation = next;

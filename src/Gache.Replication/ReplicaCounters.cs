@@ -6,6 +6,9 @@ public sealed class ReplicaCounters
     /// <summary>Commands that this node proposed as the leader.</summary>
     public long Proposals { get; internal set; }
 
+    /// <summary>Commands on keys of several slots that this node carried out as the leader. A move of slots can part such keys.</summary>
+    public long CommandsAcrossSlots { get; internal set; }
+
     /// <summary>Entries applied.</summary>
     public long Applied { get; internal set; }
 

@@ -3,7 +3,7 @@ using Gache.Log.Files;
 using Gache.Log.Snapshots;
 using Gache.Primitives;
 using Gache.Raft;
-using Gache.Replication.Node;
+using Gache.Replication.Membership;
 using Gache.Replication.Proposals;
 using Gache.Replication.Transport;
 using Gache.Store;

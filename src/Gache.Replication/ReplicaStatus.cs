@@ -58,7 +58,7 @@ public sealed record ReplicaStatus
         ShardCommitIndex = 0, ShardCommitIndexSecondAgo = null, HasCaughtUp = false, IsLoading = false,
         Revision = 0, KeyCount = 0,
         StoreBytes = 0, MaxStoreBytes = maxStoreBytes, Checksum = default, ChecksumIndex = 0, QueuedRequests = 0,
-        Alarms = [why], MayServe = false, HasRoomForSlots = false,
+        Alarms = [new Alarm(AlarmCode.NoShard, why)], MayServe = false, HasRoomForSlots = false,
     };
 
     /// <summary>True if there is room for slots of other shards. A tenth of the memory, a tenth of the answers kept for repeats, and the disk's
@@ -158,6 +158,9 @@ public sealed record ReplicaStatus
     /// <summary>The number of keys in the store that have a time to live.</summary>
     public long ExpiringKeyCount { get; init; }
 
+    /// <summary>The sizes of the databases that have keys.</summary>
+    public IReadOnlyList<Store.Scans.DatabaseSize> Databases { get; init; } = [];
+
     /// <summary>The feature level of the shard, as far as this replica has applied its log. It says which commands may be used.</summary>
     public uint FeatureLevel { get; init; }
 
@@ -186,10 +189,13 @@ public sealed record ReplicaStatus
     public int WaitingRequests { get; init; }
 
     /// <summary>
-    /// The reasons why the node does not serve, and other problems that an operator should know. Each is one line. Empty if there are none.
+    /// The reasons why the node does not serve, and other problems that an operator should know. Empty if there are none.
     /// </summary>
-    public required IReadOnlyList<string> Alarms { get; init; }
+    public required IReadOnlyList<Alarm> Alarms { get; init; }
 
     /// <summary>False while the node may not answer any key request. <see cref="Alarms"/> says why.</summary>
     public required bool MayServe { get; init; }
+
+    /// <summary>Returns true if one of <see cref="Alarms"/> has this code.</summary>
+    public bool Has(AlarmCode code) => Alarms.Any(alarm => alarm.Code == code);
 }

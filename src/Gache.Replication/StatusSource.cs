@@ -10,6 +10,7 @@ using Gache.Replication.Snapshots;
 using Gache.Replication.Space;
 using Gache.Replication.Waiting;
 using Gache.Store;
+using Gache.Store.Scans;
 using Gache.Store.Slots;
 
 namespace Gache.Replication;
@@ -21,10 +22,16 @@ internal sealed class StatusSource(
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
 
+    private static readonly Alarm ChecksumsDiffer = new(
+        AlarmCode.ChecksumsDiffer,
+        "the replicas have different states, and no majority agrees on one. "
+        + "Compare /metrics of all nodes, and restore the data from the node with the right state");
+
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly HashSet<NodeId> connectedPeers = [];
     private (ulong Revision, long Keys, long ExpiringKeys, long Bytes, uint Level) figures;
+    private IReadOnlyList<DatabaseSize> databases = [];
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
 
     /// <summary>Records that a peer has connected.</summary>
@@ -39,6 +46,7 @@ internal sealed class StatusSource(
         if (!state.IsLoading) // otherwise the background thread owns the store
         {
             figures = (store.Revision, store.KeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
+            databases = store.DatabaseSizes();
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
         }
         else
@@ -75,6 +83,7 @@ internal sealed class StatusSource(
             Revision = figures.Revision,
             KeyCount = figures.Keys,
             ExpiringKeyCount = figures.ExpiringKeys,
+            Databases = databases,
             FeatureLevel = figures.Level,
             IsSilent = members.Own.IsMute || core.Conflict is not null,
             Conflict = members.Own.Conflict,
@@ -136,23 +145,38 @@ internal sealed class StatusSource(
         return new MemberStatus(member.Id, member.RaftAddress, member.ApiAddress, role, lag, isReachable) { IsMissing = isMissing, Fault = fault, FeatureLevel = members.Peers.LevelOf(member.Id) };
     }
 
-    private IEnumerable<string> DescribeAlarms()
+    private IEnumerable<Alarm> DescribeAlarms()
     {
-        foreach (string alarm in members.Own.Alarms.Concat(members.Lost.Alarms)) yield return alarm;
-        if (state.IsStopping) yield return "the node is stopping";
-        if (state.NoWrites is { } stopped) yield return stopped.Detail;
-        if (slow.Alarm is { } handedOver) yield return handedOver;
+        foreach (Alarm alarm in members.Own.Alarms.Concat(members.Lost.Alarms)) yield return alarm;
+        if (state.IsStopping) yield return new Alarm(AlarmCode.Stopping, "the node is stopping");
+        if (state.ReadOnlyBecause is { } readOnly) yield return readOnly;
+        if (slow.Alarm is { } handedOver) yield return new Alarm(AlarmCode.SlowLeader, handedOver);
         foreach (FollowerStatus follower in core.Followers)
         {
-            if (follower.SilentTicks < MissingTicks || core.Configuration.Find(follower.Node) is not { } member) continue;
-            yield return $"member {member.Id} at {member.ApiAddress} has not answered for over a minute{(core.Configuration.IsVoter(member.Id) ? ", but still counts for the majority" : "")}. "
-                + $"Start it again. If it is gone for good, type ./gache cluster remove {member.ApiAddress} --at {state.Identity.ApiAddress}";
+            if (follower.SilentTicks >= MissingTicks && core.Configuration.Find(follower.Node) is { } member) yield return Missing(member);
         }
 
-        foreach (string damage in files.Words) yield return damage;
-        if (space.IsLow) yield return Refusals.DiskFull.Detail;
-        if (comparison.IsUndecided) yield return "the replicas have different states, and no majority agrees on one. Compare /metrics of all nodes, and restore the data from the node with the right state";
-        if (figures.Bytes >= space.MemoryBoundBytes) yield return $"the store has reached its memory limit of {space.MemoryBoundBytes} bytes, so puts are refused. Delete keys, or raise --max-memory";
-        else if (figures.Bytes >= space.MemoryBoundBytes / 100 * 85) yield return $"the store uses {figures.Bytes} bytes, over 85 % of its limit of {space.MemoryBoundBytes}. At the limit, puts are refused";
+        foreach (Alarm damage in files.Alarms) yield return damage;
+        if (space.IsLow) yield return new Alarm(AlarmCode.DiskFull, Refusals.DiskFull.Detail);
+        if (comparison.IsUndecided) yield return ChecksumsDiffer;
+        if (DescribeMemory(figures.Bytes, space.MemoryBoundBytes) is { } memory) yield return memory;
+    }
+
+    private Alarm Missing(Member member) => new(
+        AlarmCode.MemberMissing,
+        $"member {member.Id} at {member.ApiAddress} has not answered for over a minute"
+        + (core.Configuration.IsVoter(member.Id) ? ", but still counts for the majority" : "")
+        + $". Start it again. If it is gone for good, type ./gache cluster remove {member.ApiAddress} --at {state.Identity.ApiAddress}");
+
+    private static Alarm? DescribeMemory(long usedBytes, long limitBytes)
+    {
+        if (usedBytes < limitBytes / 100 * 85) return null;
+        return usedBytes >= limitBytes
+            ? new Alarm(
+                AlarmCode.MemoryFull,
+                $"the store has reached its memory limit of {limitBytes} bytes, so puts are refused. Delete keys, or raise --max-memory")
+            : new Alarm(
+                AlarmCode.MemoryLow,
+                $"the store uses {usedBytes} bytes, over 85 % of its limit of {limitBytes}. At the limit, puts are refused");
     }
 }

@@ -3,6 +3,7 @@ using Gache.Log.Files;
 using Gache.Raft;
 using Gache.Replication.Transport;
 using Gache.Store;
+using Gache.Store.Time;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Replication;
@@ -54,7 +55,17 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
     public bool HasEnded => hasEnded;
 
     /// <summary>Why this replica takes no more writes. Null while it takes them.</summary>
-    public Refusal? NoWrites { get; set; }
+    public Alarm? ReadOnlyBecause { get; private set; }
+
+    /// <summary>The answer to writes while there is a <see cref="ReadOnlyBecause"/>.</summary>
+    public Refusal? NoWrites { get; private set; }
+
+    /// <summary>Makes this replica read-only for good, and returns <see cref="NoWrites"/>.</summary>
+    public Refusal BecomeReadOnly(Alarm why)
+    {
+        ReadOnlyBecause = why;
+        return NoWrites = new Refusal(RefusalCode.NotServing, why.Text);
+    }
 
     /// <summary>True if this replica leads its shard, as far as it knows.</summary>
     public bool IsLeader => Core.Role == Role.Leader;
@@ -67,6 +78,12 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
 
     /// <summary>The time in the store, as exactly as this replica knows it.</summary>
     public ulong StoreTime => IsLeader ? Clock.Now() : Clock.HeardMilliseconds;
+
+    /// <summary>The time in the store and the date, as exactly as this replica knows them.</summary>
+    public Moment Now => new(StoreTime, Clock.Date);
+
+    /// <summary>True if an entry of the present term is applied, and so all that earlier leaders left.</summary>
+    public bool IsTermApplied => AppliedIndex > 0 && Core.TermAt(AppliedIndex) == Core.Term;
 
     /// <summary>True if actions wait for the next tick.</summary>
     public bool IsAnythingDue => atNextTick.Count > 0;

@@ -19,6 +19,9 @@ internal sealed class StoreClock(TimeProvider time)
     /// <summary>The store time that this replica knows: the latest that was applied, or that the last leader reported.</summary>
     public ulong HeardMilliseconds => Math.Max(applied, told);
 
+    /// <summary>The date of this machine, in milliseconds since 1970.</summary>
+    public ulong Date => (ulong)Math.Max(1, time.GetUtcNow().ToUnixTimeMilliseconds());
+
     /// <summary>Records the time of an entry that was applied, or of a state that was loaded.</summary>
     public void Applied(ulong milliseconds) => applied = Math.Max(applied, milliseconds);
 

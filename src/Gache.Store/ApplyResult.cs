@@ -31,6 +31,12 @@ public enum ApplyStatus : byte
 
     /// <summary>Nothing changed: the values that the transaction reads are too large for one answer.</summary>
     AnswerTooLarge = 9,
+
+    /// <summary>Nothing changed: a key of the transaction belongs to another shard. <see cref="ApplyResult.Number"/> is its slot.</summary>
+    SlotElsewhere = 10,
+
+    /// <summary>Nothing changed: a key of the transaction is between two shards. <see cref="ApplyResult.Number"/> is its slot.</summary>
+    SlotMoving = 11,
 }
 
 /// <summary>The answer to an applied command. It is the same on every replica.</summary>
@@ -42,7 +48,7 @@ public enum ApplyStatus : byte
 /// <param name="Existed">True if the key existed before. For a failed transaction: true if an operation of its first branch failed.</param>
 /// <param name="Number">
 /// An addition: the sum. A failed transaction: the position of the operation that failed. A deleted range: the number of deleted keys. A Leave or Adopt command: the
-/// number of slots that changed.
+/// number of slots that changed. An addition without an Idempotency-Key that found no number: the <see cref="ValueKind"/> of the value.
 /// </param>
 /// <param name="Body">A transaction: its encoded <see cref="TxnAnswer"/>. A deleted range: the encoded position where it ended. Otherwise null.</param>
 public readonly record struct ApplyResult(ApplyStatus Status, ulong Revision, bool Existed, long Number = 0, byte[]? Body = null);

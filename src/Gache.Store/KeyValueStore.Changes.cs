@@ -1,4 +1,5 @@
 using Gache.Store.Changes;
+using Gache.Store.Items;
 using Gache.Store.Slots;
 
 namespace Gache.Store;
@@ -23,10 +24,11 @@ public sealed partial class KeyValueStore
         if (observers is null) ownership.Changed = null;
     }
 
-    private void Tell(KeyChangeKind kind, int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value = default)
+    private void Tell(
+        KeyChangeKind kind, int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value = default, CollectionSize? collection = null)
     {
         if (observers is null) return;
-        var change = new KeyChange(kind, slot, key, value, Revision);
+        var change = new KeyChange(kind, slot, key, value, Revision) { Collection = collection };
         foreach (IChangeObserver observer in observers) observer.KeyChanged(change);
     }
 

@@ -24,11 +24,19 @@ public sealed partial class KeyValueStore
         Invariant.Holds(WriteOptionsView.TryParse(view.Options, out WriteOptionsView options), $"entry {AppliedIndex} has options that cannot be read");
         if (TryAnswerRepeat(slot, options.Idempotency, out ApplyResult answer)) return answer;
         answer = WriteIf(slot, view, options);
-        if (options.Idempotency.IsEmpty) return answer;
+        if (options.Idempotency.IsEmpty) return answer.Status == ApplyStatus.NotANumber ? WithKindOf(slot, view.Key, answer) : answer;
         if (options.IsTry && answer.Status == ApplyStatus.ConditionFailed) return answer; // the command is tried again, so this is not its last answer
         Remember(slot, options.Idempotency, answer);
         return answer;
     }
+
+    /// <summary>
+    /// Adds the kind of the key's value to an answer. An answer that is kept for repeats must not have it: that is state (P5).
+    /// </summary>
+    private ApplyResult WithKindOf(int slot, ReadOnlySpan<byte> key, in ApplyResult answer) =>
+        table.Blocks.TryFind(slot, key, out BlockRecord record)
+            ? answer with { Number = (long)new ValueRef(record, ledger).Kind }
+            : answer;
 
     private ApplyResult WriteIf(int slot, in CommandView view, in WriteOptionsView options)
     {
@@ -72,6 +80,7 @@ public sealed partial class KeyValueStore
     private ApplyResult Write(int slot, in CommandView view, ulong newDue = 0)
     {
         bool existed;
+        DropItemsOf(slot, view.Key);
         if (view.Kind == CommandKind.Delete)
         {
             existed = table.Remove(slot, view.Key);

@@ -2,16 +2,21 @@ using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
+using Gache.Store.Items;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
 namespace Gache.Store;
 
-/// <summary>Commands and reads on many keys: pages of keys, and deletion by prefix.</summary>
+/// <summary>Commands and reads on many keys: pages of keys, counts, and deletion by prefix.</summary>
+/// <remarks>From feature level 3 on, a prefix matches reserved keys only if it is reserved itself.</remarks>
 public sealed partial class KeyValueStore
 {
+    private const int CountedItemsOfWork = 32; // of a packed value; they take as long as packing one
+
     /// <summary>
-    /// Reads the next page of keys, in at most about 2 ms. At a slot that this shard does not serve, the page ends or skips the slot, as the query says.
+    /// Reads the next page of keys, in about 2 ms, beside packing (<see cref="MaxPackingWork"/>).
+    /// At a slot that this shard does not serve, the page ends or skips the slot, as the query says.
     /// </summary>
     public ScanPage Scan(ScanQuery query)
     {
@@ -20,6 +25,7 @@ public sealed partial class KeyValueStore
         int bytes = 0;
         int slotsLeft = ScanQuery.MaxSlotsOfPage;
         int passedLeft = ScanQuery.MaxPassedKeys;
+        long lastWork = PackingWork + MaxPackingWork;
         int slot = query.From.Slot;
         ReadOnlyMemory<byte> after = query.From.After;
         SlotSet? passed = query.PassesForeign ? new SlotSet() : null;
@@ -37,7 +43,8 @@ public sealed partial class KeyValueStore
 
             var cursor = default(BlockCursor);
             ReadOnlyMemory<byte> last = after;
-            for (SeekNext(ref cursor, slot, query.Prefix.Span, after.Span); !cursor.IsAtEnd && cursor.Record.Key.StartsWith(query.Prefix.Span); cursor.MoveNext())
+            ReadOnlySpan<byte> prefix = query.Prefix.Span;
+            for (SeekNext(ref cursor, slot, prefix, after.Span); FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
             {
                 BlockRecord record = cursor.Record;
                 if (record.Expires && IsOver(slot, record))
@@ -47,17 +54,84 @@ public sealed partial class KeyValueStore
                     continue;
                 }
 
-                if (keys.Count == query.MaxKeys || (bytes >= query.MaxBytes && keys.Count > 0)) return Page(ScanEnd.Bound, last);
-                last = record.Key.ToArray();
-                ReadOnlyMemory<byte>? value = query.WithValues ? new ReadOnlyMemory<byte>(record.Value.ToArray()) : default(ReadOnlyMemory<byte>?);
-                keys.Add(new ScannedKey(last, record.Revision, value));
-                bytes += last.Length + (value?.Length ?? 0);
+                bool isFull = (bytes >= query.MaxBytes && keys.Count > 0) || PackingWork >= lastWork;
+                if (keys.Count == query.MaxKeys || isFull) return Page(ScanEnd.Bound, last);
+                keys.Add(Describe(slot, record, query));
+                last = keys[^1].Key;
+                bytes += last.Length + (keys[^1].Value?.Length ?? 0);
             }
         }
 
         return Page(ScanEnd.Complete, default);
 
         ScanPage Page(ScanEnd end, ReadOnlyMemory<byte> behind) => new(keys, end, new ScanPosition(slot, behind)) { Passed = passed };
+    }
+
+    /// <summary>Counts the keys of a database in the wanted slots that this shard serves.</summary>
+    /// <param name="query">The database and the slots.</param>
+    /// <param name="without">See <see cref="ScanQuery.Without"/>.</param>
+    public CountedKeys Count(CountQuery query, SlotSet? without = null)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        SlotSet counted = ownership.Served();
+        counted.Keep(query.Slots);
+        if (without is not null) counted.Keep(without.Complement());
+        long keys = 0;
+        foreach (int slot in counted.Slots) keys += KeyCountOf(slot, query.Database);
+        return new CountedKeys(keys, counted);
+    }
+
+    /// <summary>Returns the number of keys that a database has in a slot.</summary>
+    /// <param name="slot">0 to 16,383.</param>
+    /// <param name="database">0 to 15.</param>
+    public long KeyCountOf(int slot, int database) =>
+        database == 0 ? table.KeyCountOf(slot) - table.Reserved.KeysOf(ReservedCounts.All, slot) : table.Reserved.KeysOf(database, slot);
+
+    /// <summary>Returns the sizes of the databases that have keys, in the order of their numbers.</summary>
+    public IReadOnlyList<DatabaseSize> DatabaseSizes()
+    {
+        ReservedCounts reserved = table.Reserved;
+        var sizes = new List<DatabaseSize>(1);
+        if (KeyCount - reserved.KeysOf(ReservedCounts.All) is var keys and > 0)
+            sizes.Add(new DatabaseSize(0, keys, ExpiringKeyCount - reserved.ExpiringOf(ReservedCounts.All)));
+
+        for (int database = 1; database < Databases.Count; database++)
+        {
+            if (reserved.KeysOf(database) == 0) continue;
+            sizes.Add(new DatabaseSize(database, reserved.KeysOf(database), reserved.ExpiringOf(database)));
+        }
+
+        return sizes;
+    }
+
+    private ScannedKey Describe(int slot, BlockRecord record, ScanQuery query)
+    {
+        byte[]? value;
+        CollectionSize? size;
+        if (record.IsHead)
+        {
+            var head = CollectionHead.Parse(record.Value);
+            (value, size) = (query.WithValues ? Pack(slot, head, query.MaxPackedBytes) : null, head.Size);
+        }
+        else
+        {
+            var packed = new PackedValue(record.Value);
+            PackingWork += packed.CheckedItems / CountedItemsOfWork;
+            (value, size) = (query.WithValues ? record.Value.ToArray() : null, CollectionSize.Of(packed));
+        }
+
+        var key = new ScannedKey(record.Key.ToArray(), record.Revision, null) { Collection = size };
+        return value is null ? key : key with { Value = value };
+    }
+
+    /// <summary>Moves the cursor past the reserved keys that a prefix does not match. Returns true if it then is at a match.</summary>
+    private bool FindMatch(ref BlockCursor cursor, int slot, ReadOnlySpan<byte> prefix)
+    {
+        if (cursor.IsAtEnd) return false;
+        if (ReservedKeys.IsReserved(cursor.Record.Key) && FeatureLevel >= FeatureLevels.Third && !ReservedKeys.IsReserved(prefix))
+            cursor.SeekFrom(table.Blocks, slot, ReservedKeys.End);
+
+        return !cursor.IsAtEnd && cursor.Record.Key.StartsWith(prefix);
     }
 
     /// <summary>Moves the cursor to the first key of a slot that has the prefix and comes after <paramref name="after"/>.</summary>
@@ -97,7 +171,7 @@ public sealed partial class KeyValueStore
             while (true)
             {
                 SeekNext(ref cursor, slot, command.Prefix.Span, after[..afterLength]);
-                if (cursor.IsAtEnd || !cursor.Record.Key.StartsWith(command.Prefix.Span)) break;
+                if (!FindMatch(ref cursor, slot, command.Prefix.Span)) break;
                 if (left-- == 0)
                 {
                     if (table.Dues.Version != scheduledVersion) ScheduleChanged(slot);

@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store.Backups;
 using Gache.Store.Commands;
 using Gache.Store.Moves;
 using Gache.Store.Slots;
@@ -17,7 +18,6 @@ public sealed partial class KeyValueStore
     private readonly SlotOwnership ownership = new();
     private readonly SlotGrants grants = new();
     private SlotExport?[] exports = []; // of moves, by slot
-    private readonly List<SlotExport> copies = []; // of backups
     private int importing;
 
     /// <summary>A counter that rises with every change of a slot's state. Any thread may read it.</summary>
@@ -61,6 +61,14 @@ public sealed partial class KeyValueStore
     /// <summary>Returns the phase of a slot. Any thread may call this, but the answer is exact only for the thread that owns the store.</summary>
     /// <param name="slot">0 to 16,383.</param>
     public SlotPhase PhaseOf(int slot) => ownership.PhaseOf(slot);
+
+    /// <summary>Returns a number that changes whenever the shard gains or loses a slot. It is the same on every replica.</summary>
+    public ulong OwnershipVersion()
+    {
+        ulong sum = 0; // the part of each slot only rises
+        for (int slot = 0; slot < Slot.Count; slot++) sum = unchecked(sum + (2 * ownership[slot].Epoch) + (IsServed(slot) ? 1ul : 0));
+        return sum;
+    }
 
     /// <summary>Returns all slots that this shard serves.</summary>
     public SlotSet ServedSlots() => ownership.Served();
@@ -111,7 +119,11 @@ public sealed partial class KeyValueStore
     /// <param name="slot">The slot.</param>
     /// <param name="import">The state of the import. If it has changed since then, apply refuses the command.</param>
     public SlotCommand EndOfImport(int slot, in SlotState import) =>
-        new(CommandKind.TakeOver, slot, import.Epoch, import.Transfer.Peer, import.Transfer.Stream, Revision, SlotChecksum(slot), EstimateTime(slot));
+        new(CommandKind.TakeOver, slot, import.Epoch, import.Transfer.Peer, import.Transfer.Stream,
+            Revision, SlotChecksum(slot), EstimateTime(slot))
+        {
+            MayBeTorn = FeatureLevel >= FeatureLevels.Third,
+        };
 
     /// <summary>Starts to export a slot. The slot can change meanwhile. An earlier export of the slot fails.</summary>
     /// <returns>The export. Dispose it on the thread that owns the store.</returns>
@@ -122,43 +134,25 @@ public sealed partial class KeyValueStore
         return exports[slot] = new SlotExport(this, table, slot);
     }
 
-    /// <summary>Starts to copy a slot for a backup. Unlike <see cref="BeginExport"/>, this disturbs no move of the slot and no other copy.</summary>
-    /// <returns>The copy. Dispose it on the thread that owns the store.</returns>
-    public SlotExport BeginCopy(int slot)
-    {
-        var copy = new SlotExport(this, table, slot);
-        copies.Add(copy);
-        return copy;
-    }
+    /// <summary>Starts to copy slots for a backup, as they are now.</summary>
+    internal SlotsCapture BeginCapture(IEnumerable<CopiedSlots> slots, long maxKeptBytes) => new(slots, table, ledger, maxKeptBytes);
 
     internal void End(SlotExport export)
     {
         export.Fail();
-        copies.Remove(export);
         if (exports.Length > 0 && exports[export.SlotNumber] == export) exports[export.SlotNumber] = null;
     }
 
     private void FailExports()
     {
         foreach (SlotExport? export in exports) export?.Fail();
-        foreach (SlotExport copy in copies) copy.Fail();
         exports = [];
-        copies.Clear();
     }
 
-    /// <summary>Tells the exports and copies of a slot that one of its records has changed.</summary>
+    /// <summary>Tells the export of a slot that one of its records has changed.</summary>
     private void NoteChange(int tree, ReadOnlySpan<byte> key)
     {
         if (exports.Length > 0) exports[tree % Slot.Count]?.Changed(tree, key);
-        if (copies.Count > 0) NoteInCopies(tree, key);
-    }
-
-    private void NoteInCopies(int tree, ReadOnlySpan<byte> key)
-    {
-        foreach (SlotExport copy in copies)
-        {
-            if (copy.SlotNumber == tree % Slot.Count) copy.Changed(tree, key);
-        }
     }
 
     /// <summary>Applies a command on slots.</summary>
@@ -205,6 +199,7 @@ public sealed partial class KeyValueStore
         {
             // Commands at the source of a move.
             case CommandKind.Hand when now.Phase == SlotPhase.Leaving && now.Epoch == command.Epoch && now.Transfer.Peer == command.Peer:
+                ExpireDatedKeys(command.Slot, int.MaxValue); // the target does not know that their date has passed, and would show them
                 ownership[command.Slot] = new SlotState(SlotPhase.Handed, command.Epoch + 1, now.Transfer);
                 if (HasTimes(command.Slot)) clocks.Stop(command.Slot, time.Applied);
                 return true;
@@ -227,6 +222,7 @@ public sealed partial class KeyValueStore
                 // The revisions of a key must also rise across a move.
                 Revision = Math.Max(Revision, command.Number);
                 importing--;
+                if (command.MayBeTorn) RemoveTornCollections(command.Slot);
                 ownership[command.Slot] = new SlotState(SlotPhase.Owned, command.Epoch, default);
                 if (HasTimes(command.Slot)) clocks.Start(command.Slot, command.SlotTime, time.Applied);
                 return true;
@@ -248,7 +244,7 @@ public sealed partial class KeyValueStore
 
     private bool Found(SlotsCommand command)
     {
-        if (!grants.IsUntold || KeyCount > 0 || IdempotencyCount > 0) return false;
+        if (!grants.IsUntold || KeyCount > 0 || IdempotencyCount > 0 || sweeping.Count > 0) return false;
         ownership.Found(command.Slots);
         grants.Found(command.Slots, command.IsFounding);
         return true;
@@ -291,9 +287,9 @@ public sealed partial class KeyValueStore
 
         while (!records.IsEmpty && MovedRecords.TryTake(ref records, command.Slot, out MovedRecord record))
         {
-            int tree = record.IsIdempotency ? Trees.IdempotencyOf(command.Slot) : command.Slot;
-            if (record.IsRemoved) table.Remove(tree, record.Key);
-            else table.Set(tree, record.Key, record.Revision, record.Value, record.Due);
+            if (Planted.Is(PlantedFault.ImportDropsItems) && Trees.IsOfKeys(record.Tree)) DropItemsOf(command.Slot, record.Key);
+            if (record.IsRemoved) table.Remove(record.Tree, record.Key);
+            else table.Set(record.Tree, record.Key, record.Revision, record.Value, record.Due, record.IsHead);
             // A record's revision must never exceed the shard's counter: a snapshot restore checks this.
             Revision = Math.Max(Revision, record.Revision);
         }
@@ -380,7 +376,7 @@ public sealed partial class KeyValueStore
 
     private ReadOnlyMemory<byte> EncodeSlots()
     {
-        if (ownership.Checksum == 0 && grants.IsUntold) return default;
+        if (ownership.Checksum == 0 && grants.IsUntold && clocks.AreUntouched) return default;
         var writer = new ByteWriter(4_096);
         grants.WriteTo(writer);
         ownership.WriteTo(writer);
@@ -408,5 +404,7 @@ public sealed partial class KeyValueStore
         importing = 0;
         clocks.Reset();
         due.Clear();
+        dates.Clear();
+        sweeping.Clear();
     }
 }

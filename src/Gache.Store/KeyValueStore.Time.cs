@@ -17,10 +17,39 @@ public sealed partial class KeyValueStore
 
     private readonly SlotClocks clocks = new();
     private readonly DueSlots due = new();
+    private readonly DueSlots dates = new(); // by their first date, while that has not passed
     private long scheduledVersion; // the version of the expiry times at the last scheduling
 
     /// <summary>The store time at which the next record expires, in milliseconds, or <see cref="ulong.MaxValue"/> if none does.</summary>
-    public ulong NextDueMilliseconds => due.NextAt;
+    /// <remarks>The items of a removed collection are due at once.</remarks>
+    public ulong NextDueMilliseconds => sweeping.Count > 0 ? 0 : due.NextAt;
+
+    /// <summary>True if records wait for their deletion, so that a leader should propose the next time entry at once.</summary>
+    /// <remarks>Removed collections are not hurried beside a snapshot or a backup. It would have to keep each deleted item.</remarks>
+    public bool IsBehind => due.NextAt <= time.Applied || (sweeping.Count > 0 && table.Capture is null && table.Backups.Length == 0);
+
+    /// <summary>
+    /// The next date at which a key expires, in milliseconds since 1970, or <see cref="ulong.MaxValue"/> if there is none.
+    /// </summary>
+    public ulong NextDate => dates.NextAt;
+
+    /// <summary>True if a key expires at a date.</summary>
+    public bool HasDates => table.Dues.DatedCount > 0;
+
+    /// <summary>
+    /// Keys that expire up to this date are gone. It is forgotten when they are deleted, so a wrong clock does no lasting harm.
+    /// </summary>
+    internal ulong PassedDate => due.NextAt <= time.Applied ? clocks.PassedDate : 0;
+
+    /// <summary>Returns the milliseconds until an expiry time, or 0 if it has come.</summary>
+    internal ulong Remaining(int slot, ulong dueAt, Moment now)
+    {
+        ulong present = Dates.Is(dueAt) ? Dates.Encode(now.Date) : SlotTime(slot, now);
+        return dueAt > present ? dueAt - present : 0;
+    }
+
+    /// <summary>Returns a slot's time at a moment, in milliseconds.</summary>
+    internal ulong SlotTime(int slot, Moment now) => clocks.TimeOf(slot, Math.Max(now.StoreTime, time.Applied));
 
     /// <summary>Returns a slot's time after the applied entries, in milliseconds. Once the slot is handed over, its time stands still.</summary>
     /// <param name="slot">0 to 16,383.</param>
@@ -40,6 +69,7 @@ public sealed partial class KeyValueStore
     /// <summary>Deletes expired records, the earliest first. The next entry continues with those that are left; readers do not see them any more.</summary>
     private void DeleteWhatIsOver(int most)
     {
+        if (sweeping.Count > 0) Sweep(most); // with a limit of its own, so that a huge collection delays no expiry
         while (most > 0 && due.NextAt <= time.Applied)
         {
             int slot = due.NextSlot;
@@ -54,14 +84,28 @@ public sealed partial class KeyValueStore
     /// </summary>
     private void Schedule(int slot)
     {
-        ulong? next = null;
-        if (ownership.IsServed(slot) && !clocks.StandsStill(slot))
+        ulong? next = null, date = null;
+        bool mayDelete = ownership.IsServed(slot) && !clocks.StandsStill(slot);
+        if (mayDelete && TryFindDropped(slot, out _)) sweeping.Add(slot);
+        else if (sweeping.Count > 0) sweeping.Remove(slot);
+        if (mayDelete)
         {
             if (TryFirstWindow(Trees.IdempotencyOf(slot), out uint window)) next = IdempotencyRecord.EndOf(window);
             if (table.Dues.FirstDueOf(slot) is { } first && (next is null || first < next)) next = first;
+            if (table.Dues.FirstDueOf(slot, isDated: true) is { } dated) date = Dates.Decode(dated);
         }
 
-        due.Set(slot, next is { } at ? clocks.ShardTimeOf(slot, at) : null);
+        bool hasPassed = date <= clocks.PassedDate;
+        due.Set(slot, hasPassed ? 0 : next is { } at ? clocks.ShardTimeOf(slot, at) : null);
+        if (date is not null || dates.NextAt != ulong.MaxValue) dates.Set(slot, hasPassed ? null : date);
+    }
+
+    /// <summary>Ends all keys that expire up to a date, at once. They are deleted in slices, like all expired keys.</summary>
+    private void PassDate(ulong date)
+    {
+        if (clocks.PassedDate == 0 && dates.NextAt > date) return;
+        clocks.PassedDate = Math.Max(clocks.PassedDate, date);
+        while (dates.NextAt <= date) Schedule(dates.NextSlot);
     }
 
     private void ScheduleChanged(int slot)
@@ -70,8 +114,9 @@ public sealed partial class KeyValueStore
         Schedule(slot);
     }
 
-    private bool IsOver(int slot, BlockRecord record) =>
-        record.Due <= SlotTime(slot) + (Planted.Is(PlantedFault.ExpiredEarly) ? PlantedEarly : 0);
+    private bool IsOver(int slot, BlockRecord record) => Dates.Is(record.Due)
+        ? Dates.Decode(record.Due) <= clocks.PassedDate
+        : record.Due <= SlotTime(slot) + (Planted.Is(PlantedFault.ExpiredEarly) ? PlantedEarly : 0);
 
     /// <summary>Deletes an expired key before a command sees it. The result is then the same as if the key had been deleted in time.</summary>
     private void ExpireIfOver(int slot, ReadOnlySpan<byte> key)
@@ -84,13 +129,28 @@ public sealed partial class KeyValueStore
         ulong now = SlotTime(slot);
         int expired = 0;
         Span<byte> key = stackalloc byte[StoreLimits.MaxKeyBytes];
-        for (; expired < most && table.Dues.TryFirst(slot, out ulong at, key, out int length) && at <= now; expired++) Expire(slot, key[..length]);
+        for (; expired < most && table.Dues.TryFirst(slot, isDated: false, out ulong at, key, out int length) && at <= now; expired++)
+            Expire(slot, key[..length]);
+
+        return expired + ExpireDatedKeys(slot, most - expired);
+    }
+
+    private int ExpireDatedKeys(int slot, int most)
+    {
+        if (clocks.PassedDate == 0) return 0;
+        ulong now = Dates.Encode(clocks.PassedDate);
+        int expired = 0;
+        Span<byte> key = stackalloc byte[StoreLimits.MaxKeyBytes];
+        for (; expired < most && table.Dues.TryFirst(slot, isDated: true, out ulong at, key, out int length) && at <= now; expired++)
+            Expire(slot, key[..length]);
+
         return expired;
     }
 
     /// <summary>Removes an expired key. Like any removal, this takes a revision of its own.</summary>
     private void Expire(int slot, ReadOnlySpan<byte> key)
     {
+        DropItemsOf(slot, key);
         table.Remove(slot, key);
         Revision++;
         NoteChange(slot, key);
@@ -102,6 +162,8 @@ public sealed partial class KeyValueStore
     private void ScheduleAll()
     {
         due.Clear();
+        dates.Clear();
+        sweeping.Clear();
         for (int slot = 0; slot < Slot.Count; slot++) Schedule(slot);
     }
 

@@ -1,11 +1,13 @@
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
+using Gache.Store.Items;
+using Gache.Store.Slots;
 using Gache.Store.Transactions;
 
 namespace Gache.Store;
 
-/// <summary>Transactions: compare and change keys of one slot at one index.</summary>
+/// <summary>Transactions: compare and change keys of this shard at one index.</summary>
 public sealed partial class KeyValueStore
 {
     private const int TxnResultBytes = 1 + sizeof(ulong) + sizeof(ulong); // the result of one operation, without a value
@@ -14,38 +16,65 @@ public sealed partial class KeyValueStore
     {
         Invariant.Holds(TxnView.TryParse(view.Value, out TxnView txn), $"entry {AppliedIndex} is no transaction");
         if (!ownership.IsServed(txn.Slot)) return new ApplyResult(ApplyStatus.NotServed, Revision, false);
+        ApplyResult? unserved = txn.SpansSlots ? FindUnservedSlot(txn) : null;
+
         // A repeat must also remove expired keys. Earlier versions do so, and replicas of all versions must apply an entry alike.
-        if (due.NextAt <= time.Applied) ExpireKeysOf(txn);
-        bool isRepeat = TryAnswerRepeat(txn.Slot, txn.Mark, out ApplyResult answer);
+        if (unserved is null && due.NextAt <= time.Applied) ExpireKeysOf(txn);
+        bool isRepeat = TryAnswerRepeat(txn.Slot, txn.Mark, out ApplyResult answer); // also if the other slots have moved away since
         if (!isRepeat)
         {
+            if (unserved is { } refused) return refused; // not kept for repeats, because the slot may arrive
             answer = CompareAndCarryOut(txn);
             if (!txn.Mark.IsEmpty) Remember(txn.Slot, txn.Mark, answer);
         }
 
-        if (table.Dues.Version != scheduledVersion && !(isRepeat && Planted.Is(PlantedFault.RepeatNotScheduled))) ScheduleChanged(txn.Slot);
+        if (table.Dues.Version != scheduledVersion && !(isRepeat && Planted.Is(PlantedFault.RepeatNotScheduled))) ScheduleSlotsOf(txn);
         return answer;
+    }
+
+    /// <summary>Returns the refusal for a slot of the transaction that this shard does not serve, or null if it serves all.</summary>
+    private ApplyResult? FindUnservedSlot(in TxnView txn)
+    {
+        ApplyResult? moving = null;
+        foreach (int slot in txn.AllSlots)
+        {
+            if (ownership.IsServed(slot)) continue;
+            bool isMoving = ownership.PhaseOf(slot) is SlotPhase.Handed or SlotPhase.Importing;
+            if (!isMoving) return new ApplyResult(ApplyStatus.SlotElsewhere, 0, false, slot);
+            moving ??= new ApplyResult(ApplyStatus.SlotMoving, 0, false, slot);
+        }
+
+        return moving;
+    }
+
+    private void ScheduleSlotsOf(in TxnView txn)
+    {
+        ScheduleChanged(txn.Slot);
+        if (!txn.SpansSlots) return;
+        foreach (int slot in txn.AllSlots) Schedule(slot);
     }
 
     private ApplyResult CompareAndCarryOut(in TxnView txn)
     {
         bool succeeded = Holds(txn);
         TxnOperationAt[] branch = succeeded ? txn.Then : txn.Else;
-        return Foresee(txn, branch) is { } failed ? failed with { Existed = succeeded } : CarryOut(txn, branch, succeeded);
+        return Foresee(txn, branch, out byte[]?[]? packed) is { } failed
+            ? failed with { Existed = succeeded }
+            : CarryOut(txn, branch, succeeded, packed);
     }
 
     private void ExpireKeysOf(in TxnView txn)
     {
-        foreach (TxnCompareAt one in txn.Compare) ExpireIfOver(txn.Slot, txn.KeyOf(one));
-        foreach (TxnOperationAt one in txn.Then) ExpireIfOver(txn.Slot, txn.KeyOf(one));
-        foreach (TxnOperationAt one in txn.Else) ExpireIfOver(txn.Slot, txn.KeyOf(one));
+        foreach (TxnCompareAt one in txn.Compare) ExpireIfOver(one.Slot, txn.KeyOf(one));
+        foreach (TxnOperationAt one in txn.Then) ExpireIfOver(one.Slot, txn.KeyOf(one));
+        foreach (TxnOperationAt one in txn.Else) ExpireIfOver(one.Slot, txn.KeyOf(one));
     }
 
     private bool Holds(in TxnView txn)
     {
         foreach (TxnCompareAt one in txn.Compare)
         {
-            bool exists = table.Blocks.TryFind(txn.Slot, txn.KeyOf(one), out BlockRecord present);
+            bool exists = table.Blocks.TryFind(one.Slot, txn.KeyOf(one), out BlockRecord present);
             bool holds = one.Asks switch
             {
                 TxnComparison.Exists => exists,
@@ -59,16 +88,22 @@ public sealed partial class KeyValueStore
     }
 
     /// <summary>Checks, before anything changes, whether an operation would fail. If one does, none is carried out.</summary>
+    /// <param name="txn">The transaction.</param>
+    /// <param name="branch">Its operations.</param>
+    /// <param name="packed">For each operation that reads a large hash or list, its packed bytes. Null if there is none.</param>
     /// <returns>The failure, with the position of the operation in <see cref="ApplyResult.Number"/>, or null if all operations can be done.</returns>
-    private ApplyResult? Foresee(in TxnView txn, TxnOperationAt[] branch)
+    private ApplyResult? Foresee(in TxnView txn, TxnOperationAt[] branch, out byte[]?[]? packed)
     {
+        packed = null;
         Span<long> sums = stackalloc long[branch.Length];
         long answerBytes = 0;
         for (int i = 0; i < branch.Length; i++)
         {
             ref readonly TxnOperationAt one = ref branch[i];
             answerBytes += TxnResultBytes;
-            if (one.Kind == TxnOperationKind.Get) answerBytes += sizeof(uint) + LengthBefore(txn, branch, i, sums);
+            if (one.Kind == TxnOperationKind.Get)
+                answerBytes += sizeof(uint) + LengthBefore(txn, branch, i, sums, TxnCommand.MaxAnswerBytes - answerBytes, ref packed);
+
             if (answerBytes > TxnCommand.MaxAnswerBytes) return new ApplyResult(ApplyStatus.AnswerTooLarge, 0, false, i);
             if (one.Kind != TxnOperationKind.Add) continue;
 
@@ -92,20 +127,32 @@ public sealed partial class KeyValueStore
         return -1;
     }
 
+    private bool TryFind(in TxnView txn, in TxnOperationAt one, out BlockRecord present) =>
+        table.Blocks.TryFind(one.Slot, txn.KeyOf(one), out present);
+
     private bool NumberBefore(in TxnView txn, TxnOperationAt[] branch, int i, ReadOnlySpan<long> sums, out long number)
     {
         number = 0;
         int before = ChangeBefore(txn, branch, i);
-        if (before < 0) return !table.Blocks.TryFind(txn.Slot, txn.KeyOf(branch[i]), out BlockRecord present) || DecimalText.TryParse(present.Value, out number);
+        if (before < 0) return !TryFind(txn, branch[i], out BlockRecord present) || DecimalText.TryParse(present.Value, out number);
         if (branch[before].Kind == TxnOperationKind.Set) return DecimalText.TryParse(txn.ValueOf(branch[before]), out number);
         if (branch[before].Kind == TxnOperationKind.Add) number = sums[before];
         return true;
     }
 
-    private int LengthBefore(in TxnView txn, TxnOperationAt[] branch, int i, ReadOnlySpan<long> sums)
+    private int LengthBefore(in TxnView txn, TxnOperationAt[] branch, int i, ReadOnlySpan<long> sums, long free, ref byte[]?[]? packed)
     {
         int before = ChangeBefore(txn, branch, i);
-        if (before < 0) return table.Blocks.TryFind(txn.Slot, txn.KeyOf(branch[i]), out BlockRecord present) ? present.Value.Length : 0;
+        if (before < 0)
+        {
+            if (!TryFind(txn, branch[i], out BlockRecord present)) return 0;
+            if (!present.IsHead) return present.Value.Length;
+            var head = CollectionHead.Parse(present.Value);
+            if (!head.Size.HasPackedForm) return CollectionSize.Bytes;
+            byte[]? bytes = (packed ??= new byte[branch.Length][])[i] = Pack(branch[i].Slot, head, (int)free);
+            return CollectionSize.Bytes + (bytes?.Length ?? TxnCommand.MaxAnswerBytes);
+        }
+
         return branch[before].Kind switch
         {
             TxnOperationKind.Set => branch[before].ValueLength,
@@ -114,20 +161,27 @@ public sealed partial class KeyValueStore
         };
     }
 
-    private ApplyResult CarryOut(in TxnView txn, TxnOperationAt[] branch, bool succeeded)
+    private ApplyResult CarryOut(in TxnView txn, TxnOperationAt[] branch, bool succeeded, byte[]?[]? packed)
     {
         var answer = new ByteWriter(2 + branch.Length * TxnResultBytes);
         TxnAnswer.WriteHead(answer, succeeded, branch.Length);
-        for (int i = 0; i < branch.Length; i++) CarryOut(txn, branch[i], answer, isLeftOut: i > 0 && Planted.Is(PlantedFault.TransactionHalfDone));
+        for (int i = 0; i < branch.Length; i++)
+            CarryOut(txn, branch[i], packed?[i], answer, isLeftOut: i > 0 && Planted.Is(PlantedFault.TransactionHalfDone));
 
         return new ApplyResult(ApplyStatus.Done, Revision, false, 0, answer.Written.ToArray());
     }
 
-    private void CarryOut(in TxnView txn, in TxnOperationAt one, ByteWriter answer, bool isLeftOut)
+    private void CarryOut(in TxnView txn, in TxnOperationAt one, byte[]? packed, ByteWriter answer, bool isLeftOut)
     {
-        int slot = txn.Slot;
+        int slot = one.Slot;
         ReadOnlySpan<byte> key = txn.KeyOf(one);
         bool exists = table.Blocks.TryFind(slot, key, out BlockRecord present);
+        if (one.Kind == TxnOperationKind.Get && exists && present.IsHead)
+        {
+            TxnAnswer.WriteCollection(answer, present.Revision, packed, CollectionHead.Parse(present.Value).Size);
+            return;
+        }
+
         if (one.Kind == TxnOperationKind.Get)
         {
             TxnAnswer.Write(answer, one.Kind, exists, exists ? present.Revision : 0);

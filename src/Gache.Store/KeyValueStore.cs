@@ -43,13 +43,17 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>The number of keys.</summary>
     public long KeyCount => table.KeyCount;
 
+    /// <summary>A counter that rises with every change of a record, and with packing. It measures the work of apply.</summary>
+    public long RecordChanges => table.Version + (PackingWork / 2);
+
     /// <summary>The number of keys that have a time to live.</summary>
     public long ExpiringKeyCount => table.Dues.KeyCount;
 
     /// <summary>
     /// The memory that the store uses, in bytes: blocks, large values (also those that only a reader still pins), the old records that a snapshot keeps, and tables.
     /// </summary>
-    public long Bytes => SlotTable.EmptyBytes + table.Blocks.UsedBytes + table.Dues.UsedBytes + ledger.ValueBytes + (table.Capture?.PreimageBlockBytes ?? 0);
+    public long Bytes =>
+        SlotTable.EmptyBytes + table.Blocks.UsedBytes + table.Dues.UsedBytes + ledger.ValueBytes + table.PreimageBlockBytes;
 
     /// <summary>The part of <see cref="Bytes"/> that keys, values and stored answers use. A snapshot of them is about as long.</summary>
     public long ContentBytes => table.Blocks.UsedBytes + ledger.ValueBytes;
@@ -63,7 +67,7 @@ public sealed partial class KeyValueStore : IDisposable
             BinaryPrimitives.WriteUInt128LittleEndian(state, table.Checksum);
             BinaryPrimitives.WriteUInt64LittleEndian(state[16..], Revision);
             BinaryPrimitives.WriteUInt32LittleEndian(state[24..], FeatureLevel);
-            bool isUntold = ownership.Checksum == 0 && grants.IsUntold;
+            bool isUntold = ownership.Checksum == 0 && grants.IsUntold && clocks.AreUntouched;
             if (isUntold) return XxHash128.HashToUInt128(state[..28]);
             BinaryPrimitives.WriteUInt128LittleEndian(state[28..], ownership.Checksum);
             BinaryPrimitives.WriteUInt128LittleEndian(state[44..], grants.Checksum);
@@ -76,7 +80,7 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>The native memory that is allocated and not yet freed, in bytes.</summary>
     internal long NativeBytes => ledger.SlabBytes + ledger.Values.Bytes;
 
-    /// <summary>Returns the sum of the checksums of a slot's records: its keys and the answers that are kept for repeats.</summary>
+    /// <summary>Returns the sum of the checksums of a slot's records: keys, items and the answers that are kept for repeats.</summary>
     /// <param name="slot">0 to 16,383.</param>
     public UInt128 SlotChecksum(int slot) => table.ChecksumOf(slot);
 
@@ -84,7 +88,7 @@ public sealed partial class KeyValueStore : IDisposable
     /// <param name="slot">0 to 16,383.</param>
     public long KeyCountOf(int slot) => table.KeyCountOf(slot);
 
-    /// <summary>Returns the number of records in a slot: its keys and the answers that are kept for repeats.</summary>
+    /// <summary>Returns the number of records in a slot: keys, items and the answers that are kept for repeats.</summary>
     /// <param name="slot">0 to 16,383.</param>
     public long RecordCountOf(int slot) => table.RecordCountOf(slot);
 
@@ -97,8 +101,10 @@ public sealed partial class KeyValueStore : IDisposable
         MoveTo(index);
         Invariant.Holds(Command.TryParse(command, out CommandView view), $"entry {index} of {command.Length} bytes is not a command");
         if (ledger.Values.IsFragmented) ledger.Values.Compact(table); // first, while no code holds the address of a value
+        if (clocks.PassedDate != 0) clocks.PassedDate = PassedDate;
         time.Apply(view.StoreTimeMilliseconds);
-        if (due.NextAt <= time.Applied) DeleteWhatIsOver(view.Kind == CommandKind.Time ? DeletedByATime : DeletedBesideACommand);
+        if (view.Kind == CommandKind.Effects) return ApplyEffects(view);
+        DeleteWhatIsOver(view.Kind == CommandKind.Time ? DeletedByATime : DeletedBesideACommand);
 
         if (view.Kind.IsOfSlots()) return ApplySlots(view, out int taken) ? new ApplyResult(ApplyStatus.Done, Revision, false, taken) : new ApplyResult(ApplyStatus.Outdated, Revision, false);
         return view.Kind switch
@@ -134,7 +140,7 @@ public sealed partial class KeyValueStore : IDisposable
     /// <param name="value">Valid until the store's next change.</param>
     public bool TryGet(int slot, ReadOnlySpan<byte> key, out ValueRef value)
     {
-        bool isFound = table.Blocks.TryFind(slot, key, out BlockRecord record) && !(record.Expires && IsOver(slot, record));
+        bool isFound = TryFind(slot, key, out BlockRecord record);
         value = isFound ? new ValueRef(record, ledger) : default;
         return isFound;
     }
@@ -142,12 +148,8 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>Returns the time that is left until a key expires, in milliseconds, or 0 if it has expired.</summary>
     /// <param name="slot">The key's slot.</param>
     /// <param name="value">The value that <see cref="TryGet(int, ReadOnlySpan{byte}, out ValueRef)"/> found. Its key must expire.</param>
-    /// <param name="nowMilliseconds">The shard's store time, in milliseconds.</param>
-    public ulong RemainingMilliseconds(int slot, in ValueRef value, ulong nowMilliseconds)
-    {
-        ulong now = clocks.TimeOf(slot, Math.Max(nowMilliseconds, time.Applied));
-        return value.Due > now ? value.Due - now : 0;
-    }
+    /// <param name="now">The present.</param>
+    public ulong RemainingMilliseconds(int slot, in ValueRef value, Moment now) => Remaining(slot, value.Due, now);
 
     /// <summary>Takes over the store time that a leader sent in a heartbeat. This time never goes back and changes no replicated state.</summary>
     public void RaiseTime(ulong milliseconds) => time.Hear(milliseconds);
@@ -221,6 +223,10 @@ public sealed partial class KeyValueStore : IDisposable
 
     /// <summary>Frees all memory, except large values that readers still pin.</summary>
     public void Dispose() => Clear();
+
+    /// <summary>Finds the record of a key that has not expired.</summary>
+    internal bool TryFind(int slot, ReadOnlySpan<byte> key, out BlockRecord record) =>
+        table.Blocks.TryFind(slot, key, out record) && !(record.Expires && IsOver(slot, record));
 
     private void MoveTo(ulong index)
     {

@@ -6,8 +6,17 @@ public static class ReservedKeys
     /// <summary>The beginning of all of them.</summary>
     public static ReadOnlySpan<byte> Prefix => "\0gache/"u8;
 
+    /// <summary>The first key that sorts after all of them.</summary>
+    public static ReadOnlySpan<byte> End => "\0gache0"u8;
+
     /// <summary>The key that holds who may do what.</summary>
     public static ReadOnlySpan<byte> Access => "\0gache/access"u8;
+
+    /// <summary>The beginning of the keys of stored scripts. They share one slot.</summary>
+    public static ReadOnlySpan<byte> Scripts => "\0gache/{scripts}/"u8;
+
+    /// <summary>Stands before the topic of a message, where a change has its key. The store keeps no record for a message.</summary>
+    public static ReadOnlySpan<byte> Messages => "\0gache/@"u8;
 
     /// <summary>A command on <see cref="Access"/> up to this size is accepted even when memory or disk space is short.</summary>
     public const int MaxFreeBytes = 513 * 1024;

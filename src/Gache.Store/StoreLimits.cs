@@ -6,6 +6,9 @@ public static class StoreLimits
     /// <summary>The longest key, in bytes. A key has at least one byte.</summary>
     public const int MaxKeyBytes = 2_048;
 
+    /// <summary>The longest topic of a message, in bytes: its kind, and a channel of 2,000 bytes.</summary>
+    public const int MaxTopicBytes = 2_001;
+
     /// <summary>The largest value, in bytes; <c>--max-value</c> may only lower it.</summary>
     public const int MaxValueBytes = 8 * 1024 * 1024;
 }

@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Store.Blocks;
+using Gache.Store.Items;
 using Gache.Store.Memory;
 
 namespace Gache.Store;
@@ -9,6 +10,7 @@ public readonly ref struct ValueRef
 {
     private readonly nint large;
     private readonly NativeLedger ledger;
+    private readonly ReadOnlySpan<byte> stored;
 
     internal ValueRef(BlockRecord record, NativeLedger ledger)
     {
@@ -16,13 +18,14 @@ public readonly ref struct ValueRef
         Revision = record.Revision;
         if (record.Flags == 0)
         {
-            Bytes = record.PlainValue;
+            stored = record.PlainValue;
             return;
         }
 
-        large = record.IsLarge ? record.Large.Address : 0;
+        IsHead = record.IsHead;
+        large = record.IsLarge && !IsHead ? record.Large.Address : 0;
         Due = record.Due;
-        Bytes = record.Value;
+        stored = record.Value;
     }
 
     /// <summary>The revision of the key's last change.</summary>
@@ -34,8 +37,17 @@ public readonly ref struct ValueRef
     /// <summary>The time at which the key expires, in its slot's time, or 0 if it never does.</summary>
     internal ulong Due { get; }
 
-    /// <summary>The value's bytes: 0 to 8 MiB.</summary>
-    public ReadOnlySpan<byte> Bytes { get; }
+    /// <summary>The value's bytes: 0 to 8 MiB. They are empty for a collection.</summary>
+    public ReadOnlySpan<byte> Bytes => IsHead ? default : stored;
+
+    /// <summary>True if the key holds a collection whose items are records of their own.</summary>
+    public bool IsHead { get; }
+
+    /// <summary>The head of the key's collection; null if it has an ordinary value.</summary>
+    public CollectionHead? Head => IsHead ? CollectionHead.Parse(stored) : null;
+
+    /// <summary>The type of the value. For a <see cref="PackedValue"/> this passes all its items.</summary>
+    public ValueKind Kind => Head?.Kind ?? new PackedValue(stored).Kind;
 
     /// <summary>True if key and value together are longer than 2 KiB. The value then has memory of its own and can be pinned instead of copied.</summary>
     public bool IsLarge => large != 0;

@@ -91,6 +91,18 @@ public sealed class HarnessTests
         Assert.Empty(own.Intersect(others));
     }
 
+    /// <summary>Nobody listens on the ports of a node that is down, and a long test outlasts many short ones.</summary>
+    [Fact]
+    public async Task A_port_of_a_running_test_is_not_given_again()
+    {
+        int kept = Ports.Free();
+        Task<int[]> others;
+        using (ExecutionContext.SuppressFlow()) // these calls belong to no test, so they keep no port
+            others = Task.Run(() => Enumerable.Range(0, 1_000).Select(_ => Ports.Free()).ToArray());
+
+        Assert.DoesNotContain(kept, await others);
+    }
+
     [Fact]
     public void The_programs_are_those_that_a_user_gets() =>
         Assert.All([ServerBinary.Path, ServerBinary.Tool, ServerBinary.Bench], program => Assert.True(File.Exists(program), program));

@@ -1,6 +1,6 @@
-using Gache.Log.Files;
 using Gache.Primitives;
 using Gache.Raft.Log;
+using Gache.Simulation.Files;
 using Xunit;
 
 namespace Gache.Log.Tests;

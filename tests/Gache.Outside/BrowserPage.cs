@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.WebSockets;
 using System.Text.Json;
+using Deque.AxeCore.Commons;
 using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside;
@@ -105,11 +106,22 @@ internal sealed class BrowserPage : IAsyncDisposable
         await CallAsync("Input.dispatchKeyEvent", new { type = "keyUp", key, windowsVirtualKeyCode = code });
     }
 
-    /// <summary>Chooses the colours and the width of the screen.</summary>
-    public async Task LookAsync(string scheme, int width)
+    /// <summary>Chooses the colours and the size of the screen.</summary>
+    public async Task LookAsync(string scheme, int width, int height = 900)
     {
         await CallAsync("Emulation.setEmulatedMedia", new { features = new[] { new { name = "prefers-color-scheme", value = scheme } } });
-        await CallAsync("Emulation.setDeviceMetricsOverride", new { width, height = 900, deviceScaleFactor = 1, mobile = false });
+        await CallAsync("Emulation.setDeviceMetricsOverride", new { width, height, deviceScaleFactor = 1, mobile = false });
+    }
+
+    /// <summary>Returns what axe finds that keeps people with disabilities from using the page.</summary>
+    public async Task<string[]> FindBarriersAsync()
+    {
+        await RunAsync(new BundledAxeScriptProvider().GetScript());
+        JsonElement found = await RunAsync("""
+            axe.run(document, { resultTypes: ['violations'] }).then(told => told.violations.map(one =>
+              `${one.id}: ${one.nodes.map(node => node.html + ' ' + node.failureSummary).join('; ')}`))
+            """);
+        return found.Deserialize<string[]>()!;
     }
 
     public async ValueTask DisposeAsync()

@@ -8,19 +8,24 @@ public sealed class RedisClientTests
     private const string Python = """
         import redis, sys
         r = redis.Redis(port=int(sys.argv[1]), socket_timeout=60)
-        assert r.set('{p}a', b'\x00\xff', ex=100) and r.get('{p}a') == b'\x00\xff' and 90 < r.ttl('{p}a') <= 100
-        assert r.set('{p}lock', 'me', nx=True) and not r.set('{p}lock', 'you', nx=True)
+        assert r.set('a', b'\x00\xff', ex=100) and r.get('a') == b'\x00\xff' and 90 < r.ttl('a') <= 100
+        assert r.set('lock', 'me', nx=True) and not r.set('lock', 'you', nx=True)
         with r.pipeline() as p:
-            assert p.incr('{p}n').incrby('{p}n', 4).expire('{p}n', 60).get('{p}n').execute() == [1, 5, True, b'5']
+            assert p.incr('n').incrby('n', 4).expire('n', 60).get('n').execute() == [1, 5, True, b'5']
+        with r.pipeline() as p:  # a transaction, on keys of many slots
+            for i in range(1000): p.set('k%d' % i, 'old')
+            assert p.hset('h', 'f', 1).rpush('l', 'x').mget('k0', 'k999').execute() == [True] * 1000 + [1, 1, [b'old', b'old']]
+        assert r.mset({'x': 1, 'y': 2}) and not r.msetnx({'y': 3, 'z': 3}) and r.mget('x', 'y', 'z') == [b'1', b'2', None]
+        assert r.transaction(lambda p: (p.multi(), p.decr('x'), p.incr('y')), 'x', 'y') == [0, 3]
         with r.pipeline(transaction=False) as p:
             for i in range(1000): p.set('k%d' % i, i)
             assert all(p.execute())
         assert r.mget(['k%d' % i for i in range(1000)]) == [b'%d' % i for i in range(1000)]
         with r.pipeline() as p:
-            p.watch('{p}n')
-            r.set('{p}n', 'other')
+            p.watch('n')
+            r.set('n', 'other')
             p.multi()
-            p.set('{p}n', 'mine')
+            p.set('n', 'mine')
             try:
                 p.execute()
                 assert False
@@ -28,8 +33,9 @@ public sealed class RedisClientTests
                 pass
         assert len(set(r.scan_iter('k*', count=100))) == 1000
         assert r.delete(*['k%d' % i for i in range(1000)]) == 1000
+        assert r.eval('return 1', 0) == 1
         try:
-            r.eval('return 1', 0)
+            r.execute_command('FCALL', 'f', 0)
             assert False
         except redis.ResponseError as e:
             assert 'unknown command' in str(e), e

@@ -89,8 +89,7 @@ public sealed class RedisFailoverTests
         yield return [.. python, "RedisCluster"];
         yield return [.. node, "createCluster"];
 
-        static string Built(string project) =>
-            Path.Combine(ServerBinary.Root, "tests", project, "bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net10.0", project);
+        static string Built(string project) => ServerBinary.BuiltWithThis($"tests/{project}", project);
     }
 
     private sealed record Writer(string Kind, ChildProcess Process)

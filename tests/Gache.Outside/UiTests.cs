@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using Deque.AxeCore.Commons;
 using Gache.EndToEnd.Harness;
 using Gache.Store.Slots;
 
@@ -65,6 +64,28 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         Assert.Empty(page.Faults);
 
         async Task<int> CountAsync(string elements) => (await page.RunAsync($"{elements}.length")).GetInt32();
+    }
+
+    [Fact]
+    public async Task The_first_screen_has_all_nodes_and_the_keys_in_natural_order_and_the_open_key_stands_out()
+    {
+        foreach (string name in (string[])["10", "b", "2", "C", "02", "10:a", "10:b", "9:a", "9:b"]) await SetAsync($"job:{name}", "v");
+        await using BrowserPage page = await OpenAsync("#prefix=job%3A&key=job%3A2");
+        await page.LookAsync("light", 1366, height: 650); // what a browser leaves of 768
+        await page.ShowsAsync("#count", "9 keys");
+        await page.ShowsAsync("#changes", "None yet.");
+        await SetAsync("job:3", "v");
+        await BatchAsync(new { op = "delete", key = "job:02" }, new { op = "set", key = "job:a", value = "v" });
+        await page.ShowsAsync("#count", "10 keys");
+        await Wait.UntilAsync("the keys are in order", async () => (await page.RunAsync(
+            "[...document.querySelectorAll('.rows li > :first-child')].map(row => row.innerText).join(' ')")).GetString()
+            == "9: 10: 2 3 10 a b C");
+        Assert.NotEqual(await ColourAsync(page, "#changes .key", "background"), await ColourAsync(page, "[aria-current]", "background"));
+
+        await Wait.UntilAsync("all nodes and the field for the prefix are in sight", async () => (await page.RunAsync("""
+            shards.querySelectorAll('[data-label=Role]').length === 9 && shards.scrollHeight <= shards.clientHeight
+            && [shards, prefix].every(one => one.getBoundingClientRect().bottom + scrollY < innerHeight)
+            """)).GetBoolean(), Long);
     }
 
     [Fact]
@@ -210,9 +231,9 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await using BrowserPage page = await OpenAsync("#prefix=evil%3A");
         await page.ShowsAsync("#list", """<img src=x onerror=alert(1)>\u{202e}'; rm -rf /""");
         await page.ShowsAsync("#list", """\xff\xfe\x01""");
-        await page.ClickAsync(".rows .key");
+        await page.ClickAsync(".rows [data-key*=img]");
         await page.ShowsAsync("#value pre", "</pre><script>document.title='taken'</script><img");
-        await page.ClickAsync(".rows li:nth-child(2) .key");
+        await page.ClickAsync(".rows [data-key*=FF]");
         await page.ShowsAsync("#value pre", "000000  00 01 ff");
         Assert.Equal(0, (await page.RunAsync("document.querySelectorAll('img, main script').length")).GetInt32());
         Assert.StartsWith("gache", (await page.RunAsync("document.title")).GetString(), StringComparison.Ordinal);
@@ -235,6 +256,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
             TimeSpan told = clock.Elapsed;
             await page.ShowsAsync("#sentence", $"All keys are served, but {leader.Api} does not answer.");
             await page.ShowsAsync("#advice", $"gache cluster replace {leader.Api}");
+            Assert.NotEqual(await ColourAsync(page, "tr.up td", "color"), await ColourAsync(page, "tr.down td", "color"));
             await leader.StartReadyAsync();
             await page.ShowsAsync("#sentence", "All is well");
             return told;
@@ -373,10 +395,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ShowsAsync("#changes", "read:4");
         Assert.Equal(language, (await page.RunAsync("document.documentElement.lang === 'en' ? 'en-US' : document.documentElement.lang")).GetString());
         Assert.True((await page.RunAsync("document.documentElement.scrollWidth <= innerWidth")).GetBoolean(), "the page is wider than the screen");
-
-        await page.RunAsync(new BundledAxeScriptProvider().GetScript());
-        JsonElement found = await page.RunAsync("axe.run(document, { resultTypes: ['violations'] }).then(told => told.violations.map(one => `${one.id}: ${one.nodes.map(node => node.html + ' ' + node.failureSummary).join('; ')}`))");
-        Assert.Empty(found.EnumerateArray().Select(one => one.GetString()));
+        Assert.Empty(await page.FindBarriersAsync());
     }
 
     [Fact]
@@ -491,6 +510,9 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         TestContext.Current.TestOutputHelper?.WriteLine($"it took {string.Join(", ", took.Select(time => $"{time.TotalMilliseconds:0} ms"))}");
         if (!Nine.IsBusy) Assert.InRange(took.Min(), TimeSpan.Zero, limit);
     }
+
+    private static async Task<string?> ColourAsync(BrowserPage page, string selector, string property) =>
+        (await page.RunAsync($"getComputedStyle(document.querySelector('{selector}')).{property}")).GetString();
 
     private async Task<BrowserPage> OpenAsync(string hash = "", string language = "en-US")
     {

@@ -26,7 +26,7 @@ public sealed class BackupUnitTests
     [InlineData("10.0.0.2:8001", "backup tonight.gache --at 10.0.0.2:8001")]
     public async Task It_leaves_the_address_to_the_variables_of_the_node_unless_another_node_is_named(string node, string arguments)
     {
-        using var script = Script.Copy("gache", "");
+        using var script = ShellScript.Copy("gache", "");
         string command = Settings["ExecStart"].First().Split('\'')[1]
             .Replace("$$", "$", StringComparison.Ordinal)
             .Replace("/usr/bin/gache", "echo", StringComparison.Ordinal);

@@ -11,7 +11,7 @@ public sealed class BuiltProgramTests : IAsyncLifetime
     private const UnixFileMode ForAll =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
-    private readonly Script script = Script.Copy("gache", FakeSdk.Dotnet);
+    private readonly ShellScript script = ShellScript.Copy("gache", FakeSdk.Dotnet);
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 

@@ -19,7 +19,7 @@ public sealed class CiScriptTests
     public async Task The_last_line_and_the_exit_code_tell_the_truth(string figures, int code, string last, int expectedCode)
     {
         string summary = figures.Length == 0 ? figures : $"Test run summary: ended!\n{figures}";
-        using Script script = Copy($"[[ $* == test ]] || exec cat outside\ncat <<'END'\n{Noise}{summary}END\nexit {code}\n");
+        using ShellScript script = Copy($"[[ $* == test ]] || exec cat outside\ncat <<'END'\n{Noise}{summary}END\nexit {code}\n");
 
         (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
@@ -34,7 +34,7 @@ public sealed class CiScriptTests
     public async Task Tests_with_outside_programs_count_as_well(string figures, int code, string last, int expectedCode)
     {
         string summary = figures.Length == 0 ? figures : $"Test run summary: ended!\n{figures}";
-        using Script script = Copy($"""
+        using ShellScript script = Copy($"""
             if [[ $* == test ]]; then printf 'Test run summary: Passed!\n  failed: 0\n  succeeded: 9\n'; exit; fi
             [[ $* == 'test --project tests/Gache.Outside' ]] || exit 99
             printf '{summary.ReplaceLineEndings("\\n")}'
@@ -51,7 +51,7 @@ public sealed class CiScriptTests
     [Fact]
     public async Task Failures_are_repeated_at_the_end()
     {
-        using Script script = Copy("""
+        using ShellScript script = Copy("""
             [[ $* == test ]] || exec cat outside
             cat <<'END'
             skipped Some.Other_test
@@ -76,7 +76,7 @@ public sealed class CiScriptTests
     public async Task Analyzers_run_and_their_error_in_a_project_without_tests_is_a_failure()
     {
         const string Error = "bench/A.cs(1,1): error IDE0055: Fix formatting";
-        using Script script = Copy("[[ $RunAnalyzers == true ]] && cat outside\n", build: $"echo '{Error}'; exit 1");
+        using ShellScript script = Copy("[[ $RunAnalyzers == true ]] && cat outside\n", build: $"echo '{Error}'; exit 1");
 
         (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
@@ -85,9 +85,9 @@ public sealed class CiScriptTests
     }
 
     /// <summary>Returns the script with nothing to install, and with three passed tests that need outside programs.</summary>
-    private static Script Copy(string dotnet, string build = "exit")
+    private static ShellScript Copy(string dotnet, string build = "exit")
     {
-        Script script = Script.Copy(".ci/run", $"#!/bin/bash\nif [[ $1 == build ]]; then {build}; fi\n{dotnet}");
+        ShellScript script = ShellScript.Copy(".ci/run", $"#!/bin/bash\nif [[ $1 == build ]]; then {build}; fi\n{dotnet}");
         script.Write("tests/Gache.Outside/packages.txt", "");
         script.Write("outside", "Test run summary: Passed!\n  failed: 0\n  succeeded: 3\n");
         return script;

@@ -39,8 +39,8 @@ public sealed class DeadlineTests
     }
 
     [Theory]
-    [InlineData(false, "HOME", 600)]
-    [InlineData(false, "GACHE_TEST_SERVER", 600)]
+    [InlineData(false, "HOME", 1_200)]
+    [InlineData(false, "GACHE_TEST_SERVER", 1_200)]
     [InlineData(false, "GACHE_SEEDS", 0)]
     [InlineData(true, "HOME", 0)]
     [InlineData(true, TestDeadline.Variable, 7)]

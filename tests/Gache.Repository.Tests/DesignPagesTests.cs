@@ -9,7 +9,7 @@ public sealed partial class DesignPagesTests
 {
     private const int MostLinesOfArchitecture = 150;
 
-    private static readonly string[] Pages = ["ARCHITECTURE.md", .. Repository.Files("DESIGN.md", "src")];
+    private static readonly string[] Pages = ["ARCHITECTURE.md", .. Repository.Files("DESIGN.md", "src", "tests")];
 
     private static readonly string[] Sources = [.. Repository.Files("*.cs", "src", "tests", "bench")];
 

@@ -10,7 +10,7 @@ namespace Gache.Repository.Tests;
 [UnsupportedOSPlatform("windows")]
 public sealed class InstallTests : IDisposable
 {
-    private readonly Script script = Script.Copy("gache", FakeSdk.Dotnet);
+    private readonly ShellScript script = ShellScript.Copy("gache", FakeSdk.Dotnet);
     private readonly DirectoryInfo home = Directory.CreateTempSubdirectory("gache-home-");
 
     public InstallTests()
@@ -54,7 +54,7 @@ public sealed class InstallTests : IDisposable
     {
         await InstallAsync();
         string first = Assert.Single(Versions);
-        Script.CopyProgram("/usr/bin/sleep", Path.Combine(first, "node"));
+        ShellScript.CopyProgram("/usr/bin/sleep", Path.Combine(first, "node"));
         using Process running = script.Start(Path.Combine(first, "node"), arguments: "60");
 
         script.Write("src/Gache.Server/Program.cs", "return 1;\n");
@@ -77,7 +77,7 @@ public sealed class InstallTests : IDisposable
         script.Write("archive/install", Repository.Read("deploy/install"), isExecutable: true);
         script.Write("archive/lib/gache/gache-tool", "#!/bin/sh\necho gache 0.1.0\n", isExecutable: true);
         script.Write("archive/lib/gache/gache.dll", "one");
-        Script.CopyProgram("/usr/bin/sleep", Path.Combine(programs, "gache"));
+        ShellScript.CopyProgram("/usr/bin/sleep", Path.Combine(programs, "gache"));
         (int code, _, string errors) = await InstallArchiveAsync();
         Assert.True(code == 0, errors);
         string first = Assert.Single(Versions);

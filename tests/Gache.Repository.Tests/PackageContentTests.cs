@@ -10,7 +10,7 @@ public sealed partial class PackageContentTests : IDisposable
 {
     private const string Sdk = "#!/bin/sh\necho \"global-packages: ${0%/tools/dotnet}/cache/\"\n";
 
-    private readonly Script script = Script.Copy("deploy/notices", Sdk);
+    private readonly ShellScript script = ShellScript.Copy("deploy/notices", Sdk);
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 

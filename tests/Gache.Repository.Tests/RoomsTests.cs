@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Xunit;
 
 namespace Gache.Repository.Tests;
@@ -17,8 +18,15 @@ public sealed class RoomsTests
         ["Gache.Store"] = ["Gache.Primitives"],
         ["Gache.Replication"] = ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store"],
         ["Gache.Cluster"] = ["Gache.Primitives", "Gache.Store", "Gache.Replication"],
-        ["Gache.Simulation"] = ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Replication", "Gache.Cluster"],
-        ["Gache.Server"] = ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Replication", "Gache.Cluster"],
+        ["Gache.Lua"] = [],
+        ["Gache.Commands"] = ["Gache.Primitives", "Gache.Store", "Gache.Lua"],
+        ["Gache.Node"] =
+            ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Commands", "Gache.Replication", "Gache.Cluster"],
+        ["Gache.Server"] =
+        [
+            "Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Commands", "Gache.Replication", "Gache.Cluster",
+            "Gache.Node",
+        ],
         ["Gache.Tool"] = ["Gache.Primitives"], // uses HTTP as any client does
         ["Gache.Bench"] = ["Gache.Primitives", "Gache.Store"], // uses the store's rule of slots to remember their owners
     };
@@ -81,6 +89,29 @@ public sealed class RoomsTests
         ];
 
         Assert.Empty(wrong);
+    }
+
+    [Theory]
+    [InlineData("Resp", "Http")]
+    [InlineData("Http", "Resp")]
+    [InlineData("Hosting/Clients", "Http")]
+    [InlineData("Hosting/Clients", "Resp")]
+    public void The_protocols_do_not_know_each_other(string folder, string other)
+    {
+        string[] files = [.. Repository.Files("*.cs", $"src/Gache.Server/{folder}")];
+
+        Assert.NotEmpty(files);
+        Assert.DoesNotContain(files, file => Regex.IsMatch(Repository.Read(file), $@"Server\.{other}\b|(?<![\w.]){other}\.[A-Z]"));
+    }
+
+    [Fact]
+    public void Each_folder_for_released_versions_says_when_it_may_go()
+    {
+        IEnumerable<string> folders = Repository.Files("*.cs", "src").Select(file => file[..file.LastIndexOf('/')]).Distinct();
+
+        Assert.All(
+            folders.Where(folder => folder.EndsWith("/Compat", StringComparison.Ordinal)),
+            folder => Assert.Contains("may go when", Repository.Read(folder, "README.md"), StringComparison.Ordinal));
     }
 
     [Fact]

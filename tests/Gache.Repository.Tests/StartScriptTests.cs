@@ -11,7 +11,7 @@ public sealed partial class StartScriptTests : IDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(60);
 
-    private readonly Script script = Script.Copy("gache", FakeSdk.Dotnet);
+    private readonly ShellScript script = ShellScript.Copy("gache", FakeSdk.Dotnet);
     private readonly DirectoryInfo elsewhere = Directory.CreateTempSubdirectory("gache-elsewhere-");
 
     public StartScriptTests() => script.Write("src/Gache.Server/Program.cs", "return 0;\n");

@@ -56,7 +56,7 @@ public sealed class TextTests
     {
         string page = Repository.Read("ARCHITECTURE.md");
         string table = page[page.IndexOf("| promise | held by |", StringComparison.Ordinal)..page.IndexOf("## Dependencies", StringComparison.Ordinal)];
-        string sources = string.Concat(Repository.Files("*.cs", "tests", "src/Gache.Simulation").Select(file => $"{file}\n{Repository.Read(file)}"));
+        string sources = string.Concat(Repository.Files("*.cs", "tests").Select(file => $"{file}\n{Repository.Read(file)}"));
 
         for (int promise = 1; promise <= 11; promise++) Assert.Contains($"| P{promise} |", table, StringComparison.Ordinal);
         string[] names = [.. table.Split('`').Where((_, i) => i % 2 == 1).SelectMany(name => name.StartsWith("Gache.", StringComparison.Ordinal) ? [name] : name.Split('.'))];

@@ -77,7 +77,7 @@ public sealed class BackupTests : IDisposable
     [Fact]
     public async Task Slots_that_are_older_than_the_backup_are_copied_again()
     {
-        const int Agrees = 1, HasLostItsData = 20; // the first answer needs fewer inspections than that
+        const int Agrees = 1, HasLostItsData = 2; // the first page of the first answer
         await using TestNode node = await StartAsync();
         using var old = new KeyValueStore();
         int inspections = 0;
@@ -88,20 +88,22 @@ public sealed class BackupTests : IDisposable
         Assert.True(inspections > HasLostItsData);
     }
 
-    /// <summary>Each time, the node sends records of a large slot, gives the slot up, and ends its answer as usual.</summary>
+    /// <summary>Each time, the node sends records of a large slot, and gives the slot up.</summary>
     [Fact]
     public async Task A_slot_that_is_never_completed_ends_the_backup()
     {
-        const int MostInspections = 1_000; // after that the slot can be copied, and the test fails
         await using TestNode node = await StartAsync();
-        using KeyValueStore first = WithLargeSlot(isBack: false), second = WithLargeSlot(isBack: true);
-        int inspections = 0;
-        node.Shard.OwnStore = () => ++inspections > MostInspections || inspections % 2 == 0 ? first : second; // a copy continues only while the slot has the same epoch
+        using var store = new KeyValueStore();
+        node.Shard.OwnStore = () =>
+        {
+            for (int i = 0; i < 40; i++) store.Apply(store.AppliedIndex + 1, Command.EncodeSet([.. "{a}"u8, (byte)i], new byte[10_000]));
+            return store;
+        };
 
         (int code, string words) = await RunAsync("", "backup", Path.Combine(folder, "f"), "--at", node.EndPoint.ToString());
 
         Assert.Equal(1, code);
-        Assert.Contains("changed too fast", words, StringComparison.Ordinal);
+        Assert.Contains("could not be copied", words, StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFiles(folder));
     }
 
@@ -247,25 +249,6 @@ public sealed class BackupTests : IDisposable
             Members = [new MemberStatus(MemoryShard.Node, "127.0.0.1:7001", node.EndPoint.ToString(), "leader", 0, true)],
         };
         return node;
-    }
-
-    /// <summary>Returns a state whose slot 15495 needs several pages. The slot may have moved away and back before.</summary>
-    private static KeyValueStore WithLargeSlot(bool isBack)
-    {
-        var (store, slot, elsewhere) = (new KeyValueStore(), Slot.Of("{a}"u8), new ShardId(9));
-        if (isBack)
-        {
-            Apply(new SlotsCommand(CommandKind.Leave, elsewhere, false, SlotSet.Of(slot, slot)).Encode());
-            Apply(new SlotCommand(CommandKind.Hand, slot, 1, elsewhere).Encode());
-            Apply(new SlotCommand(CommandKind.Release, slot, 2, Number: 1_000).Encode());
-            Apply(new SlotCommand(CommandKind.BeginImport, slot, 3, elsewhere, 1).Encode());
-            Apply(new SlotCommand(CommandKind.TakeOver, slot, 3, elsewhere, 1).Encode());
-        }
-
-        for (int i = 0; i < 40; i++) Apply(Command.EncodeSet(System.Text.Encoding.UTF8.GetBytes($"{{a}}{i}"), new byte[10_000]));
-        return store;
-
-        void Apply(byte[] command) => Assert.Equal(ApplyStatus.Done, store.Apply(store.AppliedIndex + 1, command).Status);
     }
 
     /// <summary>Returns a state without keys that owns some slots.</summary>

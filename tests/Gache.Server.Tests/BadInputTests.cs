@@ -10,9 +10,7 @@ public sealed class BadInputTests
 {
     [Theory]
     [InlineData("\r\n\r\n\r\n")]
-    [InlineData("GARBAGE\r\n\r\n")]
-    [InlineData("GET\r\n\r\n")]
-    [InlineData("GET /key/a\r\n\r\n")]
+    [InlineData("POST /key/a\r\n\r\n")]
     [InlineData("GET /key/a HTTP/9.9\r\nHost: localhost\r\n\r\n")]
     [InlineData("GET /key/a%00b HTTP/1.1\r\nHost: localhost\r\n\r\n")]
     [InlineData("GET key HTTP/1.1\r\nHost: localhost\r\n\r\n")]
@@ -134,6 +132,9 @@ public sealed class BadInputTests
         {
             var request = new StringBuilder(random.Next(2) == 0 ? "POST /key/x HTTP/1.1\r\nHost: localhost\r\n" : "");
             for (int count = random.Next(1, 14); count > 0; count--) request.Append(parts[random.Next(parts.Length)]);
+
+            if (Resp.ProtocolChoice.Of(Encoding.Latin1.GetBytes(request.ToString())) == Resp.ApiProtocol.Redis)
+                request.Insert(0, "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"); // the first line chooses the protocol
 
             using RawConnection connection = await node.ConnectAsync();
             await connection.SendAsync(request.ToString());

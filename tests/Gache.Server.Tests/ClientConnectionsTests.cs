@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Gache.EndToEnd.Harness;
+using Gache.Node.Clients;
 using Gache.Server.Hosting;
-using Gache.Server.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text;
-using Gache.Server.Http;
+using Gache.Node.Clients;
 using Gache.Server.Tracing;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;

@@ -11,6 +11,7 @@ using Gache.Store.Changes;
 using Gache.Store.Slots;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests;
@@ -33,7 +34,7 @@ public sealed class EventSinkTests
             AssertSame(values, client.Values());
             Assert.True(client.MostAtOnce <= WatchBounds.MaxTextBytes, $"{client.MostAtOnce} bytes at once");
         },
-        iter: 200);
+        iter: Repeats.Of(70));
 
     /// <summary>
     /// The JSON text is six times as long as the value. Without pieces, each of several clients would need that much memory.
@@ -56,9 +57,9 @@ public sealed class EventSinkTests
         for (int length = 0; length < 1_000; length += 8)
         {
             byte[][] values = [.. Enumerable.Repeat(1_000, 14).Append(length).Append(3_000).Select(bytes => Encoding.ASCII.GetBytes(new string('v', bytes)))];
-            Assert.Equal(values, (await SendAsync(values)).Values());
+            AssertSame(values, (await SendAsync(values)).Values());
             values[^1].AsSpan().Fill(0xFF);
-            Assert.Equal(values, (await SendAsync(values)).Values());
+            AssertSame(values, (await SendAsync(values)).Values());
         }
     }
 
@@ -96,7 +97,8 @@ public sealed class EventSinkTests
         var context = new DefaultHttpContext();
         context.Features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(client));
         var batch = new WatchBatch(new ClusterId(3), [(new SlotPlace(0, Slot.Count - 1, 1, 0), true)], changes.WrittenMemory, () => client.NotedTaken++);
-        Assert.True(await new EventSink(context, new WatchCounters()).SendAsync(batch));
+        var sink = new EventSink(context, new WatchCounters(), static (_, _) => throw new InvalidOperationException("no collections"));
+        Assert.True(await sink.SendAsync(batch));
         return client;
     }
 

@@ -24,7 +24,14 @@ public sealed class HealthTests
             (503, "no leader\nbehind by 1200 entries\n"), await ReadyAsync(status => status with { IsLeaderHeard = false, ShardCommitIndex = 1_210, ShardCommitIndexSecondAgo = 1_200 }));
         Assert.Equal(
             (503, "joining; nobody answers\n"),
-            await ReadyAsync(status => status with { Shard = default, Role = ReplicaRole.Outside, IsLeaderHeard = false, MayServe = false, Alarms = ["joining; nobody answers"] }));
+            await ReadyAsync(status => status with
+            {
+                Shard = default,
+                Role = ReplicaRole.Outside,
+                IsLeaderHeard = false,
+                MayServe = false,
+                Alarms = [new(AlarmCode.NoShard, "joining; nobody answers")],
+            }));
     }
 
     [Theory]
@@ -87,7 +94,7 @@ public sealed class HealthTests
     {
         Assert.Equal(
             (200, "ready\nwarning: clocks disagree\nwarning: memory: 850000 of 1000000 bytes; puts are refused at the bound (--max-memory)\n"),
-            await ReadyAsync(status => status with { Alarms = ["clocks disagree"], StoreBytes = 850_000 }));
+            await ReadyAsync(status => status with { Alarms = [new(AlarmCode.SlowLeader, "clocks disagree")], StoreBytes = 850_000 }));
     }
 
     [Fact]

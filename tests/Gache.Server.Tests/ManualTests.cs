@@ -2,10 +2,10 @@ using System.Globalization;
 using System.Reflection;
 using System.Text;
 using System.Text.RegularExpressions;
-using Gache.Server.Access;
+using Gache.Node.Access;
+using Gache.Node.Problems;
 using Gache.Server.Hosting;
 using Gache.Server.Http.Docs;
-using Gache.Server.Http.Problems;
 using Xunit;
 
 namespace Gache.Server.Tests;

@@ -2,12 +2,12 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Watches;
+using Gache.Node.Clients;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Replication;
 using Gache.Server.Hosting;
-using Gache.Server.Http;
-using Gache.Server.Http.Many;
 using Gache.Store.Transactions;
 using Xunit;
 

@@ -1,4 +1,5 @@
 using Gache.Log;
+using Gache.Node.Commands;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Membership;
@@ -6,10 +7,13 @@ using Gache.Replication.Node;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
+using Gache.Replication.Requests;
 using Gache.Replication.Transport;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Effects;
 using Gache.Store.Slots;
+using Gache.Store.Time;
 using Xunit;
 
 namespace Gache.Server.Tests;
@@ -148,6 +152,45 @@ internal sealed class MemoryShard : IShard, IDisposable
     public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, CancellationToken abandoned) =>
         abandoned.IsCancellationRequested ? GiveUpAsync(abandoned) : WriteAsync(permit, command);
 
+    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command) => WriteAsync(permit, command);
+
+    public ReceiptWait? ExpectReceipt(ulong term) => null;
+
+    public Replication.Waiting.ItemWaits? ItemWaits => null;
+
+    /// <summary>If true, the shard is below feature level 3 and runs no requests.</summary>
+    public bool IsOld { get; set; }
+
+    public async ValueTask RunAsync(Permit permit, StoreRequest request)
+    {
+        request.Refusal = IsOld ? new Refusal(RefusalCode.MemberTooOld, "too old") : await AdmitAsync((ShardRequest)request);
+        bool isLost = !request.IsReadOnly && request.Refusal is { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost };
+        if (request.Refusal is not null && !isLost) return; // an outcome is unknown only after a rehearsal
+        lock (gate)
+        {
+            AppliedKeys view = request.IsReadOnly ? new AppliedKeys(keys) : new Rehearsal(keys, new LogOptions().MaxEntryBytes);
+            view.IsLong = request.IsLong;
+            view.Begin(Now);
+            request.Run(view, noSpace: null);
+            if ((view as Rehearsal)?.End() is not { } effects || isLost) return;
+            Writes++;
+            keys.Apply(keys.AppliedIndex + 1, effects);
+        }
+    }
+
+    private Moment Now => new(Time, (ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+
+    private async ValueTask<Refusal?> AdmitAsync(ShardRequest request)
+    {
+        if (IsSlow) await LagAsync();
+        ReadOnlyMemory<byte> first = request.Calls[0].Keys().FirstOrDefault("none"u8.ToArray());
+        if (request.IsReadOnly) return await AdmitAsync(first, request.Level);
+        if (Gate is { } wait) await PassAsync(wait);
+        if (WriteGate is { } disk) await PassAsync(disk);
+        if (request.Abandoned.IsCancellationRequested) return new Refusal(RefusalCode.DeadlineInQueue, "the client has gone");
+        return Refusal ?? RefusalOf?.Invoke(System.Text.Encoding.UTF8.GetString(first.Span));
+    }
+
     private async Task PassAsync(Task wait)
     {
         Interlocked.Increment(ref waiting);
@@ -156,10 +199,15 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     public Together Gather(bool onlyWrites) => default;
 
-    public async ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadLevel level)
+    public ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadLevel level) => ReadAsync(key, level, 0);
+
+    /// <summary>The work of packing so far.</summary>
+    public long PackingWork => keys.PackingWork;
+
+    private async ValueTask<ReadAnswer> ReadAsync(ReadOnlyMemory<byte> key, ReadLevel level, int maxPackedBytes)
     {
         if (IsSlow) await LagAsync();
-        return await AdmitAsync(key, level) is { } refusal ? new ReadAnswer(refusal) : Read(key);
+        return await AdmitAsync(key, level) is { } refusal ? new ReadAnswer(refusal) : Read(key, maxPackedBytes);
     }
 
     public async ValueTask ReadAsync(Permit permit, KeyReads reads, ReadLevel level)
@@ -171,11 +219,14 @@ internal sealed class MemoryShard : IShard, IDisposable
         {
             for (int i = 0; i < reads.Count; i++)
             {
-                ReadAnswer one = (refusals[i] ?? reads.NoRoom) is { } refusal ? new ReadAnswer(refusal) : Read(reads.KeyAt(i));
+                ReadAnswer one = (refusals[i] ?? reads.NoRoom) is { } refusal ? new(refusal) : Read(reads.KeyAt(i), reads.MaxPackedBytes);
                 if (one.Value.Length is > 0 and <= SmallBytes || (one.IsFound && reads.SkipsValueAt(i)))
                 {
                     one.Dispose();
-                    one = new ReadAnswer(true, one.Revision, reads.SkipsValueAt(i) ? default : one.Value, null, one.ExpiresInMilliseconds);
+                    one = new ReadAnswer(true, one.Revision, reads.SkipsValueAt(i) ? default : one.Value, null, one.ExpiresInMilliseconds)
+                    {
+                        Collection = one.Collection,
+                    };
                 }
 
                 reads.Answer(i, one);
@@ -194,14 +245,14 @@ internal sealed class MemoryShard : IShard, IDisposable
         return Refusal ?? ReadRefusalOf?.Invoke(System.Text.Encoding.UTF8.GetString(key.Span));
     }
 
-    private ReadAnswer Read(ReadOnlyMemory<byte> key)
+    private ReadAnswer Read(ReadOnlyMemory<byte> key, int maxPackedBytes)
     {
         lock (gate)
         {
             if (!keys.TryGet(key.Span, out ValueRef found)) return new ReadAnswer(false, 0, default, null);
-            ulong? left = found.Expires ? keys.RemainingMilliseconds(Slot.Of(key.Span), found, Time) : null;
-            byte[] value = found.Bytes.ToArray();
-            return new ReadAnswer(true, found.Revision, value, new Holding(this, value.Length), left);
+            ulong? left = found.Expires ? keys.RemainingMilliseconds(Slot.Of(key.Span), found, Now) : null;
+            byte[] value = found.Head is { } head ? keys.Pack(Slot.Of(key.Span), head, maxPackedBytes) ?? [] : found.Bytes.ToArray();
+            return new ReadAnswer(true, found.Revision, value, new Holding(this, value.Length), left) { Collection = found.Head?.Size };
         }
     }
 
@@ -251,7 +302,7 @@ internal sealed class MemoryShard : IShard, IDisposable
     public ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadTerms terms, CancellationToken gone)
     {
         LastWait = (terms.Wait, terms);
-        return ReadAsync(permit, key, terms.Level);
+        return ReadAsync(key, terms.Level, terms.MaxPackedBytes);
     }
 
     /// <summary>The store's time in milliseconds. Keys that expire by then are deleted.</summary>
@@ -324,6 +375,16 @@ internal sealed class MemoryShard : IShard, IDisposable
         Wishes.Add(("upgrade", default));
         return Task.FromResult(LevelAnswer);
     }
+
+    /// <summary>Applies a command to the keys that clients write.</summary>
+    public void Apply(byte[] command)
+    {
+        lock (gate) Assert.Equal(ApplyStatus.Done, keys.Apply(keys.AppliedIndex + 1, command).Status);
+    }
+
+    /// <summary>Lets a new shard serve only these slots.</summary>
+    public void Own(SlotSet slots) =>
+        keys.Apply(keys.AppliedIndex + 1, new SlotsCommand(CommandKind.Found, default, false, slots).Encode());
 
     /// <summary>Stores a value under each of many keys.</summary>
     public void Fill(IEnumerable<string> names)

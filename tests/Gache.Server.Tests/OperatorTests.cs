@@ -1,11 +1,12 @@
 using System.Text.Json;
+using Gache.Node.Operate;
+using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Membership;
 using Gache.Replication.Proposals;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Http.Cluster.Operate;
-using Gache.Server.Http.Problems;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;

@@ -1,8 +1,7 @@
 using System.Collections;
 using System.Net;
+using Gache.Node.Clients;
 using Gache.Primitives;
-using Gache.Server.Http;
-using Gache.Server.Http.Requests;
 using Gache.Server.Options;
 using Microsoft.Extensions.Logging;
 using Xunit;
@@ -102,7 +101,7 @@ public sealed class OptionsTests
     [Fact]
     public void Every_option_is_also_a_variable_and_the_flag_wins()
     {
-        string[] switches = ["insecure-cluster", "insecure-api", "access-log"];
+        string[] switches = ["insecure-cluster", "insecure-api", "access-log", "redis-flush"];
         var good = new Dictionary<string, string>
         {
             ["port"] = "8007", ["listen"] = "0.0.0.0", ["advertise"] = "node7.test", ["raft-addr"] = "0.0.0.0:7007", ["raft-dir"] = "/data",
@@ -112,6 +111,7 @@ public sealed class OptionsTests
             ["cluster-members"] = "node7.test:9007, node8.test:9008", ["routing"] = "redirect",
             ["access-log"] = "true", ["slow-request"] = "2s", ["log-keys"] = "none", ["otlp-endpoint"] = "http://127.0.0.1:4318",
             ["cluster-key"] = "/keys/cluster.key", ["api-certificate"] = "/keys/api.pem", ["insecure-api"] = "true",
+            ["redis-mode"] = "cluster", ["redis-flush"] = "true", ["redis-notify"] = "Ex",
         };
         Assert.Equal(OptionTable.Rows.Where(row => row.IsShown).Select(row => row.Name).Order(), good.Keys.Order());
 
@@ -123,6 +123,7 @@ public sealed class OptionsTests
         foreach (ServerOptions options in (ServerOptions[])[fromVariables, fromFlags])
         {
             Assert.Equal([IPAddress.Any], options.Listen);
+            Assert.Equal((RedisMode.Cluster, true), (options.RedisMode, options.AllowsRedisFlush));
             Assert.Equal((new HostPort("node7.test", 8007), new HostPort("node7.test", 7007)), (options.AdvertisedApi, options.AdvertisedRaft));
             Assert.Equal((new HostPort("0.0.0.0", 7007), new HostPort("node8.test", 8008)), (options.RaftListen, Assert.Single(options.RaftJoin)));
             Assert.Equal(("/data", 2 << 20, 2L << 30), (options.RaftDir, options.MaxValueBytes, options.MaxMemoryBytes));

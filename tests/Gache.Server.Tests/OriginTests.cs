@@ -1,4 +1,5 @@
 using System.Net;
+using Gache.Node.Clients;
 using Gache.Server.Http;
 using Microsoft.AspNetCore.Http;
 using Xunit;

@@ -5,7 +5,7 @@ using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Server.Hosting;
 using Gache.Server.Metrics;
-using Gache.Server.Redis;
+using Gache.Server.Resp;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -49,7 +49,7 @@ public sealed class QuietClientTests
     {
         await using TestNode node = await TestNode.StartAsync();
         using var meter = new Meter("Gache.Server.Tests");
-        using var redis = new RedisServer(node.Host.Settings, node.Host.Dispatcher, meter);
+        using var redis = new RedisServer(node.Host.Settings, node.Host.Parts, meter);
         var counters = new HttpCounters();
         using var clients = new ClientConnections(meter, counters, NullLogger.Instance, TimeProvider.System);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());

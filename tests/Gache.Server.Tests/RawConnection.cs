@@ -21,6 +21,7 @@ internal sealed class RawConnection : IDisposable
     private readonly Socket socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
     private readonly CancellationTokenSource patience = new(Patience);
     private readonly List<byte> unread = [];
+    private readonly byte[] buffer = new byte[16 * 1024];
 
     public static async Task<RawConnection> OpenAsync(IPEndPoint to)
     {
@@ -140,9 +141,8 @@ internal sealed class RawConnection : IDisposable
 
     private async Task<bool> FillAsync()
     {
-        byte[] buffer = new byte[16 * 1024];
         int count = await socket.ReceiveAsync(buffer, patience.Token);
-        unread.AddRange(buffer[..count]);
+        unread.AddRange(buffer.AsSpan(0, count));
         return count > 0;
     }
 

@@ -1,9 +1,10 @@
 using System.Security.Cryptography;
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Node.Life;
+using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Raft.Membership;
-using Gache.Replication.Node;
 using Gache.Server.Hosting;
 using Xunit;
 

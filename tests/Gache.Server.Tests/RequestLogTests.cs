@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using Gache.Node.Clients;
 using Gache.Replication;
-using Gache.Server.Http;
 using Gache.Server.Http.Requests;
 using Gache.Server.Metrics;
 using Microsoft.AspNetCore.Http;
@@ -99,11 +99,14 @@ public sealed class RequestLogTests : IDisposable
     public async Task A_flood_of_slow_requests_is_a_few_lines_a_second_and_the_rest_is_counted()
     {
         await using TestNode node = await StartAsync(settings => settings with { SlowRequest = TimeSpan.FromMilliseconds(500) });
-        for (int n = 0; n < RequestLog.MaxSlowLinesASecond + 3; n++) await SlowAsync(node, "GET", "/key/a", milliseconds: 600, goBack: true);
-        Assert.Equal(RequestLog.MaxSlowLinesASecond, (await log.UntilAsync(RequestLog.MaxSlowLinesASecond, 404)).Length);
+        for (int n = 0; n < RequestTimer.MaxSlowLinesASecond + 3; n++)
+            await SlowAsync(node, "GET", "/key/a", milliseconds: 600, goBack: true);
+        Assert.Equal(RequestTimer.MaxSlowLinesASecond, (await log.UntilAsync(RequestTimer.MaxSlowLinesASecond, 404)).Length);
 
         await SlowAsync(node, "GET", "/key/a", milliseconds: 5_000);
-        Assert.EndsWith("; 3 other slow requests are not shown", (await log.UntilAsync(RequestLog.MaxSlowLinesASecond + 1, 404))[^1], StringComparison.Ordinal);
+        Assert.EndsWith(
+            "; 3 other slow requests are not shown",
+            (await log.UntilAsync(RequestTimer.MaxSlowLinesASecond + 1, 404))[^1], StringComparison.Ordinal);
     }
 
     [Theory]
@@ -111,7 +114,8 @@ public sealed class RequestLogTests : IDisposable
     [InlineData(31, 1)]
     public void The_time_of_a_requested_wait_does_not_make_a_request_slow(int seconds, int lines)
     {
-        var requests = new RequestLog(new ApiSettings { AdvertisedApi = "a:1", SlowRequest = TimeSpan.FromMilliseconds(500) }, new HttpCounters(), () => null, log, () => now);
+        var settings = new ApiSettings { AdvertisedApi = "a:1", SlowRequest = TimeSpan.FromMilliseconds(500) };
+        var requests = new RequestLog(new RequestTimer(settings, () => { }, () => now), new HttpCounters(), () => null, log);
         var context = new DefaultHttpContext();
         context.Features.Get<IHttpRequestFeature>()!.RawTarget = "/key/a?wait=30s";
         WaitTime.Begin(context, TimeSpan.FromSeconds(30), isForwarded: false);
@@ -134,9 +138,9 @@ public sealed class RequestLogTests : IDisposable
         Sync(node, milliseconds: 600);
         var context = new DefaultHttpContext();
         context.Features.Get<IHttpRequestFeature>()!.RawTarget = "/cluster";
-        Assert.Equal("other", SlowStage.Of(context, node.Shard, TimeSpan.FromSeconds(1), TimeProvider.System).Name);
+        Assert.Equal("other", RequestLog.StageOf(context, node.Shard, TimeSpan.FromSeconds(1), TimeProvider.System).Name);
         context.Features.Get<IHttpRequestFeature>()!.RawTarget = "/batch";
-        Assert.Equal("fsync", SlowStage.Of(context, node.Shard, TimeSpan.FromSeconds(1), TimeProvider.System).Name);
+        Assert.Equal("fsync", RequestLog.StageOf(context, node.Shard, TimeSpan.FromSeconds(1), TimeProvider.System).Name);
     }
 
     private Task<TestNode> StartAsync(Func<ApiSettings, ApiSettings> change) => TestNode.StartAsync(change, log: log, microseconds: () =>

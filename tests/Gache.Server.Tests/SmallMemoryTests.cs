@@ -42,7 +42,7 @@ public sealed class SmallMemoryTests
     [Fact]
     public async Task The_copies_of_many_small_values_are_reserved_before_they_are_made()
     {
-        const int Keys = 400;
+        const int Keys = 200; // they fit into the first buffer of a connection, so they run together
         await using TestNode node = await StartAsync();
         long whileReading = 0;
         node.Shard.GateOf = _ =>
@@ -50,7 +50,9 @@ public sealed class SmallMemoryTests
             whileReading = memory.Taken;
             return null;
         };
-        Assert.StartsWith($"*{Keys}", await RedisAsync(node, ["MGET", .. Enumerable.Repeat("a", Keys)]), StringComparison.Ordinal);
+        using RawConnection connection = await node.ConnectAsync();
+        await connection.SendAsync($"{string.Concat(Enumerable.Repeat("*2\r\n$3\r\nGET\r\n$1\r\na\r\n", Keys))}QUIT\r\n");
+        Assert.Equal((Keys * "$-1\r\n".Length) + "+OK\r\n".Length, (await connection.ReadToEndAsync()).Length);
         Assert.InRange(whileReading, Keys * 2048, Plan.RequestBytes);
         Assert.Equal(0, memory.Taken);
     }

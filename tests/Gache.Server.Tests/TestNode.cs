@@ -1,11 +1,16 @@
 using System.Net;
 using System.Text.Json;
+using Gache.Cluster.Calls;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Routing;
+using Gache.Node.Steps;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
-using Gache.Server.Access;
 using Gache.Server.Hosting;
-using Gache.Server.Http;
 using Gache.Server.Tls;
+using Gache.Store.Slots;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -39,6 +44,21 @@ internal sealed class TestNode : IAsyncDisposable
 
     public ApiHost Host => host;
 
+    /// <summary>The router of a node that knows no other.</summary>
+    public static Router LoneRouter { get; } = new(TimeProvider.System, Router.ToThreadPool, TimeSpan.FromSeconds(6));
+
+    /// <summary>Returns the handler of the steps and scans that other nodes ask of a shard.</summary>
+    public static ManyHandler HandlerOf(IShard? shard, long budgetBytes = BodyLimits.MaxForwardedAnswers, SlotSet? outdated = null) =>
+        new(() => shard, LoneRouter, new ByteBudget(budgetBytes), () => outdated, static () => false);
+
+    /// <summary>Returns the router of a node that calls others through these calls, and continues on the caller's thread.</summary>
+    public static Router RouterOf(ICalls calls)
+    {
+        var router = new Router(TimeProvider.System, static next => next(), TimeSpan.FromSeconds(6));
+        router.Attach(null, calls, MemoryShard.Leading);
+        return router;
+    }
+
     public static async Task<TestNode> StartAsync(Func<ApiSettings, ApiSettings>? change = null, bool isServing = true, ILoggerFactory? log = null, Func<long>? microseconds = null, ApiSecurity? security = null)
     {
         var settings = new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3", LastSpansTimeout = TimeSpan.FromSeconds(30), RedisPatience = TimeSpan.FromMinutes(1) };
@@ -47,7 +67,8 @@ internal sealed class TestNode : IAsyncDisposable
         var node = new TestNode(host, new MemoryShard());
         if (isServing) host.Serve(node.Shard);
         host.KeepAccess(null);
-        for (int looks = 0; isServing && host.Dispatcher.Access is { Rules: null } && looks < 2_000; looks++) await Task.Delay(5, TestContext.Current.CancellationToken); // until it knows who may do what
+        for (int looks = 0; isServing && host.Parts.Access is { Rules: null } && looks < 2_000; looks++)
+            await Task.Delay(5, TestContext.Current.CancellationToken); // until it knows who may do what
         return node;
     }
 

@@ -1,8 +1,9 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
+using Gache.Node.Clients;
+using Gache.Node.Routing;
 using Gache.Primitives;
-using Gache.Server.Http;
-using Gache.Server.Http.Bodies;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Routing;
 using Gache.Server.Tracing;
 using Microsoft.AspNetCore.Http;
@@ -47,7 +48,9 @@ public sealed class TracingTests
         await using (TestNode owner = await TestNode.StartAsync(settings => settings with { OtlpEndpoint = collector.Address }))
         {
             var handler = new ForwardHandler(owner.Host.Answer, new ByteBudget(BodyLimits.MaxForwardedAnswers));
-            var forward = new ForwardClient(new Hop(handler), new ApiSettings { AdvertisedApi = "asked:8001" }, new SlowClients(TimeProvider.System));
+            var forward = new ForwardClient(
+                TestNode.RouterOf(new Hop(handler)),
+                new ApiSettings { AdvertisedApi = "asked:8001" }, new SlowClients(TimeProvider.System));
             var context = new DefaultHttpContext();
             IHttpRequestFeature request = context.Features.Get<IHttpRequestFeature>()!;
             (request.Method, request.RawTarget) = ("GET", "/key/a");
@@ -65,7 +68,9 @@ public sealed class TracingTests
     public async Task Without_a_collector_the_trace_of_the_client_is_still_forwarded()
     {
         ForwardedRequest? passed = null;
-        var forward = new ForwardClient(new Hop(new Taking(request => passed = request)), new ApiSettings { AdvertisedApi = "asked:8001" }, new SlowClients(TimeProvider.System));
+        var forward = new ForwardClient(
+            TestNode.RouterOf(new Hop(new Taking(request => passed = request))),
+            new ApiSettings { AdvertisedApi = "asked:8001" }, new SlowClients(TimeProvider.System));
         var context = new DefaultHttpContext();
         IHttpRequestFeature request = context.Features.Get<IHttpRequestFeature>()!;
         (request.Method, request.RawTarget) = ("GET", "/key/a");

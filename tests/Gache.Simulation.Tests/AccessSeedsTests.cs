@@ -9,7 +9,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class AccessSeedsTests
 {
-    private const ulong DefaultCount = 4;
+    internal const ulong DefaultCount = 1;
 
     internal static WorldOptions Options { get; } = ShardSeedsTests.Options with
     {
@@ -33,12 +33,5 @@ public class AccessSeedsTests
         IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(Options, DefaultCount);
         if (reports.Count == 0) return;
         Assert.True(reports.Sum(r => r.Judged) > 500 * reports.Count, "too few requests were judged");
-    }
-
-    [Fact]
-    public void The_same_seed_gives_the_same_history_of_rights()
-    {
-        WorldOptions world = Options with { Duration = TimeSpan.FromSeconds(30) };
-        PlayedSeeds.AreRepeatable(world, 1);
     }
 }

@@ -1,3 +1,4 @@
+using Gache.Node.Life;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -9,7 +10,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class DisasterSeedsTests
 {
-    private const ulong DefaultCount = 6;
+    internal const ulong DefaultCount = 2;
 
     /// <summary>Only clients of single keys, because the effect of a loss is defined for each key alone.</summary>
     internal static WorldOptions Options { get; } = ShardSeedsTests.Options with
@@ -27,5 +28,6 @@ public class DisasterSeedsTests
         if (reports.Count == 0) return;
         Assert.True(reports.Sum(r => r.Recoveries.All) > reports.Count, "too few shards were lost");
         Assert.True(reports.Sum(r => r.Recoveries.WithLoss) > reports.Count / 8, "too few shards lost data");
+        Assert.Contains(reports, r => r.LoadedIn.Contains(NodeState.Recovering));
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Simulation.Workload;
 using Xunit;
 
@@ -7,7 +8,8 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class ManyKeysSeedsTests
 {
-    private const ulong DefaultCount = 4;
+    internal const ulong CountOfOneShard = 2;
+    internal const ulong CountOfShards = 1;
 
     /// <summary>One shard with clients that transfer amounts, one that scans, and a few others.</summary>
     internal static WorldOptions Options { get; } = new()
@@ -29,16 +31,17 @@ public class ManyKeysSeedsTests
     };
 
     [Fact]
-    public void No_seed_breaks_a_transaction_or_a_scan_of_one_shard() => Play(Options, nameof(No_seed_breaks_a_transaction_or_a_scan_of_one_shard));
+    public void No_seed_breaks_a_transaction_or_a_scan_of_one_shard() => Play(Options, CountOfOneShard);
 
     [Fact]
-    public void No_seed_breaks_a_transaction_or_a_scan_while_slots_move() => Play(OfShards, nameof(No_seed_breaks_a_transaction_or_a_scan_while_slots_move));
+    public void No_seed_breaks_a_transaction_or_a_scan_while_slots_move() => Play(OfShards, CountOfShards);
 
-    private static void Play(WorldOptions options, string test)
+    private static void Play(WorldOptions options, ulong defaultCount, [CallerMemberName] string test = "")
     {
-        IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(options, DefaultCount, test);
+        IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(options, defaultCount, test);
         if (reports.Count == 0) return;
         Assert.True(reports.Sum(r => r.Transfers) > 20 * reports.Count, "few transfers");
+        Assert.True(reports.Sum(r => r.TransfersAcrossSlots) > 5 * reports.Count, "few transfers across slots");
         Assert.True(reports.Sum(r => r.Scans) > 2 * reports.Count, "few scans");
     }
 }

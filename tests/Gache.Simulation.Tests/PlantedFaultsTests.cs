@@ -39,6 +39,11 @@ public class PlantedFaultsTests
             : fault is PlantedFault.RevokedTokenWorks or PlantedFault.RightsFromBeforePause ? AccessSeedsTests.Options with { Planted = fault }
             : fault is >= PlantedFault.UnansweredEntriesRepeated and <= PlantedFault.EquallySlowHeirTaken
             ? SickLeaderSeedsTests.Options with { Planted = fault }
+            : fault == PlantedFault.RequestRunInLaterTerm ? RedisSeedsTests.Options with { Planted = fault, Faults = [], Machines = 3 }
+            : fault == PlantedFault.ImportDropsItems ? RedisSeedsTests.OfQueues with { Planted = fault, Shards = 2 }
+            : fault == PlantedFault.WaitMissesEarlierPush ? RedisSeedsTests.OfQueues with { Planted = fault }
+            : fault is >= PlantedFault.RehearsedBeforeApplied and <= PlantedFault.RehearsedRevisionKept
+            ? RedisSeedsTests.Options with { Planted = fault }
             : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
             : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
         if (SeedVariables.One is ulong one)
@@ -48,7 +53,7 @@ public class PlantedFaultsTests
             return;
         }
 
-        if (SeedVariables.Count is null && new World(LikelySeed(fault), options).Run().Violation is not null) return;
+        if (SeedVariables.Count is null && new World(LikelySeed(fault), Shortened(options)).Run().Violation is not null) return;
 
         IReadOnlyList<WorldReport> played =
             SeedRuns.Play(SeedVariables.Range(SeedVariables.Count ?? MostSeeds), options, Environment.ProcessorCount, SeedVariables.GoesOn);
@@ -58,22 +63,31 @@ public class PlantedFaultsTests
             $"{fault}: found {played.Count(r => r.Violation is not null)} times in {played.Count} seeds, first by seed {found.Seed}: {found.Violation}");
     }
 
+    /// <summary>Shortens the first world for frequent faults that only the check of the history finds, at the world's end.</summary>
+    private static WorldOptions Shortened(WorldOptions options) => options.Planted
+        is PlantedFault.AnyRevisionMatches or PlantedFault.ExpiredEarly or PlantedFault.WaitCutShort or PlantedFault.RevisionNotAwaited
+        ? options with { Duration = TimeSpan.FromMinutes(1) }
+        : options;
+
     /// <summary>
     /// Returns the seed that is tried before the search. It only saves time. If a change of the simulation makes this test slow, take the
     /// seed from the test's output.
     /// </summary>
     private static ulong LikelySeed(PlantedFault fault) => fault switch
     {
-        PlantedFault.ReadConfirmedByEarlierRound => 3,
-        PlantedFault.RecoveredTailTrusted => 16,
-        PlantedFault.DamagedMemberVotes => 12,
+        PlantedFault.RecoveredTailTrusted => 8,
+        PlantedFault.DamagedMemberVotes => 11,
         PlantedFault.NotAppliedOnTruncation => 3,
-        PlantedFault.LateReleaseErases => 2,
-        PlantedFault.OlderStreamTakesOver => 59,
+        PlantedFault.ReadConfirmedByEarlierRound => 10,
         PlantedFault.RepeatNotScheduled => 2,
-        PlantedFault.FirstCallerJoined => 2,
-        PlantedFault.RecoveredSlotsTaken => 9,
-        PlantedFault.RightsFromBeforePause => 15,
+        PlantedFault.HandedToLostStays => 9,
+        PlantedFault.RightsFromBeforePause => 6,
+        PlantedFault.HandedSlotServed => 2,
+        PlantedFault.LateReleaseErases => 17,
+        PlantedFault.RehearsedBeforeApplied => 2,
+        PlantedFault.RequestRunInLaterTerm => 10,
+        PlantedFault.ExpiredEarly => 2,
+        PlantedFault.RevisionNotAwaited => 3,
         _ => 1,
     };
 }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Gache.Simulation.Tests.Workload;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -6,6 +7,19 @@ namespace Gache.Simulation.Tests;
 /// <summary>Plays the worlds of a test. <see cref="SeedVariables"/> may choose other seeds.</summary>
 internal static class PlayedSeeds
 {
+    private static readonly Dictionary<(WorldOptions, ulong), Shared> Played = []; // tests of worlds run one at a time
+
+    /// <summary>Plays worlds once for all tests that ask for them.</summary>
+    public static Shared Share(WorldOptions options, ulong count)
+    {
+        if (Played.TryGetValue((options, count), out Shared? known)) return known;
+        var proposed = new ProposedOptions();
+        IReadOnlyList<WorldReport> reports = SeedRuns.Play(
+            SeedVariables.Range(count), options with { Logged = entry => proposed.See(entry) }, Environment.ProcessorCount,
+            SeedVariables.GoesOn);
+        return Played[(options, count)] = new Shared(reports, proposed.Seen);
+    }
+
     /// <summary>Plays worlds, and fails if one of them breaks a promise. The first such world is played again with its trace.</summary>
     /// <param name="options">The worlds.</param>
     /// <param name="defaultCount">How many worlds are played if no variable says otherwise.</param>
@@ -20,7 +34,7 @@ internal static class PlayedSeeds
         }
 
         ulong count = SeedVariables.Count ?? defaultCount;
-        IReadOnlyList<WorldReport> reports = SeedRuns.Play(SeedVariables.Range(count), options, Environment.ProcessorCount, SeedVariables.GoesOn);
+        IReadOnlyList<WorldReport> reports = Share(options, count).Reports;
         foreach (WorldReport report in reports) Tell($"{report}");
         if (reports.FirstOrDefault(r => r.Violation is not null) is { } failed) Judge(SeedRuns.PlayTraced(failed.Seed, options), test);
         Assert.Equal((int)count, reports.Count(r => r.Violation is null));
@@ -46,4 +60,7 @@ internal static class PlayedSeeds
     }
 
     private static void Tell(string line) => TestContext.Current.TestOutputHelper?.WriteLine(line);
+
+    /// <summary>The reports of some worlds, and the items of <see cref="ProposedOptions.All"/> that their logs had.</summary>
+    public sealed record Shared(IReadOnlyList<WorldReport> Reports, IReadOnlySet<string> Proposed);
 }

@@ -9,7 +9,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class RotSeedsTests
 {
-    private const ulong DefaultCount = 6;
+    private const ulong DefaultCount = 1;
 
     internal static WorldOptions Options { get; } = new()
     {

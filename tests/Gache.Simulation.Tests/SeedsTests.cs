@@ -1,3 +1,4 @@
+using Gache.Node.Life;
 using Gache.Simulation.Faults;
 using Xunit;
 
@@ -7,7 +8,8 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class SeedsTests
 {
-    private const ulong DefaultCount = 14; // CONTRIBUTING.md has the long form
+    private const ulong DefaultCount = 2; // CONTRIBUTING.md has the long form
+    private const ulong SeedThatWipes = 18; // few worlds wipe a folder, so it saves time to play this one first
 
     private readonly WorldOptions options = new() { TraceLines = SeedVariables.TraceLines };
 
@@ -21,14 +23,24 @@ public class SeedsTests
     public void The_same_seed_gives_the_same_history()
     {
         var world = new WorldOptions { Duration = TimeSpan.FromMinutes(2) };
-        PlayedSeeds.AreRepeatable(world, 4);
+        PlayedSeeds.AreRepeatable(world, 1);
     }
 
     [Fact]
     public void Worlds_see_every_kind_of_fault()
     {
         var shorter = new WorldOptions { Duration = TimeSpan.FromMinutes(2) };
-        IReadOnlyList<WorldReport> reports = SeedRuns.Play(SeedVariables.Range(30), shorter, Environment.ProcessorCount);
-        Assert.All(Enum.GetValues<FaultKind>(), kind => Assert.Contains(reports, r => r.Faults.GetValueOrDefault(kind) > 0));
+        HashSet<FaultKind> unseen = [.. Enum.GetValues<FaultKind>()];
+        HashSet<NodeState> ways = [NodeState.Starting, NodeState.Bootstrapping, NodeState.Joining, NodeState.Rejoining];
+        foreach (ulong seed in SeedVariables.Range(30).OrderBy(seed => seed != SeedThatWipes).TakeWhile(_ => unseen.Count + ways.Count > 0))
+        {
+            WorldReport report = new World(seed, shorter).Run();
+            Assert.Null(report.Violation);
+            unseen.RemoveWhere(kind => report.Faults.GetValueOrDefault(kind) > 0);
+            ways.ExceptWith(report.LoadedIn);
+        }
+
+        Assert.Empty(unseen);
+        Assert.Empty(ways);
     }
 }

@@ -9,7 +9,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class ShardSeedsTests
 {
-    private const ulong DefaultCount = 6;
+    internal const ulong DefaultCount = 1;
 
     /// <summary>
     /// Two shards of three nodes, and a third that joins later without slots. The keys are in few slots, so that moves and clients meet.
@@ -41,9 +41,9 @@ public class ShardSeedsTests
     }
 
     [Fact]
-    public void The_same_seed_gives_the_same_history_of_shards()
+    public void The_same_seed_gives_the_same_history_of_shards_with_watches_and_rights()
     {
-        WorldOptions world = Options with { Duration = TimeSpan.FromSeconds(30) };
-        PlayedSeeds.AreRepeatable(world, 2);
+        WorldOptions world = AccessSeedsTests.Options with { Watchers = 4, Duration = TimeSpan.FromSeconds(30) };
+        PlayedSeeds.AreRepeatable(world, 1);
     }
 }

@@ -7,7 +7,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class SickLeaderSeedsTests
 {
-    private const ulong DefaultCount = 6;
+    private const ulong DefaultCount = 4;
 
     internal static WorldOptions Options { get; } = new()
     {

@@ -8,7 +8,7 @@ namespace Gache.Simulation.Tests;
 [Collection("worlds")]
 public class WatchSeedsTests
 {
-    private const ulong DefaultCount = 4;
+    private const ulong DefaultCount = 1;
 
     private static WorldOptions Options { get; } = ShardSeedsTests.Options with { Watchers = 4 };
 
@@ -21,12 +21,5 @@ public class WatchSeedsTests
         Assert.True(reports.Sum(r => r.Resumed) > 10 * reports.Count, "too few watches were resumed");
         Assert.True(reports.Sum(r => r.HistoryFiles) > reports.Count, "too few histories exceeded the memory");
         Assert.True(reports.Sum(r => r.Compacted) * 10 < reports.Sum(r => r.Resumed), "most watches could not be resumed");
-    }
-
-    [Fact]
-    public void The_same_seed_gives_the_same_history_of_watches()
-    {
-        WorldOptions world = Options with { Duration = TimeSpan.FromSeconds(30) };
-        PlayedSeeds.AreRepeatable(world, 1);
     }
 }

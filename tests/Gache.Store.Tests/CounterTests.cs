@@ -3,6 +3,7 @@ using System.Numerics;
 using System.Text;
 using CsCheck;
 using Gache.Store.Commands;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Store.Tests;
@@ -41,7 +42,7 @@ public sealed class CounterTests
                 : new ApplyResult(ApplyStatus.OutOfRange, before, present is not null), result);
             string? expected = isWithin ? sum.ToString(CultureInfo.InvariantCulture) : present?.ToString(CultureInfo.InvariantCulture);
             Assert.Equal(expected, store.Get("c"u8) is { } value ? Encoding.ASCII.GetString(value) : null);
-        }, iter: 5_000);
+        }, iter: Repeats.Of(1_500));
 
     [Fact]
     public void A_value_that_is_not_a_number_cannot_be_added_to()

@@ -3,6 +3,7 @@ using CsCheck;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Store.Tests;
@@ -64,7 +65,7 @@ public sealed class ExpiryTests : IDisposable
         Assert.True(store.TryGet("a"u8, out ValueRef found));
         Assert.Equal(1ul, found.Revision);
         Assert.True(found.Bytes.SequenceEqual(value));
-        Assert.Equal(1ul, store.RemainingMilliseconds(Slot.Of("a"u8), found, 0));
+        Assert.Equal(1ul, store.RemainingMilliseconds(Slot.Of("a"u8), found, new(0)));
         At(2_000);
         Assert.Null(store.Get("a"u8));
     }
@@ -200,7 +201,8 @@ public sealed class ExpiryTests : IDisposable
                     Assert.True(tested.TryGet(Encoding.ASCII.GetBytes(name), out ValueRef found), name);
                     Assert.True(found.Bytes.SequenceEqual(expected));
                     Assert.Equal(due != 0, found.Expires);
-                    if (due != 0) Assert.Equal(due - now, tested.RemainingMilliseconds(Slot.Of(Encoding.ASCII.GetBytes(name)), found, now));
+                    if (due != 0)
+                        Assert.Equal(due - now, tested.RemainingMilliseconds(Slot.Of(Encoding.ASCII.GetBytes(name)), found, new(now)));
                 }
 
                 ulong next = model.Values.Where(record => record.Due != 0).Select(record => record.Due).DefaultIfEmpty(ulong.MaxValue).Min();
@@ -209,7 +211,7 @@ public sealed class ExpiryTests : IDisposable
 
             tested.Dispose();
             Assert.Equal(0, tested.NativeBytes);
-        }, iter: 300);
+        }, iter: Repeats.Of(100));
     }
 
     [Fact]

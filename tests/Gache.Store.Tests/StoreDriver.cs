@@ -56,7 +56,8 @@ internal static class StoreDriver
     public static byte[] Value(int length, int seed)
     {
         byte[] value = new byte[length];
-        new Random(seed).NextBytes(value);
+        ulong state = (ulong)seed; // a seeded Random takes microseconds to make
+        for (int i = 0; i < length; i++) value[i] = (byte)((state = (state * 6364136223846793005) + 1442695040888963407) >> 56);
         return value;
     }
 }

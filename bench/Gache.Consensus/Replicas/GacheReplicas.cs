@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using Gache.Node.Life;
 using Gache.Replication;
 using Gache.Replication.Membership;
-using Gache.Replication.Node;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;

@@ -51,7 +51,10 @@ public sealed class CallClient : ICalls, IAsyncDisposable
         Invariant.Holds(body.Length <= CallLimits.MaxBodyBytes, $"a {kind} call of {body.Length} bytes; at most {CallLimits.MaxBodyBytes} are allowed");
         if (timeout > CallLimits.MaxTimeout) timeout = CallLimits.MaxTimeout;
         if (timeout < TimeSpan.FromMilliseconds(1)) timeout = TimeSpan.FromMilliseconds(1);
-        LaneKind way = kind == CallKind.ForwardWait ? LaneKind.Waiting : kind.IsBulk() || body.Length > CallLimits.SmallBodyBytes ? LaneKind.Bulk : LaneKind.Control;
+        LaneKind way = kind == CallKind.ForwardWait ? LaneKind.Waiting
+            : kind == CallKind.AwaitItems ? LaneKind.Blocked
+            : kind.IsBulk() || body.Length > CallLimits.SmallBodyBytes ? LaneKind.Bulk
+            : LaneKind.Control;
         while (true)
         {
             if (Find(address, way, out CallResult refusal) is not { } lane)
@@ -86,7 +89,7 @@ public sealed class CallClient : ICalls, IAsyncDisposable
         stop.Dispose();
     }
 
-    private const int LanesAnAddress = 2; // a third is seldom needed, and counts against the same limit
+    private const int LanesAnAddress = 2; // others are seldom needed, and count against the same limit
 
     private Lane? Find(string address, LaneKind way, out CallResult refusal)
     {

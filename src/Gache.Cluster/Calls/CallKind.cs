@@ -62,13 +62,31 @@ public enum CallKind : byte
 
     /// <summary>Like <see cref="Steps"/>, for reads of which several must see one state.</summary>
     JoinedReads = 20,
+
+    /// <summary>Commands of one Redis connection, which the receiver's shard must execute in their order.</summary>
+    Commands = 21,
+
+    /// <summary>Asks how many keys a database has in the slots that the receiver's shard serves.</summary>
+    CountKeys = 22,
+
+    /// <summary>Like <see cref="Steps"/>, with a command of feature level 3. Earlier versions refuse the call unread.</summary>
+    StepsOfLevel3 = 23,
+
+    /// <summary>Tells how many subscribers the caller has on channels and patterns.</summary>
+    Subscribers = 24,
+
+    /// <summary>Waits until a key has items for a blocking command. Uses a connection of its own, and may be given up.</summary>
+    AwaitItems = 25,
+
+    /// <summary>Like <see cref="ScanOwnKeys"/> if its last byte is 1, else like <see cref="ScanKeys"/>. The answer has types.</summary>
+    ScanWithTypes = 26,
 }
 
 /// <summary>Properties of call kinds.</summary>
 internal static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.JoinedReads;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.ScanWithTypes;
 
     /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
     public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;
@@ -77,11 +95,12 @@ internal static class CallKinds
     /// Returns true if the receiver must stop working on a call when nobody waits for its answer any more: the call may wait long, or makes one change
     /// after another. The caller may have gone on, and a change that came later would overwrite a newer one.
     /// </summary>
-    public static bool EndsWithCaller(this CallKind kind) => kind is CallKind.ForwardWait or CallKind.Steps;
+    public static bool EndsWithCaller(this CallKind kind) =>
+        kind is CallKind.ForwardWait or CallKind.Steps or CallKind.StepsOfLevel3 or CallKind.Commands or CallKind.AwaitItems;
 
     /// <summary>Returns true if the bodies may be large. Such calls go over a connection of their own.</summary>
     public static bool IsBulk(this CallKind kind) =>
         kind is CallKind.Forward or CallKind.ScanKeys or CallKind.ScanOwnKeys or CallKind.Steps or CallKind.JoinedReads
-            or CallKind.WatchRead
+            or CallKind.Commands or CallKind.Subscribers or CallKind.WatchRead or CallKind.StepsOfLevel3 or CallKind.ScanWithTypes
             or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop;
 }

@@ -19,6 +19,12 @@ public static class CallLimits
     /// hears which calls were given up.</summary>
     internal const int MaxWaitingCalls = 1_000;
 
+    /// <summary>The same for the waits of blocking commands. The receiver counts them apart, and takes twice as many.</summary>
+    internal const int MaxBlockedCalls = 50_000;
+
+    /// <summary>The most bytes in the bodies of these waits. This is less than <see cref="MaxServedBytes"/>.</summary>
+    internal const long MaxPendingBlockedBytes = 16 * 1024 * 1024;
+
     /// <summary>The most bytes in the bodies of one connection's pending calls, for control calls and for calls that may wait long. One call always fits.</summary>
     internal const long MaxPendingControlBytes = 4 * 1024 * 1024;
 

@@ -26,6 +26,10 @@ internal sealed class SlotSender(
     private const int AttemptBits = 24;
     private long moved;
     private int era; // no move of an earlier one may delete a copy
+    private long heldUntilTick;
+
+    /// <summary>True while no slot may be handed over, because a backup is being taken.</summary>
+    public bool IsHeld => clock.Now < Interlocked.Read(ref heldUntilTick);
 
     /// <summary>The number of slots that were moved since this object was created.</summary>
     public long Moved => Interlocked.Read(ref moved);
@@ -35,6 +39,9 @@ internal sealed class SlotSender(
     /// "owned", may still arrive, and the recovered shard may need the copy.
     /// </summary>
     public void ForgetAnswers() => Interlocked.Increment(ref era);
+
+    /// <summary>Hands no slot over for some time from now. Zero ends an earlier hold.</summary>
+    public void Hold(TimeSpan time) => Interlocked.Exchange(ref heldUntilTick, clock.Now + (long)(time / ClusterTimes.Tick));
 
     /// <summary>Returns the number of a stream. A later one is higher, also after a change of leader.</summary>
     /// <param name="term">The term in which this node leads.</param>
@@ -54,6 +61,13 @@ internal sealed class SlotSender(
         bool isHanded = state.Phase == SlotPhase.Handed;
         ulong epoch = isHanded ? state.Epoch : state.Epoch + 1;
         if (partners.LeaderOf(target) is not { } peer) return "no live leader of that shard is known";
+
+        // A slot that was handed over before this shard rose has no new records. But a recovered target may have an earlier level.
+        bool isChecked = !isHanded || shards.LeaderOf(target) is null;
+        uint level = await own.InspectAsync(static store => store.FeatureLevel).ConfigureAwait(false);
+        if (isChecked && !FeatureLevels.AllowsMove(level, peer.FeatureLevel))
+            return $"this shard has feature level {level}, but that shard does not: upgrade its nodes, then type gache cluster upgrade";
+
         var begin = new SlotCommand(CommandKind.BeginImport, slot, epoch, own.Status.Shard, stream, Checksum: isHanded ? SlotCommand.Handed : 0);
         MoveAnswer answer = await AskAsync(peer, CallKind.ImportBegin, target, begin.Encode(), options.LongCall).ConfigureAwait(false);
         if (isHanded && copies.Take(own.Status.Shard, slot, epoch, target, answer)) return CopyWords(own);
@@ -86,6 +100,7 @@ internal sealed class SlotSender(
 
             if (!isHanded)
             {
+                if (IsHeld) return "a backup is being taken; the move continues after it";
                 WriteAnswer handed = await own.WriteAsync(new SlotCommand(CommandKind.Hand, slot, state.Epoch, target).Encode()).ConfigureAwait(false);
                 if (handed.Refusal is { } refusal) return refusal.Detail; // if the outcome is unknown, the applied state shows it
             }

@@ -74,6 +74,9 @@ internal sealed class SlotSource
     /// <inheritdoc cref="SlotSender.ForgetAnswers"/>
     public void ForgetAnswers() => sender.ForgetAnswers();
 
+    /// <inheritdoc cref="SlotSender.Hold"/>
+    public void Hold(TimeSpan time) => sender.Hold(time);
+
     /// <summary>The moves that stand still, and why, for an operator.</summary>
     public IReadOnlyList<string> Troubles => troubles.Words;
 
@@ -185,6 +188,7 @@ internal sealed class SlotSource
             if (state.Phase == SlotPhase.Importing && partners.EpochOfEnd(slot, state) == 0) continue;
             isAnything = true;
             if (busy.Contains(slot) || IsOutdated(slot)) continue;
+            if (state.Phase == SlotPhase.Leaving && sender.IsHeld) continue;
             ShardId target = partners.Of(state);
             if (target != latest.Shard) latest = (target, partners.LeaderOf(target) is not null);
             if (state.Phase is not (SlotPhase.Cleaning or SlotPhase.Importing) && !latest.HasLeader && !partners.IsAborted(state))

@@ -6,7 +6,11 @@ namespace Gache.Cluster.Slots;
 /// <param name="Node">Its id.</param>
 /// <param name="ApiAddress">Its address for clients.</param>
 /// <param name="ClusterAddress">Its address for other nodes.</param>
-public sealed record ClusterPeer(NodeId Node, string ApiAddress, string ClusterAddress);
+public sealed record ClusterPeer(NodeId Node, string ApiAddress, string ClusterAddress)
+{
+    /// <summary>The feature level that it announces for its shard. Only set for a leader from the map; 0 for an earlier version.</summary>
+    public uint FeatureLevel { get; init; }
+}
 
 /// <summary>Finds the leaders and slots of shards. Everything is a hint, because it comes from gossip.</summary>
 public interface IShardFinder

@@ -53,7 +53,10 @@ public sealed class SlotMap
 
             if (!node.IsAlive || record.Role != NodeRole.Leader || leadingTerms.GetValueOrDefault(record.Shard) > record.Term) continue;
             leadingTerms[record.Shard] = record.Term;
-            leaders[record.Shard] = new ClusterPeer(record.Node, record.ApiAddress, record.ClusterAddress);
+            leaders[record.Shard] = new ClusterPeer(record.Node, record.ApiAddress, record.ClusterAddress)
+            {
+                FeatureLevel = record.FeatureLevel,
+            };
         }
 
         foreach ((int slot, (ShardId shard, ulong epoch)) in learnt ?? [])

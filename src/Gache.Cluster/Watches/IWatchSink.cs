@@ -81,6 +81,9 @@ public sealed class WatchBatch
         return true;
     }
 
+    /// <summary>Takes the next change, for a caller that needs no cursor. Returns false at the end.</summary>
+    public bool TryTake(out WatchedChange change) => WatchedChange.TryTake(ref left, out change);
+
     /// <summary>Notes that the client has taken another piece. A client that does so is slow, but not stuck.</summary>
     public void NoteTaken() => taken?.Invoke();
 }

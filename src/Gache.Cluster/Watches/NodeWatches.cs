@@ -103,6 +103,15 @@ public sealed class NodeWatches
             ? point
             : null;
 
+    /// <summary>Returns the present place of each slot, as its leader confirms it (P6). Waits for shards without a leader.</summary>
+    /// <returns>The places in the order of their slots; null if some shard does not answer.</returns>
+    public async Task<SlotPlace[]?> FindPlacesAsync(WatchFilter filter, CancellationToken gone)
+    {
+        Options.Rouse();
+        (IReadOnlyList<ShardPlace>? found, _) = await points.LookAsync(filter, gone).ConfigureAwait(false);
+        return found is null ? null : [.. found.Select(static one => one.Place)];
+    }
+
     /// <summary>True if a tick has nothing to do: no watch, no other node that waits for news, nothing that waits for a tick, and a replica that follows its shard.</summary>
     public bool IsCalm => Index.Count == 0 && !questions.IsAnyWaiting && !Clock.IsAwaited && replica.IsFollowing && !Shards.HasJustBegun;
 

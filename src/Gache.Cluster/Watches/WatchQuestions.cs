@@ -32,7 +32,7 @@ internal sealed class WatchQuestions(WatchesOptions options, WatchedReplica repl
                 _ = AnswerPointAsync(body, answer);
                 return true;
             case CallKind.WatchRead:
-                options.Run(() => AnswerRead(body, answer)); // the thread that delivers this question has other nodes' requests to deliver
+                options.Run(() => _ = AnswerReadAsync(body, answer)); // the thread that delivers this question has other requests
                 return true;
             case CallKind.WatchNews:
                 options.Run(() => AnswerNews(body, answer));
@@ -68,9 +68,17 @@ internal sealed class WatchQuestions(WatchesOptions options, WatchedReplica repl
         answer(places is null ? WatchWire.NotNowAnswer : WatchWire.AnswerPoint(places));
     }
 
-    private void AnswerRead(ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer) =>
-        answer(WatchWire.TryReadRead(body.Span, out ShardId shard, out WatchFilter filter, out List<SlotPlace> places, out int maxBytes)
-            && replica.Read(shard, filter, places, maxBytes) is { } read ? WatchWire.AnswerRead(read) : WatchWire.NotNowAnswer);
+    private async Task AnswerReadAsync(ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+    {
+        HistoryAnswer? read = null;
+        if (WatchWire.TryReadRead(body.Span, out ShardId shard, out WatchFilter filter, out var places, out int bytes, out bool isNew))
+        {
+            read = isNew ? replica.Read(shard, filter, places, bytes)
+                : await ReleasedChanges.ReadAsync(options, most => replica.Read(shard, filter, places, most), bytes).ConfigureAwait(false);
+        }
+
+        answer(read is null ? WatchWire.NotNowAnswer : WatchWire.AnswerRead(read));
+    }
 
     private void AnswerNews(ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
     {

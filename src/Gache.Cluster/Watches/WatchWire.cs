@@ -18,6 +18,9 @@ internal static class WatchWire
     /// <summary>The most pieces that an answer may have.</summary>
     private const int MaxPieces = 2 * Slot.Count;
 
+    /// <summary>In the bytes that a read asks for: the caller knows changes of collections. Earlier versions cut the number down.</summary>
+    private const uint KnowsCollectionsFlag = 1u << 31;
+
     public static readonly byte[] NotNowAnswer = [NotNow];
 
     /// <summary>Encodes the question: from which place would a watch that starts now miss nothing of these slots?</summary>
@@ -64,18 +67,22 @@ internal static class WatchWire
         writer.WriteBoolean(filter.IsPrefix);
         writer.WriteUInt16((ushort)filter.Bytes.Length);
         writer.WriteBytes(filter.Bytes.Span);
-        writer.WriteUInt32((uint)maxBytes);
+        writer.WriteUInt32(maxBytes == 0 ? 0 : (uint)maxBytes | KnowsCollectionsFlag);
         WriteRuns(writer, places);
         return writer.Written.ToArray();
     }
 
-    public static bool TryReadRead(ReadOnlySpan<byte> body, out ShardId shard, out WatchFilter filter, out List<SlotPlace> places, out int maxBytes)
+    public static bool TryReadRead(
+        ReadOnlySpan<byte> body, out ShardId shard, out WatchFilter filter, out List<SlotPlace> places, out int maxBytes,
+        out bool knowsCollections)
     {
         var reader = new ByteReader(body);
         shard = new ShardId(reader.ReadUInt128());
         bool isPrefix = reader.ReadBoolean();
         ReadOnlySpan<byte> key = reader.ReadBytes(reader.ReadUInt16());
-        maxBytes = (int)Math.Min(reader.ReadUInt32(), WatchBounds.MaxInFlightBytes);
+        uint asked = reader.ReadUInt32();
+        maxBytes = (int)Math.Min(asked & ~KnowsCollectionsFlag, WatchBounds.MaxInFlightBytes);
+        knowsCollections = (asked & KnowsCollectionsFlag) != 0;
         filter = isPrefix ? WatchFilter.OfPrefix(key) : WatchFilter.OfKey(key);
         places = [];
         return reader.IsValid && TryReadRuns(ref reader, places);

@@ -57,6 +57,9 @@ internal sealed class Progress(NodeId node, ulong next, InflightWindow inflight)
     /// <summary><see cref="Match"/> at the last such check. If it has not grown since, a message may be lost.</summary>
     public ulong MatchAtCheck { get; set; }
 
+    /// <summary>The commit index that the follower learns from the last message to it.</summary>
+    public ulong SentCommit { get; set; }
+
     public void BecomeProbe()
     {
         State = ProgressState.Probe;

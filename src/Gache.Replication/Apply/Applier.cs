@@ -8,20 +8,30 @@ using Gache.Replication.Snapshots;
 using Gache.Replication.Space;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Effects;
 
 namespace Gache.Replication.Apply;
 
 /// <summary>Applies committed entries to the store. Owned by the step.</summary>
 internal sealed class Applier(
-    StepState state, WriteQueue writes, WriteProposer proposer, Answers answers, StageTimes stages, SnapshotSchedule snapshots, StateComparison comparison, SpaceWatch space, Action<ShardId> rememberAdopted)
+    StepState state, WriteQueue writes, WriteProposer proposer, Rehearser rehearser, Receipts receipts, Answers answers, StageTimes stages,
+    SnapshotSchedule snapshots, StateComparison comparison, SpaceWatch space, StoreLoan loan, Action<ShardId> rememberAdopted)
 {
     // Entries are applied in slices, so that a long backlog never delays ticks and heartbeats.
     private const int MaxPerStep = 4_096;
+
+    // An entry with effects counts as one more entry for each record that it changes, and for each of these bytes.
+    private const int BytesOfEntry = 1_024;
+
+    // An entry that changes more records is applied on another thread (P10). These take up to 30 ms.
+    private const int MaxChangesInStep = 20_000;
 
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly Backlog backlog = new(state.Log);
     private readonly ApplyGroup next = new();
+    private Entry? longEntry; // the next one, from the step that finds it until the end of its loan
+    private ApplyResult longResult;
 
     /// <summary>Applies what is committed and durable here, up to a limit.</summary>
     /// <returns>True if more is left.</returns>
@@ -37,9 +47,23 @@ internal sealed class Applier(
         if (state.AppliedIndex < limit)
         {
             long began = writes.NoteCommitted(Math.Min(limit, state.AppliedIndex + MaxPerStep), answers);
-            for (int left = MaxPerStep; state.AppliedIndex < limit && left > 0;)
+            long lastChange = store.RecordChanges + MaxChangesInStep; // time entries delete many records, too
+            for (int left = MaxPerStep; state.AppliedIndex < limit && left > 0 && store.RecordChanges < lastChange;)
             {
-                for (ulong index = state.AppliedIndex + 1; index <= limit && left > 0 && !next.IsFull; index++, left--) next.Add(EntryAt(index, limit));
+                for (ulong index = state.AppliedIndex + 1; index <= limit && left > 0 && !next.IsFull; index++)
+                {
+                    Entry entry = EntryAt(index, limit);
+                    left--;
+                    if (entry.Kind == EntryKind.Command && EffectsEntry.TryOpen(entry.Payload.Span, out EffectsEntry effects))
+                    {
+                        left -= effects.Changes + (entry.Payload.Length / BytesOfEntry);
+                        if (effects.Changes > MaxChangesInStep) longEntry = entry;
+                    }
+
+                    if (longEntry is null) next.Add(entry);
+                    if (entry.Kind == EntryKind.Command && (CommandKind)entry.Payload.Span[0] == CommandKind.Txn) break; // it may pack
+                }
+
                 if (next.Entries.Length > 1) store.Expect(next.Keys, areWritten: true);
                 foreach (Entry entry in next.Entries) Apply(entry);
                 next.Clear();
@@ -55,11 +79,33 @@ internal sealed class Applier(
         return state.AppliedIndex < limit;
     }
 
+    /// <summary>Lends the store if <see cref="Apply()"/> has stopped before a long entry. Call this at the end of the same step.</summary>
+    /// <returns>True if the store is lent.</returns>
+    public bool TryLend()
+    {
+        if (longEntry is not { } entry) return false;
+        loan.Begin(() => longResult = store.Apply(entry.Index, entry.Payload.Span));
+        return true;
+    }
+
+    /// <summary>Does what follows from a long entry, after its loan. Does nothing if there was none.</summary>
+    public void EndLoan()
+    {
+        if (longEntry is not { } entry) return;
+        longEntry = null;
+        Applied(entry, longResult);
+    }
+
     private void Apply(in Entry entry)
     {
         ApplyResult result = default;
         if (entry.Kind == EntryKind.Command) result = store.Apply(entry.Index, entry.Payload.Span);
         else store.ApplyNothing(entry.Index);
+        Applied(entry, result);
+    }
+
+    private void Applied(in Entry entry, in ApplyResult result)
+    {
         state.AppliedIndex = entry.Index;
         state.Counters.Applied++;
         if (entry.Kind == EntryKind.Command && AdoptCommand.IsOne(entry.Payload.Span)) NoteAdoption(entry);
@@ -72,6 +118,8 @@ internal sealed class Applier(
         }
 
         proposer.Applied(entry, result);
+        rehearser.Applied(entry);
+        receipts.Applied(entry);
     }
 
     private void NoteAdoption(in Entry entry)

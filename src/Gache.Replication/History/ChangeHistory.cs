@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Changes;
+using Gache.Store.Items;
 using Gache.Store.Slots;
 
 namespace Gache.Replication.History;
@@ -135,7 +136,8 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     {
         if (change.Slot < latest.First || change.Slot > latest.Last) latest = coverage.Find(change.Slot) ?? NoRun;
         BeginChange();
-        AppendRecord((byte)change.Kind, change.Slot, latest.Epoch, change.Revision, change.Key, change.Value);
+        if (change.Collection is { } size) AppendCollection(change, size);
+        else AppendRecord((byte)change.Kind, change.Slot, latest.Epoch, change.Revision, change.Key, change.Value);
         EndChange();
     }
 
@@ -213,6 +215,12 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     private void BeginChange() => Volatile.Write(ref changing, changing + 1);
 
     private void EndChange() => Volatile.Write(ref changing, changing + 1);
+
+    private void AppendCollection(in KeyChange change, CollectionSize size)
+    {
+        Span<byte> value = size.Write(stackalloc byte[CollectionSize.Bytes]);
+        AppendRecord(HistoryChunk.CollectionPut, change.Slot, latest.Epoch, change.Revision, change.Key, value);
+    }
 
     private void AppendRecord(byte kind, int slot, ulong epoch, ulong revision, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {

@@ -16,6 +16,9 @@ internal sealed class HistoryChunk
     /// </summary>
     public const byte SlotMark = 0x10;
 
+    /// <summary>The kind of a put whose key holds the head of a collection. The record's value is only its type and count.</summary>
+    public const byte CollectionPut = 0x11;
+
     private const int Freed = int.MinValue;
 
     private readonly HistorySpace space;

@@ -1,11 +1,12 @@
 using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Changes;
+using Gache.Store.Items;
 
 namespace Gache.Replication.History;
 
 /// <summary>The result of one look into a history.</summary>
-public sealed class HistoryAnswer
+public sealed record HistoryAnswer
 {
     /// <summary>The history that was read.</summary>
     public required HistoryId Id { get; init; }
@@ -39,12 +40,15 @@ public readonly ref struct WatchedChange
     /// <summary>The key.</summary>
     public ReadOnlySpan<byte> Key { get; private init; }
 
-    /// <summary>The new value; empty if the key is gone.</summary>
+    /// <summary>The new value; empty if the key is gone, or has a <see cref="Collection"/>.</summary>
     public ReadOnlySpan<byte> Value { get; private init; }
+
+    /// <summary>The size of the key's collection, if it has a head.</summary>
+    public CollectionSize? Collection { get; private init; }
 
     /// <summary>Takes the first change off the bytes.</summary>
     /// <returns>False if the bytes are not a valid change.</returns>
-    public static bool TryTake(ref ReadOnlyMemory<byte> changes, out WatchedChange change)
+    public static bool TryTake(scoped ref ReadOnlyMemory<byte> changes, out WatchedChange change)
     {
         var reader = new ByteReader(changes.Span);
         var kind = (KeyChangeKind)reader.ReadByte();
@@ -54,11 +58,28 @@ public readonly ref struct WatchedChange
         uint valueLength = reader.ReadUInt32();
         ReadOnlySpan<byte> key = reader.ReadBytes(keyLength);
         ReadOnlySpan<byte> value = valueLength <= StoreLimits.MaxValueBytes ? reader.ReadBytes((int)valueLength) : default;
-        change = new WatchedChange { Kind = kind, Slot = slot, Revision = revision, Key = key, Value = value };
-        bool isOne = reader.IsValid && kind is KeyChangeKind.Put or KeyChangeKind.Delete or KeyChangeKind.Expire && slot < Store.Slots.Slot.Count
+        var content = new ByteReader(value);
+        CollectionSize? size = (byte)kind == HistoryChunk.CollectionPut ? CollectionSize.Read(ref content) : null;
+        if (size is not null)
+        {
+            kind = KeyChangeKind.Put;
+            value = default;
+        }
+
+        change = new WatchedChange { Kind = kind, Slot = slot, Revision = revision, Key = key, Value = value, Collection = size };
+        bool isOne = reader.IsValid && kind is >= KeyChangeKind.Put and <= KeyChangeKind.Message && slot < Store.Slots.Slot.Count
             && valueLength <= StoreLimits.MaxValueBytes;
         if (isOne) changes = changes[^reader.Remaining..];
         return isOne;
+    }
+
+    /// <summary>Encodes this change as the put of an ordinary value.</summary>
+    public ReadOnlyMemory<byte> EncodeWith(ReadOnlySpan<byte> value)
+    {
+        var record = new HistoryRecord { Kind = (byte)KeyChangeKind.Put, Slot = Slot, Revision = Revision, Key = Key, Value = value };
+        var writer = new ByteWriter(record.Bytes);
+        Write(writer, record);
+        return writer.WrittenMemory;
     }
 
     internal static void Write(ByteWriter writer, in HistoryRecord record)
@@ -146,7 +167,8 @@ public static class HistoryReader
                     if (chunk.Start + at >= look.End) break;
                     if (record.Revision > from && record.Kind != HistoryChunk.SlotMark)
                     {
-                        bool isWanted = filter.Includes(record.Slot) && filter.Matches(record.Key) && IsNew(pieces, record);
+                        bool isWanted = filter.Includes(record.Slot) && filter.Matches(record.Key) && IsNew(pieces, record)
+                            && (record.Kind == (byte)KeyChangeKind.Message) == filter.IsForMessages;
                         bool isFull = looked > MaxLookedBytes || (isWanted && found is not null && found.Length + record.Bytes > maxBytes);
                         if (isFull)
                         {

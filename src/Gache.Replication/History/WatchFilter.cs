@@ -1,3 +1,4 @@
+using Gache.Store;
 using Gache.Store.Slots;
 
 namespace Gache.Replication.History;
@@ -7,10 +8,17 @@ public sealed class WatchFilter
 {
     private WatchFilter(byte[] bytes, bool isPrefix)
     {
-        (Bytes, IsPrefix) = (bytes, isPrefix);
+        (Bytes, IsPrefix, IsForMessages) = (bytes, isPrefix, isPrefix && ReservedKeys.Messages.SequenceEqual(bytes));
         int? slot = isPrefix ? Slot.OfPrefix(bytes) : Slot.Of(bytes);
         (FirstSlot, LastSlot) = (slot ?? 0, slot ?? Slot.Count - 1);
     }
+
+    /// <summary>The filter for all messages of channels. No other filter gets any, and this one gets no change of a key.</summary>
+    /// <remarks>It is sent as an ordinary prefix. So a shard of an earlier version answers it, with nothing.</remarks>
+    public static WatchFilter Messages { get; } = OfPrefix(ReservedKeys.Messages);
+
+    /// <summary>True if this filter equals <see cref="Messages"/>.</summary>
+    public bool IsForMessages { get; }
 
     /// <summary>The key or the prefix.</summary>
     public ReadOnlyMemory<byte> Bytes { get; }

@@ -27,8 +27,10 @@ internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdent
     public IReadOnlyDictionary<NodeId, string> Removed => removed;
 
     /// <summary>The warnings for operators.</summary>
-    public IEnumerable<string> Alarms =>
-        lost.Keys.Where(node => core.Configuration.Find(node) is not null).Select(node => $"member {node} lost data that it had acknowledged. The shard is replacing it");
+    public IEnumerable<Alarm> Alarms => lost.Keys
+        .Where(node => core.Configuration.Find(node) is not null)
+        .Select(node => new Alarm(
+            AlarmCode.MemberDataLost, $"member {node} lost data that it had acknowledged. The shard is replacing it"));
 
     /// <summary>Returns true if a node is told that it lost data or is no longer a member.</summary>
     public bool Contains(NodeId node) => lost.ContainsKey(node);

@@ -11,47 +11,44 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
     /// <summary>How long requests are refused after another shard has looked for a member at this address. Its members dial several times a second.</summary>
     private static readonly TimeSpan StandsBackFor = TimeSpan.FromSeconds(10);
 
-    private string? stranger;
+    private Alarm? unconfirmed; // an unknown peer says that this node was replaced
     private ulong muteTerm;
-    private Refusal? stopped;
-    private (Refusal Why, long UntilTick)? standsBack;
+    private Fence? fence; // null while this node serves
 
     /// <summary>True while this node must not take part, because it lost data and waits for its replacement (P7).</summary>
     public bool IsMute { get; private set; }
 
     /// <summary>Why this node serves no key requests, or null if it does.</summary>
-    public Refusal? NotServing => stopped ?? standsBack?.Why;
+    public Refusal? NotServing => fence?.Refusal;
 
     /// <summary>Describes the acknowledged writes that this node has and its shard lacks. Null if there are none.</summary>
     public string? Conflict { get; private set; }
 
     /// <summary>The warnings for operators.</summary>
-    public IEnumerable<string> Alarms
+    public IEnumerable<Alarm> Alarms
     {
         get
         {
-            if (NotServing is { } why) yield return why.Detail;
-            if (stranger is { } words && !core.IsLeaderHeard) yield return words;
+            if (fence is not null) yield return new Alarm(fence.Code, fence.Refusal.Detail);
+            if (unconfirmed is not null && !core.IsLeaderHeard) yield return unconfirmed;
         }
     }
-
-    /// <summary>Refuses all key requests from now on.</summary>
-    public void StopServing(string why) => stopped = new Refusal(RefusalCode.NotServing, why);
 
     /// <summary>Refuses all key requests for a while.</summary>
     /// <returns>False if they are refused already.</returns>
     public bool StandBack(string why, long tick)
     {
         bool begins = NotServing is null;
-        standsBack = (new Refusal(RefusalCode.NotServing, why), tick + ReplicaOptions.InTicks(StandsBackFor));
+        if (fence is null or { Code: AlarmCode.AddressClaimed })
+            StopServing(AlarmCode.AddressClaimed, why, tick + ReplicaOptions.InTicks(StandsBackFor));
         return begins;
     }
 
     /// <summary>Serves again if the time of <see cref="StandBack"/> is over.</summary>
     public void Tick(long tick)
     {
-        if (standsBack is not { } until || tick < until.UntilTick) return;
-        standsBack = null;
+        if (fence is null || tick < fence.UntilTick) return;
+        fence = null;
         logger.ServesAgain();
     }
 
@@ -63,7 +60,11 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
         if (found is not null) logger.StartsSilent(found);
         else if (!IsMute) logger.BecameMute(identity.Node);
         (IsMute, muteTerm) = (true, Math.Max(term, muteTerm));
-        StopServing($"{found ?? "this node lost data that it had acknowledged"}. This node stays silent until the other members have replaced it, and then joins again without data. If too few other members are left for that, see ./gache cluster recover --help");
+        StopServing(
+            AlarmCode.DataLost,
+            $"{found ?? "this node lost data that it had acknowledged"}. "
+            + "This node stays silent until the other members have replaced it, and then joins again without data. "
+            + "If too few other members are left for that, see ./gache cluster recover --help");
     }
 
     /// <summary>Takes this node out of its shard, because the leader's log differs from what is committed here. The node keeps its data, and an
@@ -77,7 +78,7 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
             + $"Node {identity.Node} keeps its data, but takes no part in the shard. To look at its data, stop it and run ./gache cluster recover --raft-dir FOLDER --apart NEW on its machine. "
             + "To continue with its data, stop the other members and recover the shard from its data folder. To continue without its data, move its data folder away and start it with --raft-join";
         logger.StandsApart(Conflict);
-        StopServing(Conflict);
+        StopServing(AlarmCode.LogConflict, Conflict);
         return true;
     }
 
@@ -88,7 +89,11 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
     public void HearStranger(NodeId from)
     {
         string at = peers.Find(from) is { } known ? $" at {known.ApiAddress}" : "";
-        stranger = $"node {from}{at} says that this node was replaced in shard {identity.Shard}. But as far as this node knows, node {from} is not a member. If node {from} is right, move this data folder away and start this node with --raft-join to join again";
+        unconfirmed = new Alarm(
+            AlarmCode.UnconfirmedReplacement,
+            $"node {from}{at} says that this node was replaced in shard {identity.Shard}. "
+            + $"But as far as this node knows, node {from} is not a member. "
+            + $"If node {from} is right, move this data folder away and start this node with --raft-join to join again");
     }
 
     /// <summary>Tells all members why this node is silent. The leader may have changed, and the new one must replace this node as well.</summary>
@@ -101,4 +106,10 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
                 transport.Send(new LostDataNotice { To = member, From = identity.Node, Term = muteTerm, IsRemoved = false, ApiAddresses = [] });
         }
     }
+
+    private void StopServing(AlarmCode code, string why, long untilTick = long.MaxValue) =>
+        fence = new Fence(code, new Refusal(RefusalCode.NotServing, why), untilTick);
+
+    /// <summary>The reason why all key requests are refused, and until when.</summary>
+    private sealed record Fence(AlarmCode Code, Refusal Refusal, long UntilTick);
 }

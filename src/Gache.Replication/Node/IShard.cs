@@ -4,7 +4,9 @@ using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
+using Gache.Replication.Requests;
 using Gache.Replication.Transport;
+using Gache.Replication.Waiting;
 using Gache.Store;
 
 namespace Gache.Replication.Node;
@@ -28,6 +30,9 @@ public interface IShard
     /// <summary>The counters of the raft port, or null for a shard that no node can join.</summary>
     TransportCounters? Peers { get; }
 
+    /// <summary>The blocking commands that wait at this node's replica; null while the node belongs to no shard.</summary>
+    ItemWaits? ItemWaits { get; }
+
     /// <summary>True if a write would be refused now because too many are waiting. It is cheap, and is read before a request's body.</summary>
     bool IsFull { get; }
 
@@ -41,6 +46,19 @@ public interface IShard
 
     /// <summary>Proposes a command, unless the caller gives up before; see <see cref="Replica.WriteUnlessAbandonedAsync"/>.</summary>
     ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, CancellationToken abandoned);
+
+    /// <summary>
+    /// Proposes a command, and waits for its outcome through a failover; see <see cref="Replica.WriteThroughFailoverAsync"/>.
+    /// </summary>
+    ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command);
+
+    /// <summary>Runs commands on the store; see <see cref="Replica.RunAsync"/>.</summary>
+    ValueTask RunAsync(Permit permit, StoreRequest request);
+
+    /// <summary>
+    /// Looks for the outcome of a forwarded request in the log; see <see cref="Replica.ExpectReceipt"/>. Null if it cannot.
+    /// </summary>
+    ReceiptWait? ExpectReceipt(ulong term);
 
     /// <summary>Reads a key at a level. Dispose the answer after its value has been sent.</summary>
     ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadLevel level);

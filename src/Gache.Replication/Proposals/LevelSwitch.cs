@@ -1,6 +1,7 @@
 using Gache.Raft;
 using Gache.Replication.Membership;
 using Gache.Store.Commands;
+using Gache.Store.Slots;
 
 namespace Gache.Replication.Proposals;
 
@@ -31,6 +32,7 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
     private readonly RaftCore core = state.Core;
     private readonly List<Raise> raises = [];
     private (uint Level, ulong Term) switched; // the switch that this leader proposed in this term; its later proposals come after it in the log
+    private (ulong Index, ulong Term) lastLeave; // the last command of this leader that begins moves
 
     /// <summary>The feature level that the log has for whatever is proposed now. A switch that was proposed in an earlier term may never be committed.</summary>
     private uint Proposed => Math.Max(state.Store.FeatureLevel, switched.Term == core.Term ? switched.Level : FeatureLevels.First);
@@ -41,6 +43,7 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
     /// <summary>Returns why a command cannot be proposed now, or null if it can. For an operator's command, proposes the switch to its level first if needed.</summary>
     public Refusal? RefusalOf(byte[] command, ulong time)
     {
+        if ((CommandKind)command[0] == CommandKind.Leave) lastLeave = (core.LastIndex + 1, core.Term);
         uint level = FeatureLevels.Of(command);
         if (level <= Proposed) return null;
         if (WhyNot(level) is { } tooOld) return tooOld;
@@ -77,10 +80,12 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
 
     private LevelAnswer? Continue(Raise raise)
     {
-        // An earlier leader may have raised the level. That is known once an entry of this leader's own term is applied.
-        bool isKnown = core.TermAt(state.AppliedIndex) == core.Term;
+        // An earlier leader may have raised the level, or begun moves. That is known once an entry of this leader's own term is applied.
+        bool isLeavePending = lastLeave.Term == core.Term && lastLeave.Index > state.AppliedIndex;
+        bool isKnown = state.IsTermApplied && !isLeavePending;
         uint present = state.Store.FeatureLevel;
-        if (isKnown && raise.Before == 0 && present < FeatureLevels.Latest && WhyNot(FeatureLevels.Latest) is { } tooOld) return LevelAnswer.Not(tooOld);
+        bool mustRise = isKnown && raise.Before == 0 && present < FeatureLevels.Latest;
+        if (mustRise && (WhyNot(FeatureLevels.Latest) ?? WhyNotNow()) is { } refusal) return LevelAnswer.Not(refusal);
         if (isKnown && raise.Before == 0 && core.TakesProposals)
         {
             raise.Before = present;
@@ -98,6 +103,18 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
         return without.Length == 0 ? null : new Refusal(
             RefusalCode.MemberTooOld,
             $"not all members of this shard are known to run a version that can do this: {string.Join("; ", without)}. Upgrade or start them first, then type ./gache cluster upgrade",
+            RetryAfter: RetryAfter);
+    }
+
+    /// <summary>Refuses while slots are leaving. They could get records of the new level, which their target cannot read.</summary>
+    private Refusal? WhyNotNow()
+    {
+        if (Proposed >= FeatureLevels.Latest) return null;
+        int leaving = state.Store.MovingSlots.Count(slot => state.Store.PhaseOf(slot) == SlotPhase.Leaving);
+        return leaving == 0 ? null : new Refusal(
+            RefusalCode.SlotsLeaving,
+            $"this shard is moving {leaving} of its slots to other shards. Wait until ./gache cluster show lists no moving slots, "
+            + "or stop the moves with ./gache cluster move 0-16383 --abort. Then type ./gache cluster upgrade again",
             RetryAfter: RetryAfter);
     }
 

@@ -20,10 +20,10 @@ internal sealed class Pacer
     /// <summary>True while the log writer waits. The next batch is proposed after that. Any thread may read it.</summary>
     public bool IsPacing => isPacing;
 
-    /// <summary>Records that a write was queued. Any thread may call it.</summary>
-    public void Arrived()
+    /// <summary>Records that writes were queued. Any thread may call it.</summary>
+    public void Arrived(int count)
     {
-        int now = Interlocked.Increment(ref waiting);
+        int now = Interlocked.Add(ref waiting, count);
         int wanted = Volatile.Read(ref wakeAt);
         if (wanted == 0 || now < wanted) return;
         lock (gate)

@@ -1,10 +1,14 @@
 using Gache.Raft;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Effects;
 
 namespace Gache.Replication.Proposals;
 
-/// <summary>Proposes time entries. Expired keys and answers are deleted when the log says that their time has come, and perhaps no write says it. Owned by the step.</summary>
+/// <summary>
+/// Proposes time entries. Expired keys and answers are deleted when the log says that their time or their date has come, and perhaps no
+/// write says it. Owned by the step.
+/// </summary>
 internal sealed class TimeEntries(StepState state)
 {
     private const long EveryTicks = 5; // twice as often as the promised delay requires, so that the commit has its time as well
@@ -13,30 +17,53 @@ internal sealed class TimeEntries(StepState state)
     private readonly KeyValueStore store = state.Store;
     private ulong lastIndex;
     private long lastTick;
+    private ulong datedTerm; // the last term in which this leader has dealt with the dates that passed before it
+    private ulong datedIndex; // the entry for that; 0 if none was needed
+
+    /// <summary>True while a new leader's state may show keys whose date has passed.</summary>
+    public bool HoldsReads => state.IsLeader && store.HasDates
+        && (datedTerm == core.Term ? state.AppliedIndex < datedIndex : store.NextDate <= state.Clock.Date);
+
+    private bool HasExpiries => store.NextDueMilliseconds != ulong.MaxValue || store.HasDates;
+
+    /// <summary>Ends the keys whose date has passed while there was no leader. This comes before any write of a new leader.</summary>
+    /// <returns>False if writes must still wait, because the dates are not known before the log is applied.</returns>
+    public bool TryBeginTerm()
+    {
+        if (datedTerm == core.Term) return true;
+        if (!state.IsTermApplied || !core.TakesProposals) return false;
+        datedTerm = core.Term;
+        datedIndex = store.NextDate <= state.Clock.Date ? Propose() : 0;
+        return true;
+    }
 
     /// <summary>Proposes an entry if something in the store has expired.</summary>
     public void ProposeIfDue()
     {
-        if (store.NextDueMilliseconds == ulong.MaxValue || state.AppliedIndex < lastIndex) return;
+        if (!HasExpiries || state.AppliedIndex < lastIndex) return;
 
         // More had expired at once than one entry deletes. The next entry follows as soon as the last one is applied.
-        bool isBehind = store.NextDueMilliseconds <= store.StoreTimeMilliseconds;
-        if ((!isBehind && state.Since(lastTick) < EveryTicks) || !core.TakesProposals) return;
-
-        ulong now = state.Clock.Now();
-        if (store.NextDueMilliseconds > now) return;
-        lastIndex = core.Propose(Command.EncodeTime(now));
-        lastTick = state.NowTick;
+        if ((!store.IsBehind && state.Since(lastTick) < EveryTicks) || !core.TakesProposals) return;
+        if (MillisecondsToNext() == 0) Propose();
     }
 
     /// <summary>Returns the number of ticks until something in the store expires.</summary>
-    public long TicksToNext()
-    {
-        if (store.NextDueMilliseconds == ulong.MaxValue) return long.MaxValue;
-        ulong now = state.Clock.Now(), next = store.NextDueMilliseconds;
-        return next <= now ? 1 : (long)((next - now) / (ulong)ReplicaOptions.Tick.TotalMilliseconds) + 1;
-    }
+    public long TicksToNext() => HasExpiries
+        ? (long)(MillisecondsToNext() / (ulong)ReplicaOptions.Tick.TotalMilliseconds) + 1
+        : long.MaxValue;
 
     /// <summary>Forgets the last entry, because a new leadership begins.</summary>
     public void Restart() => lastIndex = 0;
+
+    private ulong MillisecondsToNext()
+    {
+        ulong next = store.NextDueMilliseconds - Math.Min(store.NextDueMilliseconds, state.Clock.Now());
+        return store.HasDates ? Math.Min(next, store.NextDate - Math.Min(store.NextDate, state.Clock.Date)) : next;
+    }
+
+    private ulong Propose()
+    {
+        lastTick = state.NowTick;
+        return lastIndex = core.Propose(store.HasDates ? EffectsEntry.EncodeEmpty(state.Now) : Command.EncodeTime(state.Clock.Now()));
+    }
 }

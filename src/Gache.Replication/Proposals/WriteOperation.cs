@@ -28,6 +28,11 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
     /// <summary>The term in which the command was proposed.</summary>
     public ulong Term { get; set; }
 
+    /// <summary>True if the write still waits for its outcome in the log after this node has lost leadership.</summary>
+    public bool OutlastsLeadership { get; set; }
+
+    public override bool IsWrite => true;
+
     public override int QueuedBytes => Command.Length;
 
     public static WriteOperation Rent(byte[] command, bool needsSpace)
@@ -38,6 +43,7 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
         operation.IsKeyed = Store.Commands.Command.IsKeyed(command);
         operation.Index = operation.Term = 0;
         operation.Waiting = null;
+        operation.OutlastsLeadership = false;
         return operation;
     }
 

@@ -6,6 +6,7 @@ using Gache.Replication.Space;
 using Gache.Replication.Waiting;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Transactions;
 
 namespace Gache.Replication.Proposals;
 
@@ -15,16 +16,22 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly ReplicaOptions options = state.Options;
+    private readonly Queue<WriteOperation> inherited = new(); // proposed while this node led; in order of term and index
+
+    /// <summary>True if writes of an earlier leadership wait for their outcome.</summary>
+    public bool HasInherited => inherited.Count > 0;
 
     /// <summary>Proposes all waiting writes as one batch: one log write, one sync, one message to each follower. The next batch waits for that sync.</summary>
-    public void ProposeBatch()
+    /// <param name="rehearsed">The number of commands whose effects were just proposed. They belong to the batch.</param>
+    /// <param name="rehearsedBytes">The size of those effects.</param>
+    public void ProposeBatch(int rehearsed = 0, long rehearsedBytes = 0)
     {
-        if (writes.Count == 0 || pacer.IsPacing) return;
-        long arrivedAt = writes.OldestSince;
+        if (rehearsed == 0 && (writes.Count == 0 || pacer.IsPacing)) return;
+        long arrivedAt = writes.Count > 0 ? writes.OldestSince : 0;
         ulong time = state.Clock.Now();
         bool isShort = space.IsShort;
-        long bytes = 0;
-        int count = 0;
+        long bytes = rehearsedBytes;
+        int count = rehearsed;
         List<WriteOperation>? inDoubt = null;
         for (int i = 0; i < options.MaxBatchEntries && bytes < options.MaxBatchBytes && core.TakesProposals; i++)
         {
@@ -60,7 +67,23 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     /// <summary>Answers the write whose entry was applied, if a client waits for it here.</summary>
     public void Applied(in Entry entry, ApplyResult result)
     {
-        if (writes.Proposed.Take(entry.Index) is not { } write) return;
+        if (inherited.Count > 0) DecideInherited(entry, result);
+        if (writes.Proposed.Take(entry.Index) is { } write) Answer(write, entry, result);
+    }
+
+    private void DecideInherited(in Entry entry, ApplyResult result)
+    {
+        while (inherited.TryPeek(out WriteOperation? write) && (write.Index <= entry.Index || write.Term < entry.Term))
+        {
+            inherited.Dequeue();
+            if (write.Index < entry.Index) answers.Refuse(write, Refusals.LeadershipLost); // a snapshot has passed its index
+            else if (write.Index == entry.Index) Answer(write, entry, result);
+            else answers.Refuse(write, Refusals.Superseded(entry)); // no entry of an earlier term can follow this one
+        }
+    }
+
+    private void Answer(WriteOperation write, in Entry entry, ApplyResult result)
+    {
         if (write.Waiting is WaitingWrite { IsLast: false } tried && write.Term == entry.Term && result.Status == ApplyStatus.ConditionFailed
             && !(write.IsKeyed && store.Remembers(write.Command))) // an answer that is kept is final
         {
@@ -72,6 +95,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         if (write.Term != entry.Term) write.Refuse(Refusals.Superseded(entry));
         else if (result.Status is ApplyStatus.NotServed or ApplyStatus.Outdated) write.Refuse(result.Status == ApplyStatus.NotServed ? Refusals.NotServed : Refusals.Outdated);
         else write.Answer(result);
+        if (result.Body is not null && TxnCommand.SpansSlots(entry.Payload.Span)) state.Counters.CommandsAcrossSlots++;
         if (write.Waiting is { } request) waits.Decided(request);
         if (waits.Count > 0 && write.IsKeyed && write.Term == entry.Term && store.Remembers(write.Command)) waits.LetRepeatsIn(write);
         answers.Add(write);
@@ -87,6 +111,8 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         }
 
         while (writes.TakeExpired(state.NowTick) is { } write) answers.Refuse(write, Refusals.DeadlineInQueue);
+        while (inherited.TryPeek(out WriteOperation? write) && write.DeadlineTick <= state.NowTick)
+            answers.Refuse(inherited.Dequeue(), Refusals.LeadershipLost);
     }
 
     /// <summary>Answers all proposed writes after leadership was lost. None may be called "not applied" now: another voter may hold its entry, and win (P11).</summary>
@@ -94,10 +120,17 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     {
         while (writes.Proposed.TakeAny() is { } write)
         {
+            if (write.OutlastsLeadership)
+            {
+                inherited.Enqueue(write);
+                continue;
+            }
+
             bool isTruncated = core.TermAt(write.Index) != write.Term;
             answers.Refuse(write, isTruncated && Planted.Is(PlantedFault.NotAppliedOnTruncation) ? Refusals.Truncated : Refusals.LeadershipLost);
         }
 
+        while (state.HasEnded && inherited.TryDequeue(out WriteOperation? write)) answers.Refuse(write, Refusals.LeadershipLost);
         writes.ForgetBatches();
         pacer.Rest(); // a follower's log writer does not wait for clients to come back
     }

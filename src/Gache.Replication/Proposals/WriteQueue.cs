@@ -38,12 +38,13 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
 
     /// <summary>Records that a batch was proposed.</summary>
     /// <param name="lastIndex">The index of its last entry.</param>
-    /// <param name="arrivedAt">When its oldest write arrived.</param>
+    /// <param name="arrivedAt">When its oldest write arrived; 0 if that is unknown.</param>
     /// <param name="writes">The number of its writes.</param>
     /// <param name="bytes">Their size.</param>
     public void NoteBatch(ulong lastIndex, long arrivedAt, int writes, long bytes)
     {
         long now = stages.Now();
+        if (arrivedAt == 0) arrivedAt = now;
         stages.Queue.Add(arrivedAt, now);
         if (batches.Count == 0) stages.Replicating(now);
         batches.Enqueue(new Batch(lastIndex, arrivedAt, now, writes, bytes));

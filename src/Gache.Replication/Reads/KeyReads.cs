@@ -1,6 +1,8 @@
 using Gache.Primitives;
 using Gache.Store;
+using Gache.Store.Items;
 using Gache.Store.Memory;
+using Gache.Store.Time;
 
 namespace Gache.Replication.Reads;
 
@@ -28,6 +30,12 @@ public sealed class KeyReads
 
     /// <summary>Creates an empty object.</summary>
     public KeyReads() => Operation = new KeyReadsOperation(this);
+
+    /// <summary>The answer for a key that was not read, because the keys before it took long to pack (P10). Ask for it again.</summary>
+    public static Refusal PackedEnough { get; } = new(RefusalCode.Overloaded, "too many collections are read at once");
+
+    /// <summary>See <see cref="ReadTerms.MaxPackedBytes"/>.</summary>
+    public int MaxPackedBytes { get; init; }
 
     /// <summary>The number of keys.</summary>
     public int Count { get; private set; }
@@ -76,7 +84,8 @@ public sealed class KeyReads
         answers[index] = answer;
         if (answer.MustDispose) return;
         copied += answer.Value.Length;
-        bool hasRoom = room is null || copied <= FreeCopiedBytes + room.Bytes || room.TryGrow(FreeCopiedBytes);
+        long lacking = room is null ? 0 : copied - FreeCopiedBytes - room.Bytes;
+        bool hasRoom = lacking <= 0 || room!.TryGrow(Math.Max(lacking, FreeCopiedBytes));
         if (!hasRoom || copied > MostCopiedBytes) NoRoom = TooManyCopies;
     }
 
@@ -106,11 +115,12 @@ public sealed class KeyReads
 
     /// <summary>Reads the store. Called by the store's owner.</summary>
     /// <param name="store">The store.</param>
-    /// <param name="now">Returns the shard's store time. Called only if a key expires.</param>
+    /// <param name="now">Returns the present. Called only if a key expires.</param>
     /// <returns>The number of keys that were read. The others were refused.</returns>
-    internal int Serve(KeyValueStore store, Func<ulong> now)
+    internal int Serve(KeyValueStore store, Func<Moment> now)
     {
         int served = 0;
+        long lastPacking = store.PackingWork + KeyValueStore.MaxPackingWork;
         for (int i = 0; i < Count; i++)
         {
             if (i % KeyValueStore.MaxExpected == 0)
@@ -120,6 +130,7 @@ public sealed class KeyReads
             }
 
             Refusal? refusal = !store.IsServed(slots[i]) ? Requests.Refusals.NotServed : NoRoom;
+            if (store.PackingWork >= lastPacking) refusal ??= PackedEnough;
             Answer(i, refusal is null ? Read(store, i, now) : new ReadAnswer(refusal));
             if (refusal is null) served++;
         }
@@ -127,11 +138,18 @@ public sealed class KeyReads
         return served;
     }
 
-    private ReadAnswer Read(KeyValueStore store, int index, Func<ulong> now)
+    private ReadAnswer Read(KeyValueStore store, int index, Func<Moment> now)
     {
         int slot = slots[index];
         if (!store.TryGet(slot, keys[index].Span, out ValueRef value)) return new ReadAnswer(isFound: false, revision: 0, default, null);
         ulong? expiresIn = value.Expires ? store.RemainingMilliseconds(slot, value, now()) : null;
+        if (value.IsHead)
+        {
+            CollectionHead head = value.Head!.Value;
+            byte[]? packed = store.Pack(slot, head, SkipsValueAt(index) ? 0 : MaxPackedBytes);
+            return new ReadAnswer(true, value.Revision, packed, null, expiresIn) { Collection = head.Size };
+        }
+
         if (SkipsValueAt(index)) return new ReadAnswer(true, value.Revision, default, null, expiresIn);
         if (value.IsLarge)
         {

@@ -1,3 +1,6 @@
+using Gache.Store;
+using Gache.Store.Items;
+
 namespace Gache.Replication.Reads;
 
 /// <summary>The promise of a read.</summary>
@@ -14,6 +17,8 @@ public enum ReadLevel
 public readonly struct ReadAnswer : IDisposable, IEquatable<ReadAnswer>
 {
     private readonly IDisposable? owner;
+    private readonly ValueKind kind; // with the count, it takes less space than a nullable size
+    private readonly long count;
 
     /// <summary>Creates the answer to a refused read.</summary>
     public ReadAnswer(Refusal refusal) => Refusal = refusal;
@@ -45,6 +50,15 @@ public readonly struct ReadAnswer : IDisposable, IEquatable<ReadAnswer>
     /// <summary>The value, if the key exists; valid until this answer is disposed.</summary>
     public ReadOnlyMemory<byte> Value { get; }
 
+    /// <summary>
+    /// The size of a collection that has a head; null for any other key. <see cref="Value"/> then is its packed form, or empty.
+    /// </summary>
+    public CollectionSize? Collection
+    {
+        get => kind == ValueKind.String ? null : new(kind, count);
+        init => (kind, count) = value.GetValueOrDefault();
+    }
+
     /// <summary>True if <see cref="Dispose"/> does something.</summary>
     public bool MustDispose => owner is not null;
 
@@ -56,7 +70,8 @@ public readonly struct ReadAnswer : IDisposable, IEquatable<ReadAnswer>
 
     /// <inheritdoc/>
     public bool Equals(ReadAnswer other) =>
-        Refusal == other.Refusal && IsFound == other.IsFound && Revision == other.Revision && Value.Span.SequenceEqual(other.Value.Span);
+        Refusal == other.Refusal && IsFound == other.IsFound && Revision == other.Revision && Collection == other.Collection
+        && Value.Span.SequenceEqual(other.Value.Span);
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => obj is ReadAnswer other && Equals(other);

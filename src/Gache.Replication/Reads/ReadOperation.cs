@@ -1,7 +1,9 @@
 using System.Threading.Tasks.Sources;
-using Gache.Store;
-using Gache.Store.Memory;
 using Gache.Replication.Requests;
+using Gache.Store;
+using Gache.Store.Items;
+using Gache.Store.Memory;
+using Gache.Store.Time;
 
 namespace Gache.Replication.Reads;
 
@@ -15,12 +17,16 @@ internal sealed class ReadOperation : RoundOperation, IValueTaskSource<ReadAnswe
 
     public ReadOnlyMemory<byte> Key { get; private set; }
 
+    /// <summary>See <see cref="ReadTerms.MaxPackedBytes"/>.</summary>
+    public int MaxPackedBytes { get; private set; }
+
     public override int QueuedBytes => Key.Length;
 
-    public static ReadOperation Rent(ReadOnlyMemory<byte> key, ReadLevel level)
+    public static ReadOperation Rent(ReadOnlyMemory<byte> key, ReadLevel level, int maxPackedBytes = 0)
     {
         ReadOperation operation = OperationPool<ReadOperation>.Rent() ?? new ReadOperation();
         (operation.Key, operation.Level, operation.Round, operation.Waiting) = (key, level, 0, null);
+        operation.MaxPackedBytes = maxPackedBytes;
         return operation;
     }
 
@@ -31,8 +37,8 @@ internal sealed class ReadOperation : RoundOperation, IValueTaskSource<ReadAnswe
     /// <summary>Reads the store. Called by the store's owner.</summary>
     /// <param name="store">The store.</param>
     /// <param name="slot">The key's slot.</param>
-    /// <param name="now">Returns the shard's store time. Called only if the key expires.</param>
-    public void Serve(KeyValueStore store, int slot, Func<ulong> now)
+    /// <param name="now">Returns the present. Called only if the key expires.</param>
+    public void Serve(KeyValueStore store, int slot, Func<Moment> now)
     {
         if (!store.TryGet(slot, Key.Span, out ValueRef value))
         {
@@ -41,6 +47,14 @@ internal sealed class ReadOperation : RoundOperation, IValueTaskSource<ReadAnswe
         }
 
         ulong? expiresIn = value.Expires ? store.RemainingMilliseconds(slot, value, now()) : null;
+        if (value.IsHead)
+        {
+            CollectionHead head = value.Head!.Value;
+            byte[]? packed = store.Pack(slot, head, MaxPackedBytes);
+            answer = new ReadAnswer(true, value.Revision, packed, this, expiresIn) { Collection = head.Size };
+            return;
+        }
+
         if (value.IsLarge)
         {
             large = value.Pin();

@@ -2,7 +2,9 @@ using Gache.Raft;
 using Gache.Replication.Requests;
 using Gache.Replication.Waiting;
 using Gache.Store;
+using Gache.Store.Effects;
 using Gache.Store.Slots;
+using Gache.Store.Time;
 
 namespace Gache.Replication.Reads;
 
@@ -12,9 +14,11 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly PendingReads pending = new();
-    private readonly Func<ulong> storeTime = () => state.StoreTime;
+    private readonly Func<Moment> now = () => state.Now;
+    private readonly AppliedKeys keys = new(state.Store);
     private readonly ReadOnlyMemory<byte>[] expected = new ReadOnlyMemory<byte>[KeyValueStore.MaxExpected];
     private readonly bool startsEmpty = state.AppliedIndex == 0; // this process has just joined, or no snapshot was taken yet
+    private bool hasBegunKeys; // in this step
 
     /// <summary>The number of linearizable reads that are not answered.</summary>
     public int Count => pending.Count;
@@ -58,15 +62,20 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     }
 
     /// <summary>Serves the confirmed reads whose index is applied.</summary>
-    public void ServeConfirmed()
+    /// <returns>True if requests have used up the work of one step (P10). The rest follows in the next one.</returns>
+    public bool ServeConfirmed()
     {
-        for (int left = 0; ; left--)
+        hasBegunKeys = false;
+        long lastPacking = store.PackingWork + KeyValueStore.MaxPackingWork;
+        for (int left = 0; !(hasBegunKeys && keys.IsFull) && store.PackingWork < lastPacking; left--)
         {
             if (left <= 0 && !state.IsLoading) left = ExpectNext();
-            if (pending.TakeServable(state.AppliedIndex) is not { } read) return;
+            if (pending.TakeServable(state.AppliedIndex) is not { } read) return false;
             if (state.IsLoading) answers.Refuse(read, Refusals.Loading);
             else Serve(read);
         }
+
+        return true;
     }
 
     /// <summary>Serves a read from the state that is here.</summary>
@@ -74,6 +83,7 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     {
         if (state.IsLoading) answers.Refuse(read, Refusals.Loading);
         else if (startsEmpty && !HasCaughtUp()) answers.Refuse(read, Refusals.CatchingUp); // an empty store would say of every key that it does not exist
+        else if (read is RequestOperation or ReadOperation { MaxPackedBytes: > 0 }) pending.AddStale(read);
         else Serve(read);
     }
 
@@ -109,9 +119,17 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
                 Serve(ofKey);
                 return;
             case KeyReadsOperation ofKeys:
-                int served = ofKeys.Reads.Serve(store, storeTime);
+                int served = ofKeys.Reads.Serve(store, now);
                 state.Counters.Reads += served;
                 state.Counters.Refusals += ofKeys.Count - served;
+                break;
+            case RequestOperation { IsWrite: true }: // it was rehearsed, and changed nothing
+                break;
+            case RequestOperation ofCommands:
+                if (!hasBegunKeys) keys.Begin(state.Now);
+                hasBegunKeys = true;
+                ofCommands.Request.Run(keys, noSpace: null);
+                state.Counters.Reads += ofCommands.Count;
                 break;
             default:
                 ((InspectOperation)read).Look(store);
@@ -133,7 +151,7 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
 
         if (read.Waiting is WaitingRead request && !waits.MayBeServed(request)) return;
         if (read.Waiting is { } waited) waits.Decided(waited);
-        read.Serve(store, slot, storeTime);
+        read.Serve(store, slot, now);
         state.Counters.Reads++;
         answers.Add(read);
     }

@@ -17,6 +17,9 @@ public sealed record ReadTerms
     /// <summary>The read's If-Match and If-None-Match. Null if the read does not wait for them.</summary>
     public Condition? Condition { get; init; }
 
+    /// <summary>A large hash or list comes in its packed form, if that has at most this many bytes.</summary>
+    public int MaxPackedBytes { get; init; }
+
     /// <summary>Returns true if the key's state gives the read an answer: it differs from what If-None-Match names, or If-Match fails.</summary>
     internal bool IsAnsweredBy(bool exists, ulong revision) => Condition is not { } condition
         || !(condition with { MustNotExist = false, NoneOf = null }).Holds(exists, revision)

@@ -14,6 +14,9 @@ internal abstract class Operation
     /// <summary>The condition that the request waits for. Nearly always null.</summary>
     public WaitingRequest? Waiting { get; set; }
 
+    /// <summary>True if the request may need a log entry.</summary>
+    public virtual bool IsWrite => false;
+
     /// <summary>The number of requests that this stands for, in limits and counters.</summary>
     public virtual int Count => 1;
 

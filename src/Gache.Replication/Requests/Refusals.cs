@@ -28,6 +28,8 @@ internal static class Refusals
         RefusalCode.LeadershipLost,
         $"leadership changed after the write was handed to the log, so it may not be committed. {Refusal.AdviceIfUnknown}");
 
+    public static readonly Refusal OtherTerm = new(RefusalCode.Superseded, "leadership changed, and the request had no effect. Try again");
+
     public static readonly Refusal Truncated = new(RefusalCode.Superseded, "planted: truncated from the own log");
 
     public static readonly Refusal Loading = new(

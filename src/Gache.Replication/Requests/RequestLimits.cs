@@ -28,7 +28,12 @@ internal sealed class RequestLimits(ReplicaOptions options)
         int count = Interlocked.Add(ref requests, operation.Count);
         long total = Interlocked.Add(ref bytes, operation.QueuedBytes);
         bool fits = count - operation.Count < options.MaxQueuedRequests && total <= options.MaxQueuedBytes;
-        if (operation is WriteOperation) fits &= Interlocked.Increment(ref writes) <= OfWrites.Requests && total - operation.QueuedBytes < OfWrites.Bytes; // reads do not wait for the disk, so they have wider limits
+        if (operation.IsWrite) // reads do not wait for the disk, so they have wider limits
+        {
+            int before = Interlocked.Add(ref writes, operation.Count) - operation.Count;
+            fits &= before < OfWrites.Requests && total - operation.QueuedBytes < OfWrites.Bytes;
+        }
+
         if (!fits) Leave(operation);
         return fits;
     }
@@ -38,7 +43,7 @@ internal sealed class RequestLimits(ReplicaOptions options)
     {
         Interlocked.Add(ref requests, operation.Count);
         Interlocked.Add(ref bytes, operation.QueuedBytes);
-        if (operation is WriteOperation) Interlocked.Increment(ref writes);
+        if (operation.IsWrite) Interlocked.Add(ref writes, operation.Count);
     }
 
     /// <summary>Stops counting a request.</summary>
@@ -59,5 +64,5 @@ internal readonly record struct RequestLoad(int Requests, int Writes, long Bytes
     public int Reads => Requests - Writes;
 
     public RequestLoad With(Operation operation) =>
-        new(Requests + operation.Count, operation is WriteOperation ? Writes + 1 : Writes, Bytes + operation.QueuedBytes);
+        new(Requests + operation.Count, operation.IsWrite ? Writes + operation.Count : Writes, Bytes + operation.QueuedBytes);
 }

@@ -12,7 +12,7 @@ internal sealed class KeptFiles(SnapshotFolder snapshots, WriteAheadLog log, IBa
 {
     private const int PieceBytes = 1 << 20;
     private const int PieceEveryTicks = 20; // 5 MiB a second
-    private const int MaxWords = 4;
+    private const int MaxAlarms = 4;
 
     private readonly List<Damage> damages = []; // one for each damaged file, which is reported once
     private long nextTick = checkEveryTicks / FirstAfter;
@@ -32,9 +32,12 @@ internal sealed class KeptFiles(SnapshotFolder snapshots, WriteAheadLog log, IBa
     public Action<SnapshotFile> Lost { get; set; } = static _ => { };
 
     /// <summary>The warnings for operators.</summary>
-    public IEnumerable<string> Words => damages.TakeLast(MaxWords).Select(damage => damage.IsPutRight
-        ? $"{damage.What}. Nothing was lost: a new snapshot has all data. Check the disk. This message ends with the first restart after the file was deleted, which gache does by itself"
-        : $"{damage.What}. A new snapshot is being taken from memory");
+    public IEnumerable<Alarm> Alarms => damages.TakeLast(MaxAlarms).Select(damage => damage.IsPutRight
+        ? new Alarm(
+            AlarmCode.FileRepaired,
+            $"{damage.What}. Nothing was lost: a new snapshot has all data. Check the disk. "
+            + "This message ends with the first restart after the file was deleted, which gache does by itself")
+        : new Alarm(AlarmCode.FileDamaged, $"{damage.What}. A new snapshot is being taken from memory"));
 
     /// <summary>Records damage, and reports it if the file is not known as damaged.</summary>
     /// <param name="file">The file.</param>

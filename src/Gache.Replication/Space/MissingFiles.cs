@@ -10,7 +10,8 @@ namespace Gache.Replication.Space;
 /// <param name="transfer">Hands leadership over.</param>
 /// <param name="find">Returns a file that is missing, or null.</param>
 /// <param name="stopWrites">Refuses all writes from now on, for the given reason.</param>
-internal sealed class MissingFiles(StepState state, KeptFiles files, LeadershipTransfer transfer, Func<string?> find, Action<string> stopWrites)
+internal sealed class MissingFiles(
+    StepState state, KeptFiles files, LeadershipTransfer transfer, Func<string?> find, Action<Alarm> stopWrites)
 {
     private int looks; // how often a file was found missing
 
@@ -27,7 +28,10 @@ internal sealed class MissingFiles(StepState state, KeptFiles files, LeadershipT
             return;
         }
 
-        stopWrites($"{what}, so this node refuses writes: they would be lost when this process ends. Earlier writes are only in memory. Copy them, for example with GET /keys?values=true, before you stop the node");
+        stopWrites(new Alarm(
+            AlarmCode.FileDeleted,
+            $"{what}, so this node refuses writes: they would be lost when this process ends. "
+            + "Earlier writes are only in memory. Copy them, for example with GET /keys?values=true, before you stop the node"));
 
         // If another member can lead, this one can end. Each second time only: if the other lacks files too, the two would hand leadership to and fro for ever.
         if (looks % 2 == 1) transfer.TryNow();

@@ -54,6 +54,9 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>True if some commands that need space cannot be proposed now. Nothing changes this while a batch is proposed.</summary>
     public bool IsShort => IsLow || IsFull;
 
+    /// <summary>The used share of the sixteenth above the limit that commands may take to empty a queue; 1 if a disk is short.</summary>
+    public double UsedReserve => IsLow ? 1 : Math.Max(0, (store.Bytes + LeastHistoryBytes - MemoryBoundBytes) * 16.0 / MemoryBoundBytes);
+
     private bool IsFull => store.Bytes + LeastHistoryBytes >= MemoryBoundBytes;
 
     private long LeastHistoryBytes => Math.Min(history.Bytes, history.LeastBytes); // the history can shrink by the rest (ChangeHistory.Fit)
@@ -61,7 +64,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>Returns why a command that needs space cannot be proposed now, or null if it can.</summary>
     public Refusal? RefusalOf(byte[] command)
     {
-        if (IsFull && !Command.IsOfHandedSlot(command))
+        bool usesReserve = (CommandKind)command[0] == CommandKind.Touch && UsedReserve < 1; // the holder of a lock must be able to renew it
+        if (IsFull && !usesReserve && !Command.IsOfHandedSlot(command))
             return new Refusal(RefusalCode.MemoryFull, $"the store uses {store.Bytes} bytes and the history of its changes at least {LeastHistoryBytes}. Their limit is {MemoryBoundBytes} bytes, so puts are refused. Reads and deletes still work. Delete keys, or raise --max-memory");
         return IsLow ? Refusals.DiskFull : null;
     }

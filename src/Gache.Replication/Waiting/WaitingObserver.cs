@@ -10,7 +10,10 @@ internal sealed class WaitingObserver(WaitingRequests waiting) : IChangeObserver
     public bool IsAllToSee { get; set; }
 
     /// <inheritdoc/>
-    public void KeyChanged(in KeyChange change) => waiting.See(change.Key);
+    public void KeyChanged(in KeyChange change)
+    {
+        if (change.Kind != KeyChangeKind.Message) waiting.See(change.Key);
+    }
 
     /// <inheritdoc/>
     public void SlotChanged(int slot, in SlotState before, in SlotState after) => IsAllToSee = true;

@@ -3,10 +3,10 @@ using System.CommandLine.Help;
 using System.Runtime.InteropServices;
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
-using Gache.Replication.Node;
 using Gache.Server.Hosting;
 using Gache.Store.Backups;
 using Command = System.CommandLine.Command;
@@ -61,7 +61,7 @@ internal static class BackupCommand
         var verify = new Option<bool>("--verify") { Description = "Takes no backup: reads FILE as a restore does, and says whether it is complete. Needs no cluster" };
         var command = new Command(Backup,
             "Copies all data of a running cluster, of all its shards, into one file.\n"
-            + "Each slot is copied as it was at one moment, with every write that was acknowledged before the backup began. Two slots may be copied at different moments.")
+            + "The file has every write that was acknowledged before the backup began, and each transaction as a whole or not at all.")
         {
             file, at, login, verify,
         };

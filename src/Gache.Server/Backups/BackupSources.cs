@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
@@ -17,6 +18,13 @@ namespace Gache.Server.Backups;
 /// <param name="Slots">Its slots.</param>
 internal sealed record BackupSource(string Shard, string Leader, IReadOnlyList<string> Members, SlotSet Slots);
 
+/// <summary>A place in a shard's log from which a backup may be taken.</summary>
+/// <param name="Index">The index of an applied entry.</param>
+/// <param name="Ownership">
+/// The <see cref="Store.KeyValueStore.OwnershipVersion"/> there. Null below feature level 3, where transactions stay within a slot.
+/// </param>
+internal readonly record struct BackupPoint(ulong Index, ulong? Ownership);
+
 /// <summary>Finds the shards of a cluster, and asks their members for slots.</summary>
 /// <param name="at">The API address of a node.</param>
 /// <param name="login">The login of the caller; null for a cluster without a key.</param>
@@ -33,8 +41,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
 
     private readonly HttpClient http = NodeHttp.CreateClient(login);
     private readonly List<string> known = [at]; // first the node that the user named, then all that it has named
-    private readonly Dictionary<string, ulong> indexes = []; // for each shard: an entry that comes after all writes before the backup
-    private readonly Dictionary<string, bool> answersDirectly = []; // for each member whose last request succeeded
+    private readonly ConcurrentDictionary<string, bool> answersDirectly = []; // for each member whose last request succeeded
 
     /// <summary>The cluster's id; empty if no node has answered yet.</summary>
     public string Cluster { get; private set; } = "";
@@ -63,11 +70,10 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     }
 
     /// <summary>
-    /// Returns an index of the shard's log that covers every write that was acknowledged before the backup. Only the leader knows one.
+    /// Returns a place in the shard's log that covers every write that was acknowledged so far. Only the leader knows one.
     /// </summary>
-    public async Task<ulong?> IndexOfAsync(BackupSource shard, CancellationToken stop)
+    public async Task<BackupPoint?> PointOfAsync(BackupSource shard, CancellationToken stop)
     {
-        if (indexes.TryGetValue(shard.Shard, out ulong known)) return known;
         string asked = shard.Leader.Length > 0 ? shard.Leader : shard.Members.Count > 0 ? shard.Members[0] : at;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(LongestSilence);
@@ -75,8 +81,8 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         {
             using HttpResponseMessage answer = await AskAsync(HttpMethod.Head, asked, $"shard={shard.Shard}", limit.Token)
                 .ConfigureAwait(false);
-            if (answer.IsSuccessStatusCode && answer.Headers.TryGetValues(Headers.Index, out IEnumerable<string>? values)
-                && ulong.TryParse(values.First(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong index)) return indexes[shard.Shard] = index;
+            if (answer.IsSuccessStatusCode && NumberOf(answer, Headers.Index) is { } index)
+                return new BackupPoint(index, NumberOf(answer, Headers.Ownership));
             if (answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden) // only the answer to GET names the right
                 (await OpenAsync(shard.Shard, asked, SlotSet.Of(0, 0), 0, limit.Token).ConfigureAwait(false))?.Dispose();
             IsTooOld = answer.StatusCode == HttpStatusCode.NotFound;
@@ -88,6 +94,20 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         }
 
         return null;
+    }
+
+    /// <summary>Asks a member to hand no slot over for some seconds. Ignores failures, and may run beside the other methods.</summary>
+    public async Task HoldMovesAsync(string shard, string member, int seconds, CancellationToken cancel)
+    {
+        try
+        {
+            string query = string.Create(CultureInfo.InvariantCulture, $"shard={shard}&min-index=0&hold-moves={seconds}");
+            (await AskAsync(HttpMethod.Head, member, query, cancel).ConfigureAwait(false)).Dispose();
+        }
+        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
+        {
+            // A member that does not answer hardly leads.
+        }
     }
 
     /// <summary>Asks a member for slots. It names the shard, because another cluster may have a node at this address by now.</summary>
@@ -128,7 +148,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// <summary>Remembers why a node could not be used. The next request to it chooses its way again.</summary>
     public void Note(string node, Exception failure)
     {
-        answersDirectly.Remove(node);
+        answersDirectly.TryRemove(node, out _);
         Trouble = failure switch
         {
             HttpRequestException tls when ConnectFaults.IsOfTls(tls) => $"{node}: {ConnectFaults.Describe(tls)}",
@@ -139,6 +159,9 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         };
     }
 
+    /// <summary>Remembers that a shard must be copied again.</summary>
+    public void NoteMoves(string shard) => Trouble = $"slots moved to or from shard {shard} while the backup ran";
+
     /// <summary>Remembers that a node ended its answer as usual, but within a slot.</summary>
     public void NoteUnfinishedSlot(string node) => Trouble = $"{node} gave up a slot that moved, or changed too fast; a faster target may help";
 
@@ -148,7 +171,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// </summary>
     private async Task<HttpResponseMessage> AskAsync(HttpMethod method, string member, string query, CancellationToken cancel)
     {
-        if (!answersDirectly.Remove(member, out bool isDirect))
+        if (!answersDirectly.TryRemove(member, out bool isDirect))
             isDirect = await NodeHttp.ReachesAsync(http, member, Cluster, cancel).ConfigureAwait(false);
         try
         {
@@ -231,6 +254,10 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         foreach (string member in members.Except(known).ToArray()) known.Add(member);
         return new BackupSource(shard.GetProperty("shard").GetString()!, leader, members, slots ?? new SlotSet());
     }
+
+    private static ulong? NumberOf(HttpResponseMessage answer, string header) =>
+        answer.Headers.TryGetValues(header, out IEnumerable<string>? values)
+        && ulong.TryParse(values.First(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) ? number : null;
 
     private static string? DetailOf(byte[] problem)
     {

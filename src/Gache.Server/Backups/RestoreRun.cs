@@ -1,5 +1,6 @@
 using Gache.Log.Files;
-using Gache.Replication.Node;
+using Gache.Node.Life;
+using Gache.Node.Life.Recovery;
 using Gache.Server.Hosting;
 using Gache.Store.Backups;
 

@@ -1,6 +1,6 @@
+using Gache.Node.Access;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
-using Gache.Server.Access;
 using Gache.Server.Hosting;
 
 namespace Gache.Server.Backups;

@@ -1,8 +1,9 @@
 using System.Globalization;
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Node.Life;
+using Gache.Node.Life.Recovery;
 using Gache.Primitives;
-using Gache.Replication.Node;
 
 namespace Gache.Server.Hosting;
 
@@ -46,7 +47,9 @@ internal sealed class ApartCopy(TextWriter output, Func<int, string, int> refuse
     {
         using ShardRecovery data = ShardRecovery.Open(files, folder, member, new LogOptions(), Random.Shared);
         data.CopyApart(RealFileSystem.Instance, new DataFolder(RealFileSystem.Instance, made));
-        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"done: {made} has the {data.Picture.KeyCount} keys of node {member.Node}. It is a separate database that no other node knows."));
+        output.WriteLine(string.Create(
+            CultureInfo.InvariantCulture,
+            $"done: {made} has the {data.View.KeyCount} keys of node {member.Node}. It is a separate database that no other node knows."));
         output.WriteLine($"To look at it, start it on a free port: ./gache --raft-dir {made} -p PORT");
         return ServerExitCode.Stopped;
     }

@@ -1,15 +1,14 @@
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text;
-using Gache.Primitives;
+using Gache.Node.Access;
+using Gache.Node.Clients;
 using Gache.Replication.Node;
-using Gache.Server.Access;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http;
-using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Cluster;
-using Gache.Server.Http.Routing;
 using Gache.Server.Metrics;
-using Gache.Server.Redis;
+using Gache.Server.Resp;
 using Gache.Server.Tls;
 using Gache.Server.Tracing;
 using Microsoft.AspNetCore.Connections;
@@ -30,20 +29,25 @@ internal sealed class ApiHost : IAsyncDisposable
     private RequestTracing? tracing;
     private RedisServer? redis;
 
-    private ApiHost(ApiSettings settings, WebApplication app, Dispatcher dispatcher, HttpClient joinClient, Meter meter, ClientConnections clients, HttpCounters counters, MetricsPage page)
+    private ApiHost(
+        ApiSettings settings, NodeParts parts, WebApplication app, Dispatcher dispatcher, HttpClient joinClient, Meter meter,
+        ClientConnections clients, HttpCounters counters, MetricsPage page)
     {
-        Settings = settings;
+        (Settings, Parts) = (settings, parts);
         this.app = app;
         this.dispatcher = dispatcher;
         this.joinClient = joinClient;
         this.clients = clients;
         this.meter = meter;
-        page.Histograms = new NodeMetrics(meter, settings.Version, () => dispatcher.Shard, () => ClusterFigures, counters).Histograms;
-        if (dispatcher is { Access: { } access, AccessLog: { } log }) AccessMetrics.AddTo(meter, access, log);
+        page.Histograms = new NodeMetrics(meter, settings.Version, () => Parts.Shard, () => ClusterFigures, counters).Histograms;
+        if (parts is { Access: { } access, AccessLog: { } log }) AccessMetrics.AddTo(meter, access, log);
     }
 
     /// <summary>The options of the endpoints.</summary>
     public ApiSettings Settings { get; }
+
+    /// <summary>The parts of the node that all protocols use.</summary>
+    public NodeParts Parts { get; }
 
     /// <summary>Answers requests.</summary>
     public Dispatcher Dispatcher => dispatcher;
@@ -100,18 +104,25 @@ internal sealed class ApiHost : IAsyncDisposable
         {
             ApiListeners.Bound(kestrel);
             kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1; // accepts every byte, because some proxies add headers that are not ASCII; the API reads only ASCII headers
-            ApiListeners.Listen(kestrel, addresses, port, security, clients, counters, connection => ClientConnections.IsRefused(connection) ? RedisServer.RefuseAsync(connection) : redis!.ServeAsync(connection));
+            ApiListeners.Listen(kestrel, addresses, port, security, clients, counters, connection =>
+                ClientConnections.IsRefused(connection) ? redis!.RefuseAsync(connection) : redis!.ServeAsync(connection));
         });
 
         WebApplication app = builder.Build();
         HttpClient joinClient = JoinClient.CreateHttpClient(security?.Keys, security?.AllowsNodesWithoutKey is true);
         var page = new MetricsPage(app);
-        var dispatcher = new Dispatcher(settings, joinClient, counters, page, log.CreateLogger<Dispatcher>(), microseconds);
-        redis = new RedisServer(settings, dispatcher, meter);
+        var parts = new NodeParts(settings, new RequestTimer(settings, counters.CountSlow, microseconds), log.CreateLogger<Dispatcher>());
+        var dispatcher = new Dispatcher(settings, parts, joinClient, counters, page);
+        redis = new RedisServer(settings, parts, meter) { MaxClients = mostConnections };
         var tracing = RequestTracing.Open(settings.OtlpEndpoint, settings, log: log.CreateLogger<RequestTracing>());
         RequestDelegate answer = tracing is null ? dispatcher.AnswerAsync : RequestTracing.Around(dispatcher.AnswerAsync);
         app.Run(clients.Before(answer));
-        var host = new ApiHost(settings, app, dispatcher, joinClient, meter, clients, counters, page) { Answer = answer, tracing = tracing, redis = redis };
+        var host = new ApiHost(settings, parts, app, dispatcher, joinClient, meter, clients, counters, page)
+        {
+            Answer = answer,
+            tracing = tracing,
+            redis = redis,
+        };
         try
         {
             await app.StartAsync().ConfigureAwait(false);
@@ -125,15 +136,11 @@ internal sealed class ApiHost : IAsyncDisposable
     }
 
     /// <summary>Starts to serve requests from the shard.</summary>
-    public void Serve(IShard shard) => dispatcher.Serve(shard);
+    public void Serve(IShard shard) => Parts.Shard = shard;
 
     /// <summary>Begins to keep a copy of the rights. Does nothing on a node without the cluster's key.</summary>
     /// <param name="saved">The copy that is still there after a restart; null for none.</param>
-    public void KeepAccess(ISavedAccess? saved)
-    {
-        var own = new ForwardHandler(Answer, new ByteBudget(BodyLimits.MaxForwardedAnswers));
-        dispatcher.Access?.Start(own.AskAsync, saved);
-    }
+    public void KeepAccess(ISavedAccess? saved) => Parts.Access?.Start(new AccessKey(Parts.Router, () => Parts.Shard).AskAsync, saved);
 
     /// <summary>Makes <c>/readyz</c> say that the node is stopping, and ends all watches.</summary>
     public void AnnounceStop() => dispatcher.BeginStop();
@@ -152,7 +159,7 @@ internal sealed class ApiHost : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        if (dispatcher.Access is { } access) await access.DisposeAsync().ConfigureAwait(false);
+        if (Parts.Access is { } access) await access.DisposeAsync().ConfigureAwait(false);
         await app.DisposeAsync().ConfigureAwait(false);
         joinClient.Dispose();
         meter.Dispose();

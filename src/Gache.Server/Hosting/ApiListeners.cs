@@ -1,7 +1,7 @@
 using System.Net;
 using Gache.Server.Http.Requests;
 using Gache.Server.Metrics;
-using Gache.Server.Redis;
+using Gache.Server.Resp;
 using Gache.Server.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -84,7 +84,7 @@ internal static class ApiListeners
                 }
             });
             if (security is not null) ApiTls.Use(listen, security);
-            listen.Use(http => connection => ProtocolChoice.ServeAsync(connection, redis, http));
+            listen.Use(http => new ProtocolChoice(redis, http, kestrel.Limits.RequestHeadersTimeout).ServeAsync);
             listen.Use(http => connection => HalfClose.ServeAsync(connection, http));
         }
     }

@@ -1,9 +1,13 @@
 using Gache.Cluster.Calls;
+using Gache.Node.Channels;
+using Gache.Node.Clients;
+using Gache.Node.Commands;
+using Gache.Node.Commands.Blocked;
+using Gache.Node.Routing;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Server.ClusterPort;
-using Gache.Server.Http.Bodies;
-using Gache.Server.Http.Many;
 using Gache.Server.Http.Routing;
 
 namespace Gache.Server.Hosting;
@@ -80,15 +84,23 @@ internal sealed class CallPart : IAsyncDisposable
         long forLargeBodies = memory.LargestPartBytes - CallLimits.ReservedForSmallBytes(memory.LargestPartBytes);
         ByteBudget budget = memory.Part(Math.Min(BodyLimits.MaxForwardedAnswers, forLargeBodies), () => server?.HeldBytes ?? 0);
         var forward = new ForwardHandler(host.Answer, budget);
-        var many = new ManyHandler(() => host.Dispatcher.Shard, budget, () => host.Dispatcher.Router.Cluster?.Outdated, () => host.Dispatcher.Router.Cluster is { IsComparing: true });
+        Router router = host.Parts.Router;
+        var many = new ManyHandler(
+            () => host.Parts.Shard, router, budget, () => router.Cluster?.Outdated, () => router.Cluster is { IsComparing: true });
         return new NodeCalls(new Dictionary<CallKind, ICallHandler>
         {
             [CallKind.Forward] = forward,
             [CallKind.ForwardWait] = forward,
             [CallKind.ScanKeys] = many,
             [CallKind.ScanOwnKeys] = many,
+            [CallKind.ScanWithTypes] = many,
             [CallKind.Steps] = many,
+            [CallKind.StepsOfLevel3] = many,
             [CallKind.JoinedReads] = many,
+            [CallKind.CountKeys] = many,
+            [CallKind.Commands] = new RequestHandler(() => host.Parts.Shard, router, budget, host.Parts.Commands),
+            [CallKind.AwaitItems] = new WaitHandler(() => host.Parts.Shard, router, host.Parts.Commands),
+            [CallKind.Subscribers] = new RemoteSubscribers(router, host.Parts.Commands.Subscribers, memory.Part(memory.LimitBytes / 4)),
         });
     }
 

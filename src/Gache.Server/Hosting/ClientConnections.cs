@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Gache.Node.Problems;
 using Gache.Server.Http;
 using Gache.Server.Http.Health;
 using Gache.Server.Http.Problems;

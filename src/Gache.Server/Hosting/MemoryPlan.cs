@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using Gache.Cluster.Watches;
+using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Replication;
-using Gache.Server.Http;
 using Gache.Server.Options;
 
 namespace Gache.Server.Hosting;

@@ -1,9 +1,9 @@
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Node.Life;
 using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Replication.Membership;
-using Gache.Replication.Node;
 using Gache.Replication.Transport;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Options;
@@ -16,27 +16,24 @@ internal static class NodeStart
     /// <summary>Opens the folder and starts to listen. The caller must start the node.</summary>
     public static ShardNode Open(
         ServerOptions options, MemoryPlan memory, JoinClient joins, ClusterKeys? keys, CallPart calls, ClusterPart? cluster,
-        ILoggerFactory log
-    ) => new(new ShardNodeOptions
+        ILoggerFactory log)
     {
-        Folder = options.RaftDir,
-        RaftAddress = options.AdvertisedRaft?.ToString(),
-        ApiAddress = options.AdvertisedApi.ToString(),
-        JoinAddresses = [.. options.RaftJoin.Select(address => address.ToString())],
-        RoutesOnly = ClusterPart.RoutesOnly(options),
-        Slots = options.ClusterSlots,
-        Founding = cluster is null ? null : cluster.Founding.AwaitAsync,
-        FoundingWaits = cluster is null ? null : () => cluster.Founding.Waiting,
-        FindLeader = cluster is null ? null : cluster.FindLeaderAsync,
-        AskForSlots = cluster is null ? null : cluster.AskForSlotsAsync,
-        FindSuccessor = cluster is null ? null : cluster.FindSuccessorAsync,
-        Changed = cluster is null ? static () => { } : cluster.ShardChanged,
-        Replica = memory.Replica with { RequestTimeout = options.RequestTimeout },
-        Raft = memory.Raft,
-        Transport = (identity, events) => Connect(options, keys, identity, events, calls, log),
-        JoinClient = joins,
-        Loggers = log,
-    });
+        var node = new ShardNodeOptions
+        {
+            Folder = options.RaftDir,
+            RaftAddress = options.AdvertisedRaft?.ToString(),
+            ApiAddress = options.AdvertisedApi.ToString(),
+            JoinAddresses = [.. options.RaftJoin.Select(address => address.ToString())],
+            RoutesOnly = ClusterPart.RoutesOnly(options),
+            Slots = options.ClusterSlots,
+            Replica = memory.Replica with { RequestTimeout = options.RequestTimeout },
+            Raft = memory.Raft,
+            Transport = (identity, events) => Connect(options, keys, identity, events, calls, log),
+            JoinClient = joins,
+            Loggers = log,
+        };
+        return new ShardNode(cluster?.Link(node) ?? node);
+    }
 
     /// <summary>Returns the exit code for an exception of the start; null if the exception is a fault of this program.</summary>
     public static int? ExitCodeOf(Exception failure) => failure switch

@@ -3,12 +3,12 @@ using System.CommandLine.Help;
 using System.Globalization;
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Node.Access;
+using Gache.Node.Life;
+using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Raft.Membership;
-using Gache.Replication.Node;
 using Gache.Replication.Node.Founding;
-using Gache.Replication.Node.Recovery;
-using Gache.Server.Access;
 using Gache.Server.Http.Cluster;
 using Command = System.CommandLine.Command;
 
@@ -62,10 +62,10 @@ internal sealed class RecoverWord(TextReader input, TextWriter output, TextWrite
 
     private async Task<int> RecoverAsync(string dir, bool isCopy, string? agreed, bool isDryRun, CancellationToken cancel)
     {
-        if (TryRead(dir, out RecoveryPicture? read, out FolderLock? taken) is { } refused) return refused;
+        if (TryRead(dir, out RecoveryView? read, out FolderLock? taken) is { } refused) return refused;
         using (taken)
         {
-            RecoveryPicture picture = read!;
+            RecoveryView picture = read!;
             string location = Path.GetFullPath(dir);
             var rule = RecoveryRule.Of(new DataFolder(RealFileSystem.Instance, location), picture, process: 0);
             (string Address, FolderReport Report)[] answers = await AskAsync(rule.Addresses, cancel).ConfigureAwait(false);
@@ -97,16 +97,16 @@ internal sealed class RecoverWord(TextReader input, TextWriter output, TextWrite
     /// <summary>Says which of several folders has the longest log of each shard.</summary>
     private int Compare(string[] dirs)
     {
-        var read = new List<(string Dir, RecoveryPicture Picture)>();
+        var read = new List<(string Dir, RecoveryView Picture)>();
         foreach (string dir in dirs)
         {
-            if (TryRead(dir, out RecoveryPicture? picture, out FolderLock? taken) is { } refused) return refused;
+            if (TryRead(dir, out RecoveryView? picture, out FolderLock? taken) is { } refused) return refused;
             taken!.Dispose();
             read.Add((dir, picture!));
             output.WriteLine(Head(Path.GetFullPath(dir), picture!));
         }
 
-        foreach (IGrouping<ShardId, (string Dir, RecoveryPicture Picture)> shard in read.GroupBy(one => one.Picture.Who.Shard))
+        foreach (IGrouping<ShardId, (string Dir, RecoveryView Picture)> shard in read.GroupBy(one => one.Picture.Who.Shard))
             output.WriteLine($"The longest log of shard {shard.Key} is in {shard.MaxBy(one => (one.Picture.LastTerm, one.Picture.LastIndex)).Dir}.");
         output.WriteLine("Nothing was done. To recover a shard, name one folder.");
         return ServerExitCode.Stopped;
@@ -114,18 +114,18 @@ internal sealed class RecoverWord(TextReader input, TextWriter output, TextWrite
 
     /// <summary>Reads a folder whose node is not running. The folder's lock stays taken.</summary>
     /// <returns>The exit code if it cannot be read, else null.</returns>
-    private int? TryRead(string dir, out RecoveryPicture? picture, out FolderLock? taken)
+    private int? TryRead(string dir, out RecoveryView? picture, out FolderLock? taken)
     {
         string path = Path.GetFullPath(dir);
         (picture, taken) = (null, null);
         if (!Directory.Exists(path)) return Refuse(ServerExitCode.FolderNotUsable, $"there is no folder {path}");
         if (FolderLock.Take(path, out taken) is { } words) return Refuse(ServerExitCode.FolderNotUsable, words);
-        RecoveryPicture? read = null;
+        RecoveryView? read = null;
         int code = Try(() =>
         {
             var files = new OverlayFileSystem(RealFileSystem.Instance); // only the start that carries out the recovery may repair anything
             using ShardRecovery recovery = ShardRecovery.Open(files, new DataFolder(files, path), new LogOptions(), Random.Shared);
-            read = recovery.Picture;
+            read = recovery.View;
             return ServerExitCode.Stopped;
         });
         picture = read;
@@ -176,10 +176,10 @@ internal sealed class RecoverWord(TextReader input, TextWriter output, TextWrite
         return ShardId.TryParse(agreed, out ShardId typed) && typed == shard ? null : $"'{agreed}' is not the shard's id. Type the whole id: {shard}";
     }
 
-    private static string Head(string location, RecoveryPicture picture) => Text(
+    private static string Head(string location, RecoveryView picture) => Text(
         $"{location}: node {picture.Who.Node} of shard {picture.Who.Shard}, cluster {picture.Who.Cluster}\n  holds {picture.KeyCount} keys, revision {picture.Revision}, log up to entry {picture.LastIndex} of term {picture.LastTerm}; slots {picture.Slots}");
 
-    private static IEnumerable<string> Lines(string location, RecoveryPicture picture, (string Address, FolderReport Report)[] answers)
+    private static IEnumerable<string> Lines(string location, RecoveryView picture, (string Address, FolderReport Report)[] answers)
     {
         yield return Head(location, picture);
         foreach (Member other in picture.Configuration.Members.Where(member => member.Id != picture.Who.Node))
@@ -192,14 +192,14 @@ internal sealed class RecoverWord(TextReader input, TextWriter output, TextWrite
 
     /// <summary>Names a member that has a longer log, so that less would be lost; null if none answers. Use it only if the shard is not alive, because nodes of a
     /// living shard must keep running.</summary>
-    private static string? BetterFolder(RecoveryPicture picture, (string Address, FolderReport Report)[] answers)
+    private static string? BetterFolder(RecoveryView picture, (string Address, FolderReport Report)[] answers)
     {
         (string Address, FolderReport Report) longest = answers.Where(one => one.Report.Shard == picture.Who.Shard).OrderByDescending(one => (one.Report.LastTerm, one.Report.LastIndex)).FirstOrDefault();
         return longest.Report is { } best && (best.LastTerm, best.LastIndex).CompareTo((picture.LastTerm, picture.LastIndex)) > 0
             ? $"The node at {longest.Address} has a longer log. To lose less, stop it and recover from its folder instead." : null;
     }
 
-    private static IEnumerable<string> Losses(string location, RecoveryPicture picture)
+    private static IEnumerable<string> Losses(string location, RecoveryView picture)
     {
         yield return "The next start makes a new shard from this folder alone:";
         yield return $"- Writes that only the other members have are lost for good, even if they were acknowledged. Nothing can list them{(picture.HasLostData ? "; this member also lost data itself" : "")}.";

@@ -3,17 +3,18 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Gache.Cluster.Calls;
+using Gache.Log.Files;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Life;
+using Gache.Node.Routing;
 using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
 using Gache.Replication;
-using Gache.Replication.Node;
 using Gache.Replication.Transport;
-using Gache.Server.Access;
 using Gache.Server.Hosting.Logging;
-using Gache.Server.Http;
 using Gache.Server.Http.Cluster;
-using Gache.Server.Http.Routing;
 using Gache.Server.Options;
 using Gache.Server.Tls;
 
@@ -150,7 +151,7 @@ internal sealed partial class ServerProcess(
         try
         {
             node = NodeStart.Open(options, memory, new JoinClient(http), keys, calls, cluster, log);
-            if (cluster is null) ClusterPart.CheckThatNoneIsNeeded(node);
+            if (cluster is null) ClusterLink.CheckThatNoneIsNeeded(node);
             cluster?.Attach(node, host, memory.WatchBytes);
             node.Start();
         }
@@ -177,7 +178,7 @@ internal sealed partial class ServerProcess(
     private static void ServeShard(ApiHost host, CallPart calls, ShardNode node, LoneWatches watches)
     {
         host.Dispatcher.Watch(watches.Wake, watches.Stop);
-        host.Dispatcher.Router.Attach(null, new ForwardClient(calls.Client, host.Settings, host.Dispatcher.Router.Clients), () => node.Status);
+        host.Parts.Router.Attach(null, calls.Client, () => node.Status);
         calls.Serve(() => new ClusterIdentity(node.Status.Node, node.Status.Cluster, calls.ProcessNonce), watches.Before(calls.Requests(host)));
     }
 
@@ -249,8 +250,12 @@ internal sealed partial class ServerProcess(
         AllowedOrigins = options.AllowedOrigins,
         Routing = options.Routing,
         MovesRedisClients = options.MovesRedisClients,
+        RedisMode = options.RedisMode,
+        AllowsRedisFlush = options.AllowsRedisFlush,
+        KeyspaceEvents = options.KeyspaceEvents,
         IsJoinable = options.RaftListen is not null || options.ClusterListen is not null,
         ForwardTimeout = options.RequestTimeout + TimeSpan.FromSeconds(1),
+        LeaderTimeout = Router.LeaderTimeoutFor(options.RequestTimeout),
         RedisPatience = options.RequestTimeout * 4 / 5,
         OtlpEndpoint = options.OtlpEndpoint,
         IsAccessLogged = options.IsAccessLogged,
@@ -261,6 +266,7 @@ internal sealed partial class ServerProcess(
             AllowsClearText = options.AllowsInsecureApi || options.AllowsInsecureCluster,
             IsOpenAtFirst = options.AllowsInsecureCluster,
         },
+        CreateSpoolFile = node => new DataFolder(RealFileSystem.Instance, options.RaftDir).CreateBackupSpool(node),
         Warnings = warnings,
         Version = Version,
     };

@@ -1,10 +1,15 @@
 using Gache.Cluster.Watches;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
+using Gache.Node.Scans;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
-using Gache.Server.Access;
+using Gache.Server.Hosting.Clients;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Backups;
-using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Http.Cluster.Operate;
 using Gache.Server.Http.Docs;
@@ -34,7 +39,8 @@ internal sealed partial class Dispatcher
     private readonly ApiSettings settings;
     private readonly RequestLog requests;
     private readonly MetricsPage metrics;
-    private readonly ILogger<Dispatcher> log;
+    private readonly NodeParts node;
+    private readonly ILogger log;
     private readonly OriginRule origins;
     private readonly RequestRouter router;
     private readonly KeyEndpoint keys;
@@ -50,56 +56,37 @@ internal sealed partial class Dispatcher
     private readonly AccessGate? gate;
     private readonly AccessEndpoint? access;
 
-    private volatile IShard? shard;
-    private volatile Func<NodeWatches>? watches;
     private volatile Action? stopWatches;
     private volatile bool isStopping;
 
-    /// <summary>Creates the dispatcher. It refuses keys until <see cref="Serve"/>.</summary>
-    public Dispatcher(ApiSettings settings, HttpClient peers, HttpCounters counters, MetricsPage metrics, ILogger<Dispatcher> log,
-        Func<long>? microseconds = null)
+    /// <summary>Creates the dispatcher. It refuses keys until the node has a shard.</summary>
+    public Dispatcher(ApiSettings settings, NodeParts node, HttpClient peers, HttpCounters counters, MetricsPage metrics)
     {
-        (this.settings, this.metrics, this.log) = (settings, metrics, log);
+        (this.settings, this.node, this.metrics, log) = (settings, node, metrics, node.Log);
         if (settings.Access is { } options)
         {
-            Access = new AccessKeeper(options, options.Time, log);
-            AccessLog = new AccessLog(log, settings.LoggedKeys, TimeProvider.System);
-            gate = new AccessGate(options, Access, AccessLog);
-            access = new AccessEndpoint(options, Access, TimeProvider.System);
+            gate = new AccessGate(options, node.Access!, node.AccessLog!);
+            access = new AccessEndpoint(options, node.Access!, TimeProvider.System);
         }
 
-        requests = new RequestLog(settings, counters, () => shard, log, microseconds, AccessLog);
+        requests = new RequestLog(node.Timer, counters, () => node.Shard, log, node.AccessLog);
         origins = new OriginRule(settings);
-        router = new RequestRouter(settings.Routing) { Clients = new SlowClients(TimeProvider.System, settings.BufferBytes) };
-        keys = new KeyEndpoint(settings, settings.Memory.Part(BodyLimits.MaxBytesOfAll), router);
-        cluster = new ClusterPage(settings, Access);
+        router = new RequestRouter(settings, node.Router, node.Clients);
+        ByteBudget collections = settings.Memory.Part(ManyLimits.MaxAnswerBytes);
+        var packed = new PackedAnswer(settings, collections, node.Clients);
+        var items = new ReadItems(new ItemPages(settings, node.Router, collections, node.Commands), collections, node.Clients);
+        keys = new KeyEndpoint(settings, settings.Memory.Part(BodyLimits.MaxBytesOfAll), router, packed, items);
+        cluster = new ClusterPage(settings, node.Access);
         join = new JoinEndpoint(new JoinHop(peers));
-        backups = new BackupEndpoint(new BackupRelay(peers, router));
+        backups = new BackupEndpoint(settings, new BackupRelay(peers, router), time => router.Cluster?.HoldMoves(time));
         operators = new OperatorEndpoints(router);
-        many = new ManyEndpoints(settings, router, () => watches?.Invoke());
+        many = new ManyEndpoints(settings, router, () => node.Watches?.Invoke());
         help = new HelpPage(settings);
-        watch = new WatchEndpoint(router, counters.Watches);
+        var watched = new WatchedValues(node.Router, settings.Memory.Part(ManyLimits.MaxAnswerBytes), node.Clients);
+        watch = new WatchEndpoint(router, counters.Watches, watched);
         openApi = new OpenApiPage(settings);
         docs = new DocsPage(settings);
     }
-
-    /// <summary>Sends requests to other nodes.</summary>
-    public RequestRouter Router => router;
-
-    /// <summary>Counts and logs requests.</summary>
-    public RequestLog Requests => requests;
-
-    /// <summary>This node's copy of the rights; null on a node without the cluster's key.</summary>
-    public AccessKeeper? Access { get; }
-
-    /// <summary>Counts and logs refusals and changes of rights; null on a node without the cluster's key.</summary>
-    public AccessLog? AccessLog { get; }
-
-    /// <summary>The shard, or null while the node starts.</summary>
-    public IShard? Shard => shard;
-
-    /// <summary>Starts to serve requests from the shard. Until then, clients are told that the node is starting.</summary>
-    public void Serve(IShard ready) => shard = ready;
 
     /// <summary>Makes <c>/readyz</c> say that the node is stopping, so that load balancers send no more requests. Ends all watches, because they never end by
     /// themselves, and all backups, because they may take long.</summary>
@@ -113,15 +100,16 @@ internal sealed partial class Dispatcher
     /// <summary>Enables watches.</summary>
     /// <param name="source">Returns the node's watches. It is called when a request needs them.</param>
     /// <param name="stop">Ends all watches.</param>
-    public void Watch(Func<NodeWatches> source, Action stop) => (stopWatches, watches) = (stop, source);
+    public void Watch(Func<NodeWatches> source, Action stop) => (stopWatches, node.Watches) = (stop, source);
 
     /// <summary>Returns whether this node should get traffic now.</summary>
     /// <param name="isOfCluster">True if every slot of the cluster must also have an owner.</param>
     public Readiness JudgeReadiness(bool isOfCluster = false)
     {
-        Readiness readiness = Readiness.Of(shard?.Status, isStopping, router.Cluster, isOfCluster);
-        if (shard is not null && Access?.WhyNotReady is { } why) readiness = readiness with { Reasons = [.. readiness.Reasons, why] };
-        string[] warnings = Access?.Warning is { } warning ? [.. settings.Warnings(), warning] : [.. settings.Warnings()];
+        Readiness readiness = Readiness.Of(node.Shard?.Status, isStopping, router.Cluster, isOfCluster);
+        if (node.Shard is not null && node.Access?.WhyNotReady is { } why)
+            readiness = readiness with { Reasons = [.. readiness.Reasons, why] };
+        string[] warnings = node.Access?.Warning is { } warning ? [.. settings.Warnings(), warning] : [.. settings.Warnings()];
         return warnings.Length == 0 ? readiness : readiness with { Warnings = [.. readiness.Warnings, .. warnings] };
     }
 
@@ -140,7 +128,7 @@ internal sealed partial class Dispatcher
 
     private Task AnswerHereAsync(HttpContext context)
     {
-        long began = requests.Begin();
+        long began = node.Timer.Now;
         try
         {
             Task answer = Route(context);
@@ -169,10 +157,10 @@ internal sealed partial class Dispatcher
         if (ForwardedHop.CountOf(context) == 0) // a passed-on request was checked by the node that the client asked
         {
             if (origins.Check(context) is { } answered) return answered;
-            if (Access is { IsBehind: true } behind && context.Features.Get<CaughtUp>() is null) return CatchUpAsync(context, behind);
+            if (node.Access is { IsBehind: true } behind && context.Features.Get<CaughtUp>() is null) return CatchUpAsync(context, behind);
             if (gate?.Check(context, target.Path, isKey, out grant, out permit) is { } refused) return refused;
         }
-        else if (isKey && Access is { } copy && ForwardedLogin.Read(context) is { } login)
+        else if (isKey && node.Access is { } copy && LoginHeader.Read(context) is { } login)
         {
             if (copy.IsCatchingUpTo(login.Document) && context.Features.Get<CaughtUp>() is null) return CatchUpAsync(context, copy, login.Document);
             if (copy.Find(login) is not { } known) return Refused.Ended.SendAsync(context);
@@ -180,7 +168,7 @@ internal sealed partial class Dispatcher
         }
 
         if (!isKey) return RouteRest(context, target, grant, permit);
-        return shard is { } ready
+        return node.Shard is { } ready
             ? keys.AnswerAsync(context, grant, ready, target.Path[KeyPrefix.Length..], target.Query)
             : ProblemAnswer.SendAsync(context, ProblemTable.NotServing, "the node is starting");
     }
@@ -201,22 +189,22 @@ internal sealed partial class Dispatcher
             case "/": return help.AnswerAsync(context);
             case "/livez": return HealthPages.AnswerLiveAsync(context);
             case "/readyz": return HealthPages.AnswerReadyAsync(context, this, grant, target.Query);
-            case "/cluster": return cluster.AnswerAsync(context, Judged(permit), shard, router, target.Query);
+            case "/cluster": return cluster.AnswerAsync(context, Judged(permit), node.Shard, router, target.Query);
             case "/join" when context.Request.Method == HttpMethods.Get && OriginRule.CheckChangingGet(context) is { } refused: return refused;
-            case "/join": return join.AnswerAsync(context, shard, target.Query);
-            case "/join/folder": return FolderPage.AnswerAsync(context, shard);
+            case "/join": return join.AnswerAsync(context, node.Shard, target.Query);
+            case "/join/folder": return FolderPage.AnswerAsync(context, node.Shard);
             case "/metrics": return metrics.AnswerAsync(context);
             case "/openapi.json": return openApi.AnswerAsync(context);
             case "/docs": return docs.AnswerAsync(context);
             case UiPage.Path: return UiPage.AnswerAsync(context);
             case "/docs/scalar.js": return ScalarScript.AnswerAsync(context);
             case "/key": return ProblemAnswer.SendAsync(context, ProblemTable.KeyEmpty, "a key has at least one byte: /key/{key}");
-            case "/keys" or "/batch" or "/txn": return many.AnswerAsync(context, grant, shard, target.Path, target.Query);
-            case "/backup": return backups.AnswerAsync(context, Judged(permit), shard, target.Query);
+            case "/keys" or "/batch" or "/txn": return many.AnswerAsync(context, grant, node.Shard, target.Path, target.Query);
+            case "/backup": return backups.AnswerAsync(context, Judged(permit), node.Shard, target.Query);
             case "/watch":
-                return watch.AnswerAsync(context, grant, shard, watches, target.Query.ToString());
+                return watch.AnswerAsync(context, grant, node.Shard, node.Watches, target.Query.ToString());
             case "/cluster/move" or "/cluster/moves" or "/cluster/adopt" or "/cluster/forget" or "/cluster/members" or "/cluster/transfer" or "/cluster/upgrade":
-                return operators.AnswerAsync(context, Judged(permit), shard, target.Path, target.Query);
+                return operators.AnswerAsync(context, Judged(permit), node.Shard, target.Path, target.Query);
             case "/access" or "/access/me": return AnswerAccess(context, target, grant);
             default:
                 if (target.Path.StartsWith("/access/", StringComparison.Ordinal)) return AnswerAccess(context, target, grant);

@@ -1,3 +1,5 @@
+using Gache.Node.Access;
+using Gache.Node.Routing;
 using Microsoft.Extensions.Primitives;
 
 namespace Gache.Server.Http;
@@ -5,8 +7,11 @@ namespace Gache.Server.Http;
 /// <summary>The names of our own headers, and header values that many answers share.</summary>
 internal static class Headers
 {
-    public const string Revision = "Gache-Revision";
+    public const string Revision = ForwardedAnswer.RevisionHeader;
     public const string Index = "Gache-Index";
+
+    /// <summary>A number that changes whenever a shard gains or loses a slot.</summary>
+    public const string Ownership = "Gache-Ownership";
     public const string RetryAfterMs = "Gache-Retry-After-Ms";
     public const string ExpiresIn = "Gache-Expires-In";
     public const string IdempotencyKey = "Idempotency-Key";
@@ -15,7 +20,7 @@ internal static class Headers
     public const string LastEventId = "Last-Event-ID";
 
     /// <summary>How many more milliseconds a waiting request may wait. A node sets it on a request that it forwards to another node.</summary>
-    public const string WaitLeft = "Gache-Wait-Left";
+    public const string WaitLeft = ForwardedRequest.WaitLeftHeader;
 
     /// <summary>
     /// The user who sent a request, for the log. A node sets it on a request that it forwards to another node. From any other sender it is ignored.
@@ -23,8 +28,8 @@ internal static class Headers
     public const string Caller = "Gache-Caller";
 
     /// <summary>
-    /// The login of the user who sent a request that may wait, as <see cref="Access.ForwardedLogin"/> writes it. A node sets it on a request that it
-    /// forwards to another node. From any other sender it is ignored.
+    /// The login of the user who sent a request that may wait, as <see cref="ForwardedLogin"/> writes it. A node sets it on a request that
+    /// it forwards to another node. From any other sender it is ignored.
     /// </summary>
     public const string Login = "Gache-Login";
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Node.Clients;
 
 namespace Gache.Server.Http;
 

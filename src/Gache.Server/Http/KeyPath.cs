@@ -1,5 +1,6 @@
 using System.Buffers;
-using Gache.Server.Http.Problems;
+using Gache.Node.Access;
+using Gache.Node.Problems;
 using Gache.Store;
 
 namespace Gache.Server.Http;
@@ -11,7 +12,7 @@ internal readonly ref struct KeyPath
     public const int MaxKeyBytes = StoreLimits.MaxKeyBytes;
 
     /// <summary>The key with the rights (<see cref="ReservedKeys.Access"/>), as nodes write it in a path.</summary>
-    public const string RawAccess = "%00gache/access";
+    public const string RawAccess = AccessKeeper.RawKey;
 
     // Only these characters can make a key malformed or change its length by decoding. A key without them is taken as it is.
     private static readonly SearchValues<char> Suspicious = SearchValues.Create("%.");

@@ -1,5 +1,7 @@
 using System.Net;
 using System.Text;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
 using Gache.Server.Http.Problems;
 
 namespace Gache.Server.Http;

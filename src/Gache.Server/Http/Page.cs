@@ -1,3 +1,4 @@
+using Gache.Node.Problems;
 using Gache.Server.Http.Problems;
 
 namespace Gache.Server.Http;

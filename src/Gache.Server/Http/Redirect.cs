@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Node.Problems;
 using Gache.Server.Http.Problems;
 
 namespace Gache.Server.Http;

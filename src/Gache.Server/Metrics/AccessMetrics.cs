@@ -1,5 +1,5 @@
 using System.Diagnostics.Metrics;
-using Gache.Server.Access;
+using Gache.Node.Access;
 
 namespace Gache.Server.Metrics;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Runtime.InteropServices;
+using System.Text.Json;
 using Gache.Cluster.Calls;
 using Gache.Log;
 using Gache.Replication;
@@ -48,6 +49,16 @@ internal sealed class NodeMetrics
         yield return new("gache_server_write_duration_seconds", "time from the arrival of a batch's oldest write until its clients were answered", stages.Write);
     }
 
+    private IEnumerable<Measurement<long>> MeasureAlarms()
+    {
+        if (shard()?.Status is not { } status) yield break;
+        foreach (AlarmCode code in Enum.GetValues<AlarmCode>())
+        {
+            string name = JsonNamingPolicy.KebabCaseLower.ConvertName(code.ToString());
+            yield return new Measurement<long>(status.Has(code) ? 1 : 0, new KeyValuePair<string, object?>("code", name));
+        }
+    }
+
     private void AddServer()
     {
         Gauge("gache.server.has_leader", "1 if a leader was heard within one election timeout", status => status.IsLeaderHeard ? 1 : 0);
@@ -57,8 +68,11 @@ internal sealed class NodeMetrics
         Gauge("gache.server.is_learner", "1 if this node follows its shard without a vote", status => status.Role == ReplicaRole.Learner ? 1 : 0);
         Gauge("gache.server.may_serve", "0 while this node may not answer key requests", status => status.MayServe ? 1 : 0);
         Gauge("gache.server.alarms", "warnings that an operator should look at, as in /readyz", status => status.Alarms.Count);
+        meter.CreateObservableGauge("gache.server.alarm", MeasureAlarms, null, "1 while an alarm with this code is raised");
         Counter("gache.server.leader_changes_seen", "changes of the leader seen here", counters => counters.LeaderChanges);
         Counter("gache.server.elections_won", "times this node was elected", counters => counters.ElectionsWon);
+        Counter("gache.server.commands_across_slots", "commands on keys of several slots that this node carried out as the leader",
+            counters => counters.CommandsAcrossSlots);
         Counter("gache.server.slow_leader_handovers", "times this node handed leadership over because it was slow",
             counters => counters.SlowLeaderHandovers);
         Counter("gache.server.proposals", "commands proposed here as leader", counters => counters.Proposals);

@@ -43,6 +43,16 @@ internal static class OptionTable
         new("routing", "MODE", "auto",
             "how a request gets to the owner of its key: redirect (answer 307), proxy (forward it), or auto (proxy in a cluster whose nodes listen beyond loopback, otherwise redirect)",
             OptionValues.Routing),
+        new("redis-mode", "MODE", "auto",
+            "how Redis clients see this node: standalone (as one server with all keys, so one address is enough), cluster (as a part "
+            + "of a Redis Cluster), or auto (cluster with --raft-addr or a cluster port, otherwise standalone)",
+            OptionValues.RedisMode),
+        new("redis-flush", null, "off", "lets FLUSHDB and FLUSHALL empty database 0, which also holds the keys of HTTP clients",
+            OptionValues.RedisFlush),
+        new("redis-notify", "LETTERS", "none",
+            "keyspace notifications for this node's subscribers, as in Redis: K or E for the kind of channel, "
+            + "and $ (set), g (del), x (expired) or A (all)",
+            OptionValues.RedisNotify),
         new("cluster-key", "FILE", "none: clear text, for everybody who reaches a port",
             "the cluster's key, which ./gache key new makes: all ports speak TLS, and only nodes with the same key take part", OptionValues.ClusterKey) { IsVerbatim = true },
         new("api-certificate", "FILE", "made from the cluster's key", "certificates and private key (PEM) that the API shows to clients instead, as from Let's Encrypt; needs --cluster-key",

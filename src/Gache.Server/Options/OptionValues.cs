@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
+using Gache.Node.Channels;
+using Gache.Node.Clients;
 using Gache.Primitives;
-using Gache.Server.Http;
-using Gache.Server.Http.Requests;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Options;
@@ -121,6 +121,31 @@ internal static class OptionValues
         };
         if (mode is null) return "use auto, redirect or proxy";
         draft.Routing = mode.Value;
+        return null;
+    }
+
+    public static string? RedisMode(OptionsDraft draft, string value)
+    {
+        RedisMode? mode = value.ToLowerInvariant() switch
+        {
+            "auto" => Node.Clients.RedisMode.Auto,
+            "standalone" => Node.Clients.RedisMode.Standalone,
+            "cluster" => Node.Clients.RedisMode.Cluster,
+            _ => null,
+        };
+        if (mode is null) return "use auto, standalone or cluster";
+        draft.RedisMode = mode.Value;
+        return null;
+    }
+
+    public static string? RedisFlush(OptionsDraft draft, string value) => Switch(value, isOn => draft.AllowsRedisFlush = isOn);
+
+    public static string? RedisNotify(OptionsDraft draft, string value)
+    {
+        if (KeyspaceEvents.Parse(value) is not { IsOn: true } events)
+            return "use K or E together with $, g, x or A, for example KEA; the case of the letters matters";
+
+        draft.KeyspaceEvents = events;
         return null;
     }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Server.Http;
 
@@ -63,7 +64,10 @@ internal static class OptionsCheck
             Routing = draft.Routing != RoutingMode.Auto ? draft.Routing
                 : draft.ClusterKeyFile is not null && (hasCluster || draft.RaftAddress is not null) ? RoutingMode.Proxy
                 : isLocal || !hasCluster ? RoutingMode.Redirect : RoutingMode.Proxy,
-            MovesRedisClients = draft.Routing == RoutingMode.Redirect,
+            MovesRedisClients = draft.Routing == RoutingMode.Redirect && draft.RedisMode != RedisMode.Standalone,
+            RedisMode = draft.RedisMode,
+            AllowsRedisFlush = draft.AllowsRedisFlush,
+            KeyspaceEvents = draft.KeyspaceEvents,
             MaxValueBytes = draft.MaxValueBytes,
             MaxMemoryBytes = draft.MaxMemoryBytes,
             RequestTimeout = draft.RequestTimeout,

@@ -1,7 +1,7 @@
 using System.Net;
+using Gache.Node.Channels;
+using Gache.Node.Clients;
 using Gache.Primitives;
-using Gache.Server.Http;
-using Gache.Server.Http.Requests;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Options;
@@ -30,6 +30,12 @@ internal sealed class OptionsDraft
     public IReadOnlyList<HostPort> ClusterMembers { get; set; } = [];
 
     public RoutingMode Routing { get; set; }
+
+    public RedisMode RedisMode { get; set; }
+
+    public bool AllowsRedisFlush { get; set; }
+
+    public KeyspaceEvents KeyspaceEvents { get; set; } = KeyspaceEvents.Off;
 
     public int MaxValueBytes { get; set; } = OptionTable.DefaultMaxValueBytes;
 

@@ -1,7 +1,7 @@
 using System.Net;
+using Gache.Node.Channels;
+using Gache.Node.Clients;
 using Gache.Primitives;
-using Gache.Server.Http;
-using Gache.Server.Http.Requests;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Options;
@@ -48,6 +48,15 @@ internal sealed record ServerOptions
 
     /// <summary>True if the operator asked for redirects. Only then clients of the Redis protocol get them, because many cannot follow one.</summary>
     public bool MovesRedisClients { get; init; }
+
+    /// <summary>How this node appears to clients of the Redis protocol.</summary>
+    public RedisMode RedisMode { get; init; }
+
+    /// <summary>True if clients of the Redis protocol may empty database 0.</summary>
+    public bool AllowsRedisFlush { get; init; }
+
+    /// <summary>The keyspace notifications for subscribers at this node.</summary>
+    public KeyspaceEvents KeyspaceEvents { get; init; } = KeyspaceEvents.Off;
 
     /// <summary>The largest value in bytes.</summary>
     public required int MaxValueBytes { get; init; }

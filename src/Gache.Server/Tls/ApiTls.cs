@@ -2,9 +2,9 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
+using Gache.Node.Access;
 using Gache.Primitives.Keys;
 using Gache.Replication.Transport.Wire;
-using Gache.Server.Access;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
@@ -30,7 +30,7 @@ internal static class ApiTls
         listen.Use(next => http = async connection =>
         {
             bool isTls = connection.Features.Get<ITlsConnectionFeature>() is not null;
-            if (connection.Features.Get<HandshakeThreads.Handshake>() is { } handshake) await handshake.End().ConfigureAwait(false);
+            if (connection.Features.Get<HandshakeThreads.Handshake>() is { } handshake) await handshake.End();
             PeerHandshake? owner = isTls ? connection.Features.Get<PeerHandshake>() : null;
             if (isTls) handshakes.Count(SecurePort.Api, hasSucceeded: true);
             connection.Features.Set(new ConnectionTrust(isTls, owner?.Pair));

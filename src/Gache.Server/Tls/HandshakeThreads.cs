@@ -49,10 +49,10 @@ internal sealed class HandshakeThreads
         public PipeWriter Output => transport.Output;
 
         /// <summary>Returns to the thread pool. Await the result.</summary>
-        public async Task End()
+        public ConfiguredTaskAwaitable End()
         {
             hasEnded = true;
-            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            return Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // also if the pool is quicker than the caller
         }
 
         /// <inheritdoc/>

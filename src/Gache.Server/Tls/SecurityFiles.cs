@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
+using Gache.Node.Access;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
-using Gache.Server.Access;
 using Gache.Server.Options;
 
 namespace Gache.Server.Tls;

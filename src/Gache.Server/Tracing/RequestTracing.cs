@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Security.Cryptography;
+using Gache.Node.Clients;
 using Gache.Server.Http;
 using Gache.Server.Http.Docs;
-using Gache.Server.Http.Routing;
 using Microsoft.Extensions.Logging.Abstractions;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;

@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using System.Text;
+using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Server.Http;
 using Gache.Server.Http.Problems;

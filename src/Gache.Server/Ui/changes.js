@@ -2,12 +2,16 @@
 
 import { refusalOf, send } from './api.js';
 import { byId, el, show } from './dom.js';
+import { summaryOf } from './items.js';
 import { idOf, nameOf, visible } from './keytext.js';
+import { paced } from './pace.js';
 import { t } from './text.js';
 
 const SHOWN = 50;
 const MOST_BYTES = 4_000_000; // a second; more would keep the page busy all the time
+const MOST_COLLECTIONS = 10; // changes a second; for each the node reads a whole hash or list, unless the watch wants no values
 const RETRY = 1_000; // milliseconds
+const PAUSE = 250; // milliseconds between two drawings
 
 let prefix = null; // null while nothing is watched
 let latest = [];
@@ -16,6 +20,7 @@ let reason = '';
 let stream = null;
 let lastId = '';
 let isNew = false; // the stream began without an id, so it misses what came before it
+let hasValues = true; // false once they have cost too much
 let onEvents = () => {};
 let onLoss = () => {};
 let timer = 0;
@@ -29,7 +34,7 @@ export function watch(start, events, loss) {
   stream?.abort();
   stream = null; // so that its end does not start another one
   clearTimeout(timer);
-  [prefix, onEvents, onLoss, latest, lastId, reason] = [start, events, loss, [], '', ''];
+  [prefix, onEvents, onLoss, latest, lastId, reason, hasValues] = [start, events, loss, [], '', '', true];
   state = start === null ? 'off' : 'waiting';
   draw();
 }
@@ -58,7 +63,7 @@ async function begin() {
   isNew = !lastId;
   try {
     const headers = { Accept: 'text/event-stream', ...(lastId ? { 'Last-Event-ID': lastId } : {}) };
-    const response = await send(`/watch?prefix=${prefix}`, { headers, signal: mine.signal });
+    const response = await send(`/watch?prefix=${prefix}${hasValues ? '' : '&values=false'}`, { headers, signal: mine.signal });
     if (!response.ok) throw await refusalOf(response);
     await take(response.body.getReader(), mine);
   } catch (error) {
@@ -77,6 +82,7 @@ async function take(reader, mine) {
   let rest = '';
   let second = performance.now();
   let count = 0;
+  let collections = 0;
   for (;;) {
     const { done, value } = await reader.read();
     if (stream !== mine) return;
@@ -85,8 +91,14 @@ async function take(reader, mine) {
       return;
     }
     const now = performance.now();
-    if (now - second > 1_000) [second, count] = [now, 0];
+    if (now - second > 1_000) [second, count, collections] = [now, 0, 0];
     count += value.length;
+    if (hasValues && (count > MOST_BYTES || collections > MOST_COLLECTIONS)) {
+      hasValues = false;
+      mine.abort();
+      begin(); // at the last id, so no change is missed
+      return;
+    }
     if (count > MOST_BYTES) {
       state = 'flooded';
       mine.abort();
@@ -98,6 +110,7 @@ async function take(reader, mine) {
     if (end < 0) continue;
     const events = rest.slice(0, end).split('\n\n').map(parse).filter(Boolean);
     rest = rest.slice(end + 2);
+    collections += events.filter(event => event.type).length;
     if (events.length > 0) tell(events);
   }
 }
@@ -120,23 +133,35 @@ function parse(block) {
     if (JSON.parse(data).code === 'watch-compacted') lastId = ''; // in all other cases the watch continues
   }
   if (kind !== 'put' && kind !== 'delete' && kind !== 'expire') return null;
-  const { key, value, revision } = JSON.parse(data);
-  return { kind, id: idOf(key), revision, value: typeof value === 'string' ? value.slice(0, 100) : null, at: new Date() };
+  const { key, value, revision, type, count } = JSON.parse(data);
+  return { kind, id: idOf(key), revision, type, count, value: typeof value === 'string' && !type ? value.slice(0, 100) : null, at: new Date() };
 }
 
 function tell(events) {
-  latest = [...events.slice(-SHOWN).reverse(), ...latest].slice(0, SHOWN);
+  // A busy queue would push all other keys out of the list, so its change replaces its earlier ones.
+  const collections = new Set();
+  const kept = [];
+  for (const event of [...events.toReversed(), ...latest]) {
+    if (collections.has(event.id)) continue;
+    if (event.type) collections.add(event.id);
+    if (kept.push(event) === SHOWN) break;
+  }
+  latest = kept;
   onEvents(events);
-  draw();
+  drawSoon();
 }
+
+const drawSoon = paced(PAUSE, draw);
 
 function draw() {
   const text = state === 'flooded' ? t('changes.flooded') : state === 'waiting' ? reason || t('changes.waiting') : state === 'off' ? t('changes.off') : latest.length === 0 ? t('changes.none') : null;
   show(byId('changes'),
     text && el('p', null, text, ' ', state === 'flooded' && el('button', { type: 'button', 'data-do': 'resume' }, t('changes.resume'))),
-    latest.length > 0 && el('ol', { class: 'changes' }, latest.map(({ kind, id, value, at }) => el('li', null,
-      el('time', null, at.toLocaleTimeString('en-GB')), el('span', { class: `kind ${kind}` }, t(`change.${kind}`)),
+    state === 'on' && !hasValues && el('p', null, t('changes.no-values')),
+    latest.length > 0 && el('ol', { class: 'changes' }, latest.map(({ kind, id, type, count, value, at }) => el('li', null,
+      el('time', null, at.toLocaleTimeString('en-GB')), el('span', { class: `kind ${kind}` }, type ? t('change.items') : t(`change.${kind}`)),
       el('button', { type: 'button', class: 'key', 'data-key': id }, nameOf(id)),
+      type && el('span', { class: 'size' }, summaryOf({ type, count })),
       kind === 'put' && value !== null && el('span', { class: 'new' }, visible(value))))));
 }
 

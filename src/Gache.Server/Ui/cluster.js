@@ -14,9 +14,10 @@ export function drawCluster({ shards, moves, place, oldSince }) {
   const colours = new Map(shards.map(shard => shard.shard).sort().map((id, at) => [id, `shard${at % 8}`]));
   drawSlots(shards, moves, colours, oldSince);
   show(byId('shards'), el('table', null,
-    el('caption', { class: 'unseen' }, t('members')),
-    el('thead', null, el('tr', null, ['node', 'role', 'lag', 'keys', 'memory', 'disk', 'version'].map(name => el('th', { scope: 'col' }, t(`col.${name}`))))),
-    shards.map(shard => el('tbody', null, shardRow(shard, colours), [...shard.members].sort(byAddress).map(member => memberRow(member, place)))),
+    el('thead', null, el('tr', null, ['shard', 'node', 'role', 'lag', 'keys', 'memory', 'disk', 'version'].map(name => el('th', { scope: 'col' }, t(`col.${name}`))))),
+    shards.map(shard => el('tbody', null,
+      el('tr', { class: 'shard' }, shardCell(shard, colours)),
+      [...shard.members].sort(byAddress).map(member => memberRow(member, place, Boolean(oldSince))))),
   ));
 }
 
@@ -58,17 +59,20 @@ function rangesOf(shard) {
   return shard.slots.length > RANGES_SHOWN ? `${shown} ${t('and-more', { n: shard.slots.length - RANGES_SHOWN })}` : shown;
 }
 
-function shardRow(shard, colours) {
-  return el('tr', { class: 'shard' }, el('th', { colspan: 7, scope: 'rowgroup' },
+/** Draws the shard beside its members, so that the table is low enough to leave the keys in sight. */
+function shardCell(shard, colours) {
+  return el('th', { rowspan: shard.members.length + 1, scope: 'rowgroup' },
     el('i', { class: `swatch ${colours.get(shard.shard)}` }), t('shard', { name: nameOfShard(shard) }), ' ',
-    el('span', null, t('slots', { n: slotsOf(shard) }), shard.slots.length > 0 && ` · ${rangesOf(shard)}`),
-    !shard.leader && [' ', el('b', { class: 'bad' }, t('leaderless'))]));
+    !shard.leader && [el('b', { class: 'bad' }, t('leaderless')), ' '],
+    el('span', null, t('slots', { n: slotsOf(shard) }), shard.slots.length > 0 && ` · ${rangesOf(shard)}`));
 }
 
-function memberRow(member, place) {
+/** Draws a member. Its figures are grey if they are old, because it or the page's own node does not answer. */
+function memberRow(member, place, isSilent) {
   const isHere = member.apiAddr === place;
   const state = member.reachable === false ? 'down' : member.late ? 'late' : 'up';
-  const cell = (name, ...content) => el('td', { 'data-label': t(`col.${name}`) }, content);
+  const isOld = isSilent || state === 'down';
+  const cell = (name, ...content) => el('td', { 'data-label': t(`col.${name}`), class: isOld && 'old', title: isOld && t('last-known') }, content);
   return el('tr', { class: state },
     el('th', { scope: 'row' }, el('i', { class: `dot ${state}` }),
       isHere ? member.apiAddr : el('a', { href: `${location.protocol}//${member.apiAddr}/ui`, rel: 'noreferrer' }, member.apiAddr),

@@ -33,11 +33,14 @@ const codeOf = char => `\\u{${char.codePointAt(0).toString(16)}}`;
 /** Makes characters visible that would hide or reorder others. Characters that join two emoji stay. On request all characters that normal texts need stay, too. */
 export const visible = (text, isLong = false) => text.replace(joinerOrHidden, (char, joiner) => (joiner || (isLong && ofTexts.includes(char)) ? char : codeOf(char)));
 
+/** Writes bytes that are not UTF-8. All but printable ASCII is written as \xff. */
+export const bytesAsText = raw => Array.from(raw, byte => (byte >= 0x20 && byte < 0x7f && byte !== 0x5c ? String.fromCharCode(byte) : `\\x${hex(byte)}`)).join('');
+
 /** Returns the key as people read it. Each key has its own name: unusual spaces and bytes that are not text are written as \u{a0} and \xff. */
 export function nameOf(id) {
   const key = jsonOf(id);
   if (typeof key === 'string') return visible(key.replace(/^ | $|[^\P{Zs} ]|\\(?=u\{|x[0-9a-f]{2})/gu, codeOf));
-  return Array.from(bytesOf(id), byte => (byte >= 0x20 && byte < 0x7f && byte !== 0x5c ? String.fromCharCode(byte) : `\\x${hex(byte)}`)).join('');
+  return bytesAsText(bytesOf(id));
 }
 
 /** Returns the id of a key that is written as nameOf does. */
@@ -95,7 +98,7 @@ function urlOf(id, query = '') {
 }
 
 /** Returns true if a URL can name the key. */
-const hasUrl = id => id !== '.' && id !== '..' && !id.includes('%00');
+export const hasUrl = id => id !== '.' && id !== '..' && !id.includes('%00');
 
 /** Returns the option with which curl logs in: the file that the user got. */
 export const loginOf = rights => (rights?.isOpen || !rights?.token ? '' : `-K ${rights.name}.curl `);
@@ -109,6 +112,9 @@ function curlBatch(id, rights, op, more) {
 
 /** Returns the line that reads a key, into a file if curl would refuse to show the value in a terminal. */
 export const curlRead = (id, rights, isBinary = false) => (hasUrl(id) ? `curl ${loginOf(rights)}-L ${isBinary ? '-o FILE ' : ''}${urlOf(id)}` : curlBatch(id, rights, 'get'));
+
+/** Returns the line that reads the first page of a collection. */
+export const curlReadItems = (id, rights) => (hasUrl(id) ? `curl ${loginOf(rights)}-L ${urlOf(id, '?format=json')}` : curlRead(id, rights));
 
 /** Returns the line that changes a key, with its present value or with a file. A time to live is kept. Null if there is no such line. */
 export function curlWrite(id, rights, value, expires) {

@@ -3,7 +3,10 @@
 import { ask } from './api.js';
 import { copyButton } from './copy.js';
 import { byId, el, show } from './dom.js';
-import { curlRead, folderEnd, foldersOf, idOf, loginOf, nameOf, server, shortName } from './keytext.js';
+import { summaryOf } from './items.js';
+import { curlRead, curlReadItems, folderEnd, foldersOf, idOf, loginOf, nameOf, server, shortName } from './keytext.js';
+import { paced } from './pace.js';
+import { Sorted } from './sorted.js';
 import { t } from './text.js';
 
 const PAGE = 1_000; // keys in an answer, the most that a node gives
@@ -11,12 +14,14 @@ const FIRST = 20_000; // keys that are read without being asked to
 const MORE = 100_000; // keys that "read on" reads
 const ROWS = 300; // rows that are drawn at once
 const RETRY = 2_000; // milliseconds
+const PAUSE = 250; // milliseconds between two drawings of changes
 
 let prefix = '';
 let rights = null;
-let keys = new Set(); // the ids of all keys that were read
-let folders = new Map(); // for each folder the number of its keys, and the first one
-let leaves = []; // the ids of keys that are in no folder, sorted
+let keys = new Map(); // the rows of all keys that were read, by id
+let folders = new Map(); // the rows of the folders, by id: the number of their keys, and the first one
+let branches = new Sorted(); // the same rows
+let leaves = new Sorted(); // the rows of keys that are in no folder
 let gone = new Map(); // keys that were removed while the list is being read, and the revision of that
 let cursor = null; // null once everything was read
 let gap = null; // where keys are missing, because no node serves them now
@@ -38,7 +43,8 @@ export const mayList = (id, who) => who.read.some(start => id.startsWith(idOf(st
 export function list(start, who, place = null) {
   reading?.abort();
   clearTimeout(retry);
-  [prefix, rights, keys, folders, leaves, gone, cursor, gap, isAgain, fault, rows] = [start, who, new Set(), new Map(), [], new Map(), '', null, false, '', ROWS];
+  [keys, folders, branches, leaves, gone] = [new Map(), new Map(), new Sorted(), new Sorted(), new Map()];
+  [prefix, rights, cursor, gap, isAgain, fault, rows] = [start, who, '', null, false, '', ROWS];
   onPlace = place;
   draw();
   return mayList(prefix, rights) ? read(FIRST) : undefined;
@@ -86,7 +92,7 @@ async function read(most) {
       if (reading !== mine) return;
       tellPlace(page.watch);
       count += page.keys.length;
-      add(page.keys.map(one => [idOf(one.key), one.revision]).filter(([id, revision]) => !(gone.get(id) > revision)).map(([id]) => id));
+      add(page.keys.map(one => ({ ...one, id: idOf(one.key) })).filter(({ id, revision }) => !(gone.get(id) > revision)));
       cursor = page.cursor ?? null;
       if (isAgain) [gap, isAgain] = [null, false];
       if (!gap) fault = '';
@@ -119,61 +125,69 @@ function readGap() {
   return read(MORE);
 }
 
-/** Adds keys. Sorted runs are merged, so that a hundred thousand keys never hold up the page. */
-function add(ids) {
-  const fresh = [];
-  for (const id of ids) {
+/** Adds the keys that are not listed yet. */
+function add(found) {
+  const freshLeaves = [];
+  const freshBranches = [];
+  for (const { id, type, count } of found) {
     if (keys.has(id)) continue;
-    keys.add(id);
+    const row = { id, name: '', type, count };
+    keys.set(id, row);
     const end = folderEnd(id, prefix);
     if (end < 0) {
-      fresh.push(id);
+      row.name = nameOf(id);
+      freshLeaves.push(row);
       continue;
     }
-    const folder = folders.get(id.slice(0, end));
-    if (folder) folder.count++;
-    else folders.set(id.slice(0, end), { count: 1, first: id });
+    const start = id.slice(0, end);
+    if (!folders.has(start)) {
+      folders.set(start, { id: start, name: nameOf(start), count: 0, first: row });
+      freshBranches.push(folders.get(start));
+    }
+    folders.get(start).count++;
   }
-  if (fresh.length === 0) return;
-  fresh.sort();
-  const merged = [];
-  let at = 0;
-  for (const id of fresh) {
-    while (at < leaves.length && leaves[at] < id) merged.push(leaves[at++]);
-    merged.push(id);
+  leaves.add(freshLeaves);
+  branches.add(freshBranches);
+}
+
+function remove(row) {
+  keys.delete(row.id);
+  const end = folderEnd(row.id, prefix);
+  if (end < 0) {
+    leaves.remove(row);
+    return;
   }
-  while (at < leaves.length) merged.push(leaves[at++]);
-  leaves = merged;
+  const folder = folders.get(row.id.slice(0, end));
+  if (folder.first === row) folder.first = null;
+  if (--folder.count > 0) return;
+  folders.delete(folder.id);
+  branches.remove(folder);
 }
 
 /** Applies changes that a watch reported. */
 export function follow(events) {
   const put = [];
   let isChanged = false;
-  for (const { kind, id, revision } of events) {
+  for (const event of new Map(events.map(one => [one.id, one])).values()) { // only the last change of each key counts
+    const { kind, id, revision } = event;
     if (!id.startsWith(prefix)) continue;
+    const row = keys.get(id);
     if (kind === 'put') {
       gone.delete(id);
-      if (!keys.has(id)) put.push(id);
+      if (!row) put.push(event);
+      else if (row.type !== event.type || row.count !== event.count) [row.type, row.count, isChanged] = [event.type, event.count, true];
       continue;
     }
     if (cursor !== null || gap) gone.set(id, revision);
-    const unsent = put.indexOf(id);
-    if (unsent >= 0) put.splice(unsent, 1);
-    if (!keys.delete(id)) continue;
+    if (!row) continue;
+    remove(row);
     isChanged = true;
-    const end = folderEnd(id, prefix);
-    if (end < 0) {
-      leaves = leaves.filter(leaf => leaf !== id);
-      continue;
-    }
-    const folder = folders.get(id.slice(0, end));
-    if (folder.first === id) folder.first = null;
-    if (--folder.count === 0) folders.delete(id.slice(0, end));
   }
-  if (put.length > 0) add(put);
-  if (put.length > 0 || isChanged) draw();
+  add(put);
+  if (put.length > 0 || isChanged) drawSoon();
 }
+
+const drawSoon = paced(PAUSE, draw);
 
 /** Draws the texts again in another language. */
 export const redrawList = draw;
@@ -198,14 +212,13 @@ function draw() {
     show(byId('list'), empty());
     return;
   }
-  const names = [...folders.keys()].sort();
-  const all = names.length + leaves.length;
-  const shownFolders = names.slice(0, rows);
+  const all = branches.rows.length + leaves.rows.length;
+  const shownFolders = branches.rows.slice(0, rows);
   show(byId('list'),
-    el('ul', { class: 'rows' }, shownFolders.map(name => {
-      const { count, first } = folders.get(name);
-      return count === 1 && first && isWhole ? keyRow(first) : folderRow(name, count, isWhole); // a folder with one key would only be in the way
-    }), leaves.slice(0, rows - shownFolders.length).map(keyRow)),
+    el('ul', { class: 'rows' },
+      // A folder with one key would only be in the way.
+      shownFolders.map(({ id, count, first }) => (count === 1 && first && isWhole ? keyRow(first) : folderRow(id, count, isWhole))),
+      leaves.rows.slice(0, rows - shownFolders.length).map(keyRow)),
     all > rows && el('button', { type: 'button', 'data-do': 'show-more' }, t('show-more', { n: all - rows })));
 }
 
@@ -219,9 +232,10 @@ const folderRow = (id, count, isWhole) => el('li', null,
   el('button', { type: 'button', class: 'folder', 'data-prefix': id }, shortName(id, prefix)),
   count !== null && el('span', { class: 'number' }, t(isWhole ? 'count' : 'count.least', { n: count })));
 
-function keyRow(id) {
+function keyRow({ id, type, count }) {
   const name = shortName(id, prefix);
-  return el('li', null,
+  return el('li', { class: id === open && 'open' },
     el('button', { type: 'button', class: 'key', 'data-key': id, 'aria-current': id === open && 'true' }, name),
-    copyButton(curlRead(id, rights), 'curl', t('copy.read', { key: name })));
+    el('span', { class: 'number', hidden: !type }, type && summaryOf({ type, count })),
+    copyButton((type ? curlReadItems : curlRead)(id, rights), 'curl', t('copy.read', { key: name })));
 }

@@ -11,7 +11,7 @@ import { judge } from './health.js';
 import { idOfName, nameOf } from './keytext.js';
 import { follow, list, mark, mayList, readOn, redrawList, showMore, stop } from './list.js';
 import { changeLanguage, languageNow, t } from './text.js';
-import { chooseMode, openKey, openValue, readValue, showWhole, tick } from './value.js';
+import { chooseMode, followValue, openItem, openKey, openValue, readValue, showWhole, tick, turnPage } from './value.js';
 
 const LOOK = 800; // milliseconds between two questions about health
 const MOVES = 2_000;
@@ -178,19 +178,17 @@ function restore() {
   mark(key);
 }
 
-let late = 0;
 function changed(events) {
   follow(events);
-  if (!events.some(event => event.id === openKey())) return;
-  clearTimeout(late);
-  late = setTimeout(readOpenValue, 100);
+  if (events.some(event => event.id === openKey())) followValue();
 }
 
-function openOne(id) {
-  openValue(id, state.rights);
+async function openOne(id) {
+  const reading = openValue(id, state.rights);
   mark(id);
   remember();
-  if (id) byId('value').scrollIntoView({ block: 'nearest' }); // on a small screen it is below the list
+  await reading;
+  if (id && id === openKey()) byId('value').scrollIntoView({ block: 'nearest' }); // it may be below the list, or reach beyond the screen
 }
 
 function draw() {
@@ -231,6 +229,7 @@ const actions = {
     openOne(null);
     (document.querySelector(`.rows [data-key="${closed}"]`) ?? byId('prefix')).focus({ preventScroll: true });
   },
+  'close-item': () => openItem(null),
   'log-out': () => {
     token.value = null;
     location.reload();
@@ -240,10 +239,12 @@ const actions = {
 document.addEventListener('click', event => {
   const target = event.target.closest('button, a');
   if (!target) return;
-  const { copy, key, mode, prefix: start, do: action } = target.dataset;
+  const { copy, key, mode, page, item, prefix: start, do: action } = target.dataset;
   if (copy !== undefined) copyOf(target);
   else if (key !== undefined) openOne(key);
   else if (mode) chooseMode(mode);
+  else if (page) turnPage(page);
+  else if (item) openItem(Number(item));
   else if (action) actions[action]();
   else if (start !== undefined) {
     event.preventDefault();

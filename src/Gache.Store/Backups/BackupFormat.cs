@@ -39,6 +39,9 @@ public enum BackupFrameKind : byte
 
     /// <summary>The end, with the totals. Without it the backup was cut off.</summary>
     End = 3,
+
+    /// <summary>Slots that were complete do not count, and come again. Only backups of feature level 3 have this.</summary>
+    Withdrawal = 4,
 }
 
 /// <summary>Describes one complete slot of a backup, or several slots in a row that are empty.</summary>

@@ -32,12 +32,7 @@ public sealed class BackupLoader
         ArgumentNullException.ThrowIfNull(wanted);
         (this.store, this.wanted, this.restored) = (store, wanted, restored);
         if (restored is not null) Do(FeatureLevels.Encode(FeatureLevels.Latest)); // a new shard has no earlier version that it could go back to
-        Do(new SlotsCommand(CommandKind.Leave, Source, false, wanted).Encode());
-        foreach (int slot in wanted.Slots)
-        {
-            Do(new SlotCommand(CommandKind.Hand, slot, store.SlotAt(slot).Epoch, Source).Encode());
-            Do(new SlotCommand(CommandKind.Release, slot, store.SlotAt(slot).Epoch, Number: int.MaxValue).Encode());
-        }
+        GiveAway(wanted);
     }
 
     /// <summary>The value of <see cref="ReservedKeys.Access"/>, once its slot is loaded; null if there is none.</summary>
@@ -51,11 +46,30 @@ public sealed class BackupLoader
     {
         ArgumentNullException.ThrowIfNull(backup);
         if (kind == BackupFrameKind.Records && wanted.Contains(backup.Slot)) TakeRecords(backup.Slot, backup.IsFirst, backup.Records.Span);
+        if (kind == BackupFrameKind.Withdrawal) Withdraw(SlotSet.Of(backup.Withdrawn.First, backup.Withdrawn.Last));
         if (kind != BackupFrameKind.Slots) return;
         for (int slot = backup.Slots.First; slot <= backup.Slots.Last; slot++)
         {
             if (wanted.Contains(slot)) Complete(slot, backup.Slots);
         }
+    }
+
+    /// <summary>Empties owned slots, so that they can be imported.</summary>
+    private void GiveAway(SlotSet slots)
+    {
+        Do(new SlotsCommand(CommandKind.Leave, Source, false, slots).Encode());
+        foreach (int slot in slots.Slots)
+        {
+            Do(new SlotCommand(CommandKind.Hand, slot, store.SlotAt(slot).Epoch, Source).Encode());
+            Do(new SlotCommand(CommandKind.Release, slot, store.SlotAt(slot).Epoch, Number: int.MaxValue).Encode());
+        }
+    }
+
+    private void Withdraw(SlotSet slots)
+    {
+        slots.Keep(wanted);
+        if (slots.Contains(AccessSlot)) Access = null;
+        if (restored is not null && slots.Count > 0) GiveAway(slots); // a check has forgotten them already
     }
 
     private void TakeRecords(int slot, bool isFirst, ReadOnlySpan<byte> records)

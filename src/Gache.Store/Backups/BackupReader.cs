@@ -47,6 +47,9 @@ public sealed class BackupReader
     /// <summary>The slots of the present <see cref="BackupFrameKind.Slots"/>.</summary>
     public CopiedSlots Slots { get; private set; }
 
+    /// <summary>The slots of the present <see cref="BackupFrameKind.Withdrawal"/>.</summary>
+    public (int First, int Last) Withdrawn { get; private set; }
+
     /// <summary>Reads the head of a backup.</summary>
     /// <exception cref="BackupDamagedException">The bytes are no backup, or this version does not know its format.</exception>
     /// <exception cref="IOException">The stream failed.</exception>
@@ -117,6 +120,18 @@ public sealed class BackupReader
                 }
 
                 keys += Slots.Keys;
+                return true;
+            case BackupFrameKind.Withdrawal:
+                Withdrawn = (fields.ReadUInt16(), fields.ReadUInt16());
+                keys -= (long)fields.ReadUInt64();
+                if (!fields.IsValid || fields.Remaining > 0) return false;
+                if (Withdrawn.Last < Withdrawn.First || Withdrawn.Last >= Store.Slots.Slot.Count) return false;
+                for (int slot = Withdrawn.First; slot <= Withdrawn.Last; slot++)
+                {
+                    if (!Complete.Contains(slot)) return false;
+                    Complete.Remove(slot);
+                }
+
                 return true;
             case BackupFrameKind.End:
                 (uint slots, ulong allKeys, ulong length) = (fields.ReadUInt32(), fields.ReadUInt64(), fields.ReadUInt64());

@@ -63,6 +63,21 @@ public sealed class BackupWriter
         keys += copied.Keys;
     }
 
+    /// <summary>Writes that complete slots do not count. They must be written again.</summary>
+    /// <param name="first">The first slot.</param>
+    /// <param name="last">The last slot.</param>
+    /// <param name="keyCount">The number of keys that they had.</param>
+    public void WriteWithdrawal(int first, int last, long keyCount)
+    {
+        int at = Begin(BackupFrameKind.Withdrawal);
+        buffer.WriteUInt16((ushort)first);
+        buffer.WriteUInt16((ushort)last);
+        buffer.WriteUInt64((ulong)keyCount);
+        End(at);
+        slots -= last - first + 1;
+        keys -= keyCount;
+    }
+
     /// <summary>Ends the backup with its totals.</summary>
     public void WriteEnd()
     {

@@ -26,6 +26,21 @@ internal unsafe struct BlockCursor
         if (!isAtEnd && path.IndexAt(0) == path.Leaf.Count) NextLeaf();
     }
 
+    /// <summary>Moves to the record of an item tree that has this many records before it. It must exist.</summary>
+    public void SeekRank(BlockForest forest, int tree, long rank)
+    {
+        forest.SeekRank(tree, rank, ref path);
+        isAtEnd = false;
+    }
+
+    /// <summary>Moves back by one record. Returns false, and does not move, at the first record of a leaf.</summary>
+    public bool TryMoveBackInLeaf()
+    {
+        if (path.IndexAt(0) == 0) return false;
+        path.Set(0, path.Leaf, path.IndexAt(0) - 1);
+        return true;
+    }
+
     public void MoveNext()
     {
         int next = path.IndexAt(0) + 1;

@@ -10,7 +10,11 @@ internal sealed unsafe partial class BlockForest
     public BlockRecord Put(ref BlockPath path, in RecordDraft draft)
     {
         if (path.RootLevel < 0) return PlantRoot(in path, draft);
-        if (!path.IsFound) return Insert(ref path, 0, path.IndexAt(0), draft, path.Fingerprint);
+        if (!path.IsFound)
+        {
+            CountOnPath(in path, 1);
+            return Insert(ref path, 0, path.IndexAt(0), draft, path.Fingerprint);
+        }
 
         Block leaf = path.Leaf;
         int i = path.IndexAt(0);
@@ -82,9 +86,22 @@ internal sealed unsafe partial class BlockForest
         Span<byte> separator = stackalloc byte[MaxKeyBytes];
         separator = separator[..TakeSeparator(left, right, separator)];
         Replace(ref path, level, left);
-        if (level == path.RootLevel) GrowRoot(path.Slot, left, right, separator);
-        else Insert(ref path, level + 1, path.IndexAt(level + 1) + 1, RecordDraft.ForChild(separator, right.Address), 0);
+        AddSibling(ref path, left, right, separator);
         return record;
+    }
+
+    /// <summary>Adds a block to the tree, behind the path's block of the same level.</summary>
+    private void AddSibling(ref BlockPath path, Block left, Block right, ReadOnlySpan<byte> separator)
+    {
+        int above = left.Level + 1;
+        if (above > path.RootLevel)
+        {
+            GrowRoot(path.Slot, left, right, separator);
+            return;
+        }
+
+        Recount(path.BlockAt(above)[path.IndexAt(above)]);
+        Insert(ref path, above, path.IndexAt(above) + 1, EntryFor(separator, right, stackalloc long[1]), 0);
     }
 
     /// <summary>
@@ -133,14 +150,14 @@ internal sealed unsafe partial class BlockForest
     /// <summary>Removes the first child's separator to save space. Nothing ever reads it.</summary>
     private static void ClearFirstSeparator(Block inner)
     {
-        byte* child = inner.First.Child;
-        inner.Resize(0, BlockRecord.HeadBytes).Write(RecordDraft.ForChild(default, child));
+        RecordDraft entry = EntryFor(default, new Block(inner.First.Child), stackalloc long[1]);
+        inner.Resize(0, entry.Length).Write(entry);
     }
 
     private void GrowRoot(int slot, Block left, Block right, ReadOnlySpan<byte> separator)
     {
-        RecordDraft first = RecordDraft.ForChild(default, left.Address);
-        RecordDraft second = RecordDraft.ForChild(separator, right.Address);
+        RecordDraft first = EntryFor(default, left, stackalloc long[1]);
+        RecordDraft second = EntryFor(separator, right, stackalloc long[1]);
         int needed = Block.HeadBytes + 2 * Block.IndexBytes + first.Length + second.Length;
         Block root = blocks.Allocate(slot, left.Level + 1, needed);
         root.Insert(0, first.Length, 0).Write(first);

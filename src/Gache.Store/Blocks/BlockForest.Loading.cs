@@ -33,8 +33,8 @@ internal sealed unsafe partial class BlockForest
         path.Set(0, last, last.Count - 1);
         Span<byte> separator = stackalloc byte[MaxKeyBytes];
         separator = separator[..TakeSeparator(last, leaf, separator)];
-        if (path.RootLevel == 0) GrowRoot(slot, last, leaf, separator);
-        else Insert(ref path, 1, path.IndexAt(1) + 1, RecordDraft.ForChild(separator, leaf.Address), 0);
+        CountOnPath(in path, leaf.Count, fromLevel: 2);
+        AddSibling(ref path, last, leaf, separator);
         Settle();
     }
 }

@@ -9,6 +9,7 @@ internal sealed unsafe partial class BlockForest
     /// <summary>Removes the record that <see cref="Seek"/> found. The path is invalid after this call.</summary>
     public void Remove(ref BlockPath path)
     {
+        CountOnPath(in path, -1);
         path.Leaf.Remove(path.IndexAt(0));
         Shrunk(ref path, 0);
     }
@@ -71,12 +72,13 @@ internal sealed unsafe partial class BlockForest
         if (level > 0)
         {
             // The first child of the right block is not the first one any more, so it needs its separator again.
-            RecordDraft restored = RecordDraft.ForChild(separator, merged[seam].Child);
+            RecordDraft restored = EntryFor(separator, new Block(merged[seam].Child), stackalloc long[1]);
             merged.Resize(seam, restored.Length).Write(restored);
         }
 
         BlockRecord entry = parent[i];
         entry.Child = merged.Address;
+        Recount(entry);
         blocks.Discard(left);
         blocks.Discard(right);
         RemoveChild(ref path, level + 1, i + 1);

@@ -8,7 +8,8 @@ namespace Gache.Store.Blocks;
 /// One record in a block: key length and flags (2 bytes), revision (8), key, expiry time if its flag is set (8), then the value or the address of a large value.
 /// </summary>
 /// <remarks>
-/// In an inner block the child's address takes the place of the revision, and there is no value. A record is valid until <see cref="BlockForest.Settle"/>.
+/// In an inner block the child's address takes the place of the revision, and the value is empty or <see cref="Below"/>.
+/// A record is valid until <see cref="BlockForest.Settle"/>.
 /// </remarks>
 internal readonly unsafe struct BlockRecord(byte* at, int length)
 {
@@ -32,6 +33,9 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
     /// <summary>The record expires. Its time follows the key; a record without this flag has no such field.</summary>
     public const ushort ExpiresFlag = 0x2000;
 
+    /// <summary>The value is a <see cref="Items.CollectionHead"/>. A mark in the value would let clients forge one (P13).</summary>
+    public const ushort HeadFlag = 0x1000;
+
     private const ushort KeyLengthMask = 0x0FFF;
 
     public int Length => length;
@@ -46,6 +50,8 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
 
     /// <summary>The time at which the record expires, in its slot's time in milliseconds, or 0 if it never does.</summary>
     public ulong Due => Expires ? Unsafe.ReadUnaligned<ulong>(at + HeadBytes + KeyLength) : 0;
+
+    public bool IsHead => (Flags & HeadFlag) != 0;
 
     public bool IsAbsent => (Flags & AbsentFlag) != 0;
 
@@ -72,6 +78,13 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
     {
         get => (byte*)Unsafe.ReadUnaligned<nint>(at + sizeof(ushort));
         set => Unsafe.WriteUnaligned(at + sizeof(ushort), (nint)value);
+    }
+
+    /// <summary>In an inner block of an item tree: the number of records below the child.</summary>
+    public long Below
+    {
+        get => Unsafe.ReadUnaligned<long>(at + length - sizeof(long));
+        set => Unsafe.WriteUnaligned(at + length - sizeof(long), value);
     }
 
     private int TailOffset => HeadBytes + KeyLength + (Expires ? sizeof(ulong) : 0);

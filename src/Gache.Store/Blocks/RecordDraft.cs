@@ -25,7 +25,4 @@ internal readonly ref struct RecordDraft
     public ReadOnlySpan<byte> Tail { get; }
 
     public int Length => BlockRecord.HeadBytes + Key.Length + (Due == 0 ? 0 : sizeof(ulong)) + Tail.Length;
-
-    /// <summary>Creates a record for an inner block: all keys from <paramref name="separator"/> on are under <paramref name="child"/>.</summary>
-    public static unsafe RecordDraft ForChild(ReadOnlySpan<byte> separator, byte* child) => new(separator, 0, (ulong)child, default);
 }

@@ -11,6 +11,9 @@ public enum KeyChangeKind : byte
 
     /// <summary>The key expired.</summary>
     Expire = 3,
+
+    /// <summary>No key has changed. The value is a message, and the key is its topic after <see cref="ReservedKeys.Messages"/>.</summary>
+    Message = 4,
 }
 
 /// <summary>One change of a key, made by apply. A touch, which changes only the expiry time, is not reported: the key keeps its revision.</summary>
@@ -32,6 +35,9 @@ public readonly ref struct KeyChange(KeyChangeKind kind, int slot, ReadOnlySpan<
 
     /// <summary>The new value, or empty if the key was removed. It is valid only during the call.</summary>
     public ReadOnlySpan<byte> Value { get; } = value;
+
+    /// <summary>The type and size of the key's collection; null for an ordinary value. <see cref="Value"/> is empty then.</summary>
+    public Items.CollectionSize? Collection { get; init; }
 
     /// <summary>The revision of this change.</summary>
     public ulong Revision { get; } = revision;

@@ -68,7 +68,7 @@ public static class Command
             return command.Length == HeadBytes;
         }
 
-        if (kind.IsOfSlots() || kind.IsOfKeys() || kind == CommandKind.Level)
+        if (kind.IsOfSlots() || kind.IsOfKeys() || kind is CommandKind.Level or CommandKind.Effects)
         {
             view = new CommandView(kind, time, default, command[HeadBytes..]);
             return true;
@@ -130,7 +130,7 @@ public static class Command
         if (!isKnown || !TryParse(command, out CommandView view)) return false;
         return kind switch
         {
-            CommandKind.Txn => TxnView.TryParse(view.Value, out _),
+            CommandKind.Txn => TxnView.TryParse(view.Value, out TxnView txn) && !txn.SpansSlots, // the receiver checks only one slot
             CommandKind.DeleteRange => DeleteRangeCommand.Parse(view.Value) is not null,
             _ => true,
         };

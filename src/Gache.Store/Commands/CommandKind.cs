@@ -70,6 +70,9 @@ public enum CommandKind : byte
 
     /// <summary>Takes over slots of a shard that is lost for good (see <see cref="AdoptCommand"/>).</summary>
     Adopt = 22,
+
+    /// <summary>Carries out the changes that a leader found in a rehearsal (see <see cref="Effects.EffectsEntry"/>).</summary>
+    Effects = 23,
 }
 
 /// <summary>Groups of command kinds.</summary>
@@ -79,7 +82,8 @@ internal static class CommandKinds
     public static bool IsOfSlots(this CommandKind kind) => kind is (>= CommandKind.Found and <= CommandKind.Recover) or CommandKind.Adopt;
 
     /// <summary>Returns true if a command of this kind can have no options. An addition needs them for the number to add, and a touch for the time to live.</summary>
-    public static bool IsPlain(this CommandKind kind) => kind is (>= CommandKind.Set and <= CommandKind.Recover) or CommandKind.Txn or CommandKind.DeleteRange or CommandKind.Level or CommandKind.Adopt;
+    public static bool IsPlain(this CommandKind kind) =>
+        kind is (>= CommandKind.Set and <= CommandKind.Recover) or (>= CommandKind.Txn and <= CommandKind.Effects);
 
     /// <summary>Returns true if the command changes one key. Only such a command can have options.</summary>
     public static bool IsOfKey(this CommandKind kind) => kind is CommandKind.Set or CommandKind.Put or CommandKind.Delete or CommandKind.Add or CommandKind.Touch;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Gache.Store.Scans;
 using Gache.Store.Transactions;
 
 namespace Gache.Store.Commands;
@@ -17,19 +18,30 @@ public static class FeatureLevels
     /// <summary>Adds a touch in a transaction, and <see cref="CommandKind.Adopt"/>.</summary>
     public const uint Second = 2;
 
+    /// <summary>Adds effects, receipts, dates of expiry, transactions on several slots, and the deletion of all of database 0.</summary>
+    public const uint Third = 3;
+
     /// <summary>The latest level that this version can apply.</summary>
-    public const uint Latest = Second;
+    public const uint Latest = Third;
 
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
     {
         CommandKind.Adopt => Second,
+        CommandKind.Txn when TxnCommand.SpansSlots(command) => Third,
+        CommandKind.Effects => Third,
+        CommandKind.DeleteRange when DeleteRangeCommand.Parse(command[Command.HeadBytes..]) is { Prefix.IsEmpty: true } => Third,
         CommandKind.Txn when (command[Command.HeadBytes] & TxnView.SecondLevelFlag) != 0 => Second,
         _ => First,
     };
 
     /// <summary>Returns true if only an operator sends such a command. It then raises the level by itself.</summary>
     public static bool IsOperatorsWord(ReadOnlySpan<byte> command) => (CommandKind)command[0] == CommandKind.Adopt;
+
+    /// <summary>Returns true if a slot may move between shards of these levels. Earlier versions cannot read records of level 3.</summary>
+    /// <param name="source">The level of the shard that has the slot.</param>
+    /// <param name="target">The level of the shard that gets it; 0 if it runs a version that does not announce one.</param>
+    public static bool AllowsMove(uint source, uint target) => source < Third || target >= source;
 
     /// <summary>Returns the level that a command switches to, or 0 for any other command.</summary>
     public static uint SwitchedTo(ReadOnlySpan<byte> command) =>

@@ -23,6 +23,10 @@ public readonly record struct SlotCommand(
     /// <summary>Marks a BeginImport or Import command of a slot that its source has handed over.</summary>
     public static readonly UInt128 Handed = 1;
 
+    /// <summary>TakeOver: true if the last records of the source may be missing. It needs feature level 3.</summary>
+    /// <remarks>It is encoded as one byte behind the slot's time.</remarks>
+    public bool MayBeTorn { get; init; }
+
     /// <summary>Encodes the command. Only an import has records.</summary>
     public byte[] Encode(ReadOnlySpan<byte> records = default)
     {
@@ -34,7 +38,8 @@ public readonly record struct SlotCommand(
         writer.WriteUInt64(Stream);
         writer.WriteUInt64(Number);
         writer.WriteUInt128(Checksum);
-        if (SlotTime != 0) writer.WriteUInt64(SlotTime);
+        if (SlotTime != 0 || MayBeTorn) writer.WriteUInt64(SlotTime);
+        if (MayBeTorn) writer.WriteByte(1);
         writer.WriteBytes(records);
         return writer.Written.ToArray();
     }
@@ -70,8 +75,8 @@ public readonly record struct SlotCommand(
         var reader = new ByteReader(body);
         command = new SlotCommand(
             kind, reader.ReadUInt16(), reader.ReadUInt64(), new ShardId(reader.ReadUInt128()), reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt128());
-        bool hasTime = kind == CommandKind.TakeOver && reader.Remaining == sizeof(ulong);
-        if (hasTime) command = command with { SlotTime = reader.ReadUInt64() };
+        bool hasTime = kind == CommandKind.TakeOver && reader.Remaining is sizeof(ulong) or sizeof(ulong) + 1;
+        if (hasTime) command = command with { SlotTime = reader.ReadUInt64(), MayBeTorn = reader.Remaining > 0 };
         records = reader.IsValid && !hasTime ? body[BodyBytes..] : default;
         return reader.IsValid && command.Slot < Slots.Slot.Count && (records.IsEmpty || kind == CommandKind.Import);
     }

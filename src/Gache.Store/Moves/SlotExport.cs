@@ -28,32 +28,30 @@ public sealed class SlotExport : IDisposable
     private readonly HashSet<byte[]> changed = new(ByteKeys.Instance); // 1 byte for the tree, then the key
     private readonly Queue<byte[]> order = new(); // the same keys, in the order of their changes
     private byte[] last = [];
-    private bool isInAnswers; // all keys are read, and the idempotency records follow
+    private int tree; // the one that is being read
     private int changedBytes;
-    private bool isWalked;
 
     internal SlotExport(KeyValueStore store, SlotTable table, int slot)
     {
-        (this.store, this.table, SlotNumber) = (store, table, slot);
+        (this.store, this.table, SlotNumber, tree) = (store, table, slot, slot);
     }
 
     /// <summary>The slot.</summary>
     public int SlotNumber { get; }
 
     /// <summary>True if the export has returned everything that the slot holds now.</summary>
-    public bool IsCaughtUp => isWalked && changed.Count == 0 && !HasFailed;
-
-    /// <summary>True if every record was read once. The records that follow have changed since then.</summary>
-    public bool IsWalked => isWalked;
+    public bool IsCaughtUp => IsWalked && changed.Count == 0 && !HasFailed;
 
     /// <summary>True if so few records are left that a short pause for them is not noticed while the slot is handed over.</summary>
-    public bool IsNearlyCaughtUp => isWalked && changed.Count <= FewKeys;
+    public bool IsNearlyCaughtUp => IsWalked && changed.Count <= FewKeys;
 
     /// <summary>The number of keys that wait to be read again.</summary>
     public int ChangedKeys => changed.Count;
 
     /// <summary>True if the export must start again: too many keys changed, the state was replaced, or a newer export of the slot started.</summary>
     public bool HasFailed { get; private set; }
+
+    private bool IsWalked => tree >= Trees.Count;
 
     /// <summary>Returns the next records, with at most about half a millisecond of work.</summary>
     /// <param name="maxBytes">The maximum length of the result, in bytes. A single record may exceed it.</param>
@@ -73,20 +71,22 @@ public sealed class SlotExport : IDisposable
         ArgumentNullException.ThrowIfNull(records);
         if (HasFailed) return;
         int left = RecordsASlice;
-        while (!isWalked && changed.Count < ManyKeys)
+        while (!IsWalked && changed.Count < ManyKeys)
         {
             if (!Walk(records, maxBytes, ref left)) return;
             last = [];
-            (isInAnswers, isWalked) = (true, isInAnswers);
+            tree += Slot.Count;
         }
 
         while (changed.Count > 0 && left-- > 0)
         {
             byte[] kept = order.Peek();
-            bool isAnswer = kept[0] != 0;
+            int keptTree = (kept[0] * Slot.Count) + SlotNumber;
             ReadOnlySpan<byte> key = kept.AsSpan(1);
-            bool isThere = table.Blocks.TryFind(isAnswer ? Trees.IdempotencyOf(SlotNumber) : SlotNumber, key, out BlockRecord present);
-            if (!(isThere ? TryAppend(records, present, isAnswer, maxBytes) : TryAppend(records, key, 0, default, isRemoved: true, isAnswer, 0, maxBytes))) break;
+            MovedRecord record = table.Blocks.TryFind(keptTree, key, out BlockRecord present)
+                ? new MovedRecord(keptTree, present)
+                : new MovedRecord(keptTree, key) { IsRemoved = true };
+            if (!MovedRecords.TryAppend(records, record, maxBytes)) break;
             changed.Remove(order.Dequeue());
             changedBytes -= kept.Length;
         }
@@ -95,7 +95,6 @@ public sealed class SlotExport : IDisposable
     /// <summary>Continues in the current tree. Returns true at its end.</summary>
     private bool Walk(ByteWriter records, int maxBytes, ref int left)
     {
-        int tree = isInAnswers ? Trees.IdempotencyOf(SlotNumber) : SlotNumber;
         if (table.Blocks.IsEmpty(tree)) return true;
         var cursor = default(BlockCursor);
         cursor.SeekBehind(table.Blocks, tree, last);
@@ -103,7 +102,7 @@ public sealed class SlotExport : IDisposable
         bool isAny = false;
         for (; !cursor.IsAtEnd && left-- > 0; cursor.MoveNext())
         {
-            if (!TryAppend(records, cursor.Record, isInAnswers, maxBytes)) break;
+            if (!MovedRecords.TryAppend(records, new MovedRecord(tree, cursor.Record), maxBytes)) break;
             record = cursor.Record;
             isAny = true;
         }
@@ -116,13 +115,12 @@ public sealed class SlotExport : IDisposable
     public void Dispose() => store.End(this);
 
     /// <summary>Notes that a record of the slot changed, unless the record is still to be read.</summary>
-    internal void Changed(int tree, ReadOnlySpan<byte> key)
+    internal void Changed(int changedTree, ReadOnlySpan<byte> key)
     {
-        bool isAnswer = !Trees.IsOfKeys(tree);
-        bool isStillToCome = !isWalked && (isAnswer == isInAnswers ? key.SequenceCompareTo(last) > 0 : isAnswer);
+        bool isStillToCome = changedTree > tree || (changedTree == tree && key.SequenceCompareTo(last) > 0);
         if (isStillToCome || HasFailed) return;
         Span<byte> named = stackalloc byte[1 + StoreLimits.MaxKeyBytes];
-        named[0] = isAnswer ? (byte)1 : (byte)0;
+        named[0] = (byte)(changedTree / Slot.Count);
         key.CopyTo(named[1..]);
         named = named[..(1 + key.Length)];
         if (changed.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(named)) return;
@@ -138,16 +136,5 @@ public sealed class SlotExport : IDisposable
         HasFailed = true;
         changed.Clear();
         order.Clear();
-    }
-
-    private static bool TryAppend(ByteWriter records, BlockRecord record, bool isAnswer, int maxBytes) =>
-        TryAppend(records, record.Key, record.Revision, record.Value, isRemoved: false, isAnswer, record.Due, maxBytes);
-
-    private static bool TryAppend(ByteWriter records, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> value, bool isRemoved, bool isAnswer, ulong due, int maxBytes)
-    {
-        int length = MovedRecords.LengthOf(key.Length, value.Length, due);
-        if (records.Length > 0 && records.Length + length > maxBytes) return false;
-        records.Advance(MovedRecords.Write(records.GetSpan(length), key, revision, value, isRemoved, isAnswer, due));
-        return true;
     }
 }

@@ -8,7 +8,10 @@ namespace Gache.Store.Scans;
 /// Deletes the next keys that have a prefix: one slice, at one index. So even the deletion of many keys needs only small entries. Each is exact for the state at its own
 /// index.
 /// </summary>
-/// <param name="Prefix">The prefix of the keys: 1 to <see cref="StoreLimits.MaxKeyBytes"/> bytes.</param>
+/// <param name="Prefix">
+/// The prefix of the keys: up to <see cref="StoreLimits.MaxKeyBytes"/> bytes. An empty one needs feature level 3. From that level on,
+/// reserved keys stay unless the prefix is reserved itself.
+/// </param>
 /// <param name="From">The position to continue from.</param>
 /// <param name="LastSlot">The last slot to delete from.</param>
 /// <param name="MaxKeys">The maximum number of keys to delete: 1 to <see cref="MaxKeysOfSlice"/>. Expired keys count too.</param>
@@ -41,7 +44,8 @@ public sealed record DeleteRangeCommand(ReadOnlyMemory<byte> Prefix, ScanPositio
         int maxSlots = reader.ReadUInt16();
         byte[] prefix = reader.ReadBytes(reader.Remaining).ToArray();
         bool isGood = reader.IsValid && !from.IsEnd && lastSlot >= from.Slot && lastSlot < Slot.Count
-            && maxKeys is > 0 and <= MaxKeysOfSlice && maxSlots is > 0 and <= ScanQuery.MaxSlotsOfPage && prefix.Length is > 0 and <= StoreLimits.MaxKeyBytes;
+            && maxKeys is > 0 and <= MaxKeysOfSlice && maxSlots is > 0 and <= ScanQuery.MaxSlotsOfPage
+            && prefix.Length <= StoreLimits.MaxKeyBytes;
         return isGood ? new DeleteRangeCommand(prefix, from, lastSlot, maxKeys, maxSlots) : null;
     }
 

@@ -12,6 +12,9 @@ public readonly record struct ScanPosition(int Slot, ReadOnlyMemory<byte> After)
     /// <summary>The position before all keys.</summary>
     public static ScanPosition Start => new(0, default);
 
+    /// <summary>The position after all keys.</summary>
+    public static ScanPosition End => new(Slots.Slot.Count, default);
+
     /// <summary>True if no slots are left.</summary>
     public bool IsEnd => Slot >= Slots.Slot.Count;
 

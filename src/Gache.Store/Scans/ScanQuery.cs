@@ -1,3 +1,4 @@
+using Gache.Store.Items;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Scans;
@@ -17,6 +18,12 @@ public sealed record ScanQuery(ReadOnlyMemory<byte> Prefix, ScanPosition From, i
     /// <summary>Slots that count as not served, although the shard's log says that they are: the shard was started from old data. Null if there are none.</summary>
     public SlotSet? Without { get; init; }
 
+    /// <summary>With values: a large hash or list comes in its packed form, if that has at most this many bytes.</summary>
+    public int MaxPackedBytes { get; init; }
+
+    /// <summary>True if the caller must learn the type of each key. A leader of an earlier version is then asked for the values.</summary>
+    public bool NeedsTypes { get; init; }
+
     /// <summary>The maximum number of keys in a page.</summary>
     public const int MaxKeysOfPage = 1_000;
 
@@ -33,8 +40,12 @@ public sealed record ScanQuery(ReadOnlyMemory<byte> Prefix, ScanPosition From, i
 /// <summary>A key that a scan found.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Revision">The key's revision.</param>
-/// <param name="Value">The key's value, or null if values were not requested.</param>
-public readonly record struct ScannedKey(ReadOnlyMemory<byte> Key, ulong Revision, ReadOnlyMemory<byte>? Value);
+/// <param name="Value">The key's value, or null if values were not requested or a collection is not packed.</param>
+public readonly record struct ScannedKey(ReadOnlyMemory<byte> Key, ulong Revision, ReadOnlyMemory<byte>? Value)
+{
+    /// <summary>The size of the key's collection, packed or not; null for a string.</summary>
+    public CollectionSize? Collection { get; init; }
+}
 
 /// <summary>A page of a scan: keys of a shard, as they were at one index.</summary>
 /// <param name="Keys">The keys, in the order of the scan.</param>

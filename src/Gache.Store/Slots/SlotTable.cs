@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Gache.Store.Backups;
 using Gache.Store.Blocks;
 using Gache.Store.Memory;
 using Gache.Store.Snapshots;
@@ -29,39 +30,60 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
     public long IdempotencyCount { get; private set; }
 
+    /// <summary>A counter that rises with every change of a record.</summary>
+    public long Version { get; private set; }
+
+    /// <summary>The part of the keys that is not in database 0.</summary>
+    public ReservedCounts Reserved { get; } = new();
+
     /// <summary>The running snapshot, or null. It is called before each change of a record.</summary>
     public SnapshotCapture? Capture { get; set; }
 
-    /// <summary>Returns the checksum of all records of a slot: keys and kept answers.</summary>
-    public UInt128 ChecksumOf(int slot) => checksums[slot] + checksums[Trees.IdempotencyOf(slot)];
+    /// <summary>The running backups. They are called before each change of a record, too.</summary>
+    public SlotsCapture[] Backups { get; set; } = [];
+
+    /// <summary>The blocks of the old records that the snapshot and the backups keep, in bytes.</summary>
+    public long PreimageBlockBytes
+    {
+        get
+        {
+            long bytes = Capture?.PreimageBlockBytes ?? 0;
+            foreach (SlotsCapture backup in Backups) bytes += backup.KeptBlockBytes;
+            return bytes;
+        }
+    }
+
+    /// <summary>Returns the checksum of all records of a slot: keys, kept answers and items.</summary>
+    public UInt128 ChecksumOf(int slot) => checksums[slot] + checksums[Trees.IdempotencyOf(slot)] + checksums[Trees.ItemsOf(slot)];
 
     public long KeyCountOf(int slot) => counts[slot];
 
     /// <summary>Reads the memory that a change in the slot will need (<see cref="BlockForest.ReadAhead"/>).</summary>
     public int ReadAhead(int slot) => (int)checksums[slot];
 
-    /// <summary>Returns the number of records of a slot: keys and kept answers.</summary>
-    public long RecordCountOf(int slot) => counts[slot] + counts[Trees.IdempotencyOf(slot)];
+    /// <summary>Returns the number of records of a slot: keys, kept answers and items.</summary>
+    public long RecordCountOf(int slot) => counts[slot] + counts[Trees.IdempotencyOf(slot)] + counts[Trees.ItemsOf(slot)];
 
     /// <summary>Sets a record.</summary>
     /// <returns>True if the record existed before.</returns>
     [SkipLocalsInit]
-    public bool Set(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> value, ulong due = 0)
+    public bool Set(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> value, ulong due = 0, bool isHead = false)
     {
-        if (key.Length + value.Length <= BlockRecord.InlineBytesMax) return Set(slot, new RecordDraft(key, 0, revision, value, due));
+        if (key.Length + value.Length <= BlockRecord.InlineBytesMax)
+            return Set(slot, new RecordDraft(key, isHead ? BlockRecord.HeadFlag : default, revision, value, due));
 
         LargeBytes large = LargeBytes.Allocate(slot, key, value.Length, ledger);
         value.CopyTo(large.Bytes);
         large.Seal();
-        return Set(slot, key, revision, large, due);
+        return Set(slot, key, revision, large, due, isHead);
     }
 
     /// <summary>Sets a key to a large value that is already in memory. The table takes over the caller's reference.</summary>
-    public bool Set(int slot, ReadOnlySpan<byte> key, ulong revision, LargeBytes value, ulong due = 0)
+    public bool Set(int slot, ReadOnlySpan<byte> key, ulong revision, LargeBytes value, ulong due = 0, bool isHead = false)
     {
         nint address = value.Address;
         var tail = MemoryMarshal.AsBytes(new ReadOnlySpan<nint>(in address));
-        return Set(slot, new RecordDraft(key, BlockRecord.LargeFlag, revision, tail, due));
+        return Set(slot, new RecordDraft(key, (ushort)(BlockRecord.LargeFlag | (isHead ? BlockRecord.HeadFlag : 0)), revision, tail, due));
     }
 
     /// <summary>Adds a record behind all others while a snapshot is restored.</summary>
@@ -73,8 +95,8 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         UInt128 checksum = leaves.Append(slot, record).ChecksumIn(slot);
         checksums[slot] += checksum;
         Checksum += checksum;
-        Count(slot, 1);
-        if (record.Due != 0) Dues.Add(slot, record.Due, record.Key);
+        Count(slot, record.Key, 1);
+        if (record.Due != 0) AddDue(slot, record.Due, record.Key);
     }
 
     /// <summary>Changes the expiry time of an existing key, and nothing else.</summary>
@@ -87,14 +109,14 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         {
             LargeBytes large = present.Large;
             large.AddReference(); // the old record releases its own reference
-            Set(slot, key, revision, large, due);
+            Set(slot, key, revision, large, due, present.IsHead);
             return;
         }
 
         Span<byte> value = stackalloc byte[BlockRecord.InlineBytesMax];
         value = value[..present.Tail.Length];
         present.Tail.CopyTo(value);
-        Set(slot, key, revision, value, due);
+        Set(slot, key, revision, value, due, present.IsHead);
     }
 
     /// <summary>Removes a key.</summary>
@@ -106,9 +128,9 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         Blocks.Seek(slot, key, ref path);
         if (!path.IsFound) return false;
 
-        Capture?.BeforeChange(slot, key, in path);
+        BeforeChange(slot, key, in path);
         TakeOut(slot, path.Record, key);
-        Count(slot, -1);
+        Count(slot, key, -1);
         Blocks.Remove(ref path);
         Blocks.Settle();
         return true;
@@ -122,7 +144,8 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         Span<byte> key = stackalloc byte[StoreLimits.MaxKeyBytes];
         while (most-- > 0 && RecordCountOf(slot) > 0)
         {
-            int tree = counts[slot] > 0 ? slot : Trees.IdempotencyOf(slot);
+            int tree = slot;
+            while (counts[tree] == 0) tree += Slot.Count;
             Blocks.TryFirst(tree, out BlockRecord record);
             ReadOnlySpan<byte> first = record.Key;
             first.CopyTo(key);
@@ -144,12 +167,15 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     /// <summary>Removes all records and frees their memory.</summary>
     public void Clear()
     {
+        foreach (SlotsCapture backup in Backups) backup.End();
+
         // Only large values have memory of their own. Without any, the records need not be visited.
         if (ledger.ValueBytes > 0) Blocks.ReleaseLargeValues(ledger);
         Blocks.Clear();
         Dues.Clear();
         Array.Clear(checksums);
         Array.Clear(counts);
+        Reserved.Clear();
         Checksum = 0;
         KeyCount = 0;
         IdempotencyCount = 0;
@@ -160,27 +186,40 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     {
         Unsafe.SkipInit(out BlockPath path);
         Blocks.Seek(slot, draft.Key, ref path);
-        Capture?.BeforeChange(slot, draft.Key, in path);
+        BeforeChange(slot, draft.Key, in path);
         bool existed = path.IsFound;
         if (existed) TakeOut(slot, path.Record, draft.Key);
-        else
-        {
-            Count(slot, 1);
-        }
+        else Count(slot, draft.Key, 1);
 
         UInt128 checksum = Blocks.Put(ref path, draft).ChecksumIn(slot);
         checksums[slot] += checksum;
         Checksum += checksum;
         Blocks.Settle();
-        if (draft.Due != 0) Dues.Add(slot, draft.Due, draft.Key);
+        if (draft.Due != 0) AddDue(slot, draft.Due, draft.Key);
         return existed;
     }
 
-    private void Count(int tree, int change)
+    private void BeforeChange(int tree, ReadOnlySpan<byte> key, in BlockPath present)
+    {
+        Version++;
+        Capture?.BeforeChange(tree, key, in present);
+        foreach (SlotsCapture backup in Backups) backup.BeforeChange(tree, key, in present);
+    }
+
+    private static bool IsReserved(int tree, ReadOnlySpan<byte> key) => ReservedKeys.IsReserved(key) && Trees.IsOfKeys(tree);
+
+    private void AddDue(int tree, ulong due, ReadOnlySpan<byte> key)
+    {
+        Dues.Add(tree, due, key);
+        if (IsReserved(tree, key)) Reserved.CountExpiry(key, 1);
+    }
+
+    private void Count(int tree, ReadOnlySpan<byte> key, int change)
     {
         counts[tree] += change;
         if (Trees.IsOfKeys(tree)) KeyCount += change;
-        else IdempotencyCount += change;
+        else if (Trees.IsOfIdempotency(tree)) IdempotencyCount += change;
+        if (IsReserved(tree, key)) Reserved.Count(tree, key, change);
     }
 
     private void TakeOut(int slot, BlockRecord record, ReadOnlySpan<byte> key)
@@ -190,6 +229,8 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         Checksum -= checksum;
         if (record.Flags == 0) return;
         if (record.IsLarge) record.Large.Release(ledger);
-        if (record.Expires) Dues.Remove(slot, record.Due, key);
+        if (!record.Expires) return;
+        Dues.Remove(slot, record.Due, key);
+        if (IsReserved(slot, key)) Reserved.CountExpiry(key, -1);
     }
 }

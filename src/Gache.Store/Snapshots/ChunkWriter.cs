@@ -37,7 +37,8 @@ internal ref struct ChunkWriter(Span<byte> chunk)
 
         Span<byte> head = chunk.Slice(position, ChunkFormat.RecordHeadBytes);
         BinaryPrimitives.WriteUInt16LittleEndian(head, (ushort)slot);
-        BinaryPrimitives.WriteUInt16LittleEndian(head[ChunkFormat.FlagsOffset..], due == 0 ? (ushort)0 : ChunkFormat.ExpiresFlag);
+        int flags = (due == 0 ? 0 : ChunkFormat.ExpiresFlag) | (record.IsHead ? ChunkFormat.HeadFlag : 0);
+        BinaryPrimitives.WriteUInt16LittleEndian(head[ChunkFormat.FlagsOffset..], (ushort)flags);
         BinaryPrimitives.WriteUInt16LittleEndian(head[ChunkFormat.KeyLengthOffset..], (ushort)key.Length);
         BinaryPrimitives.WriteUInt64LittleEndian(head[ChunkFormat.RevisionOffset..], record.Revision);
         BinaryPrimitives.WriteUInt32LittleEndian(head[ChunkFormat.ValueLengthOffset..], (uint)value.Length);

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Idempotency;
+using Gache.Store.Items;
 using Gache.Store.Memory;
 using Gache.Store.Slots;
 
@@ -17,6 +18,7 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
     private int lastSlot;
     private ulong lastRevision;
     private ulong lastDue;
+    private ushort lastFlags;
     private uint chunks;
     private nint unfinished;
     private int unfinishedRead;
@@ -70,16 +72,20 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
         ulong due = (flags & ChunkFormat.ExpiresFlag) != 0 ? reader.ReadUInt64() : 0;
         ReadOnlySpan<byte> key = reader.ReadBytes(keyLength);
         if (!reader.IsValid) throw Damaged("a record is cut off");
-        bool expires = flags == ChunkFormat.ExpiresFlag && due != 0 && Trees.IsOfKeys(slot);
-        if (flags != 0 && !expires) throw Damaged($"a record has the unknown flags {flags:x4}");
+        int known = !Trees.IsOfKeys(slot) ? 0 : ChunkFormat.HeadFlag | (due == 0 ? 0 : ChunkFormat.ExpiresFlag);
+        if ((flags & ~known) != 0) throw Damaged($"a record has the unknown flags {flags:x4}");
         if (keyLength is 0 or > StoreLimits.MaxKeyBytes || slot >= Trees.Count || (Trees.IsOfKeys(slot) && Slot.Of(key) != slot)) throw Damaged($"a key of {keyLength} bytes is not one of slot {slot}");
         if (valueLength > StoreLimits.MaxValueBytes) throw Damaged($"a value has {valueLength} bytes");
-        if ((revision == 0 && Trees.IsOfKeys(slot)) || revision > head.Revision) throw Damaged($"a record has revision {revision} of {head.Revision}");
+        bool isPossible = Trees.IsOfItems(slot)
+            ? revision == ItemKeys.Revision // the items of a removed collection may be all that the shard ever had
+            : revision <= head.Revision && (revision > 0 || !Trees.IsOfKeys(slot));
+        if (!isPossible) throw Damaged($"a record has revision {revision} of {head.Revision}");
         if (slot < lastSlot || (slot == lastSlot && key.SequenceCompareTo(LastKey) <= 0)) throw Damaged($"a key of slot {slot} is out of order");
 
         lastSlot = slot;
         lastRevision = revision;
         lastDue = due;
+        lastFlags = (flags & ChunkFormat.HeadFlag) == 0 ? default : BlockRecord.HeadFlag;
         key.CopyTo(lastKey);
         lastKeyLength = keyLength;
         if (keyLength + (int)valueLength > BlockRecord.InlineBytesMax)
@@ -92,8 +98,17 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
 
         ReadOnlySpan<byte> value = reader.ReadBytes((int)valueLength);
         if (!reader.IsValid) throw Damaged("a value is cut off");
-        if (!Trees.IsOfKeys(slot) && !IdempotencyRecord.IsOne(key, value)) throw Damaged("an idempotency record cannot be one");
-        table.Append(leaves, slot, new RecordDraft(key, 0, revision, value, due));
+        CheckForm(value);
+        table.Append(leaves, slot, new RecordDraft(key, lastFlags, revision, value, due));
+    }
+
+    private void CheckForm(ReadOnlySpan<byte> value)
+    {
+        if (Trees.IsOfIdempotency(lastSlot) && !IdempotencyRecord.IsOne(LastKey, value))
+            throw Damaged("an idempotency record cannot be one");
+
+        if (Trees.IsOfItems(lastSlot) && !ItemKeys.IsOne(LastKey)) throw Damaged("an item has no collection");
+        if (lastFlags != 0 && !CollectionHead.IsOne(value)) throw Damaged("the head of a collection cannot be one");
     }
 
     private void ContinueValue(ReadOnlySpan<byte> bytes)
@@ -105,10 +120,11 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
         if (unfinishedRead < value.Length) return;
 
         value.Seal();
-        if (!Trees.IsOfKeys(lastSlot) && !IdempotencyRecord.IsOne(LastKey, value.Bytes)) throw Damaged("an idempotency record cannot be one");
+        CheckForm(value.Bytes);
         nint address = unfinished;
         unfinished = 0; // the table owns it from here on
-        table.Append(leaves, lastSlot, new RecordDraft(LastKey, BlockRecord.LargeFlag, lastRevision, MemoryMarshal.AsBytes(new ReadOnlySpan<nint>(in address)), lastDue));
+        ReadOnlySpan<byte> tail = MemoryMarshal.AsBytes(new ReadOnlySpan<nint>(in address));
+        table.Append(leaves, lastSlot, new RecordDraft(LastKey, (ushort)(BlockRecord.LargeFlag | lastFlags), lastRevision, tail, lastDue));
     }
 
     private SnapshotDamagedException Damaged(string what) => new($"chunk {chunks} of the snapshot at index {head.AppliedIndex} is damaged: {what}");

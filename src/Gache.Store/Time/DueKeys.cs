@@ -18,6 +18,9 @@ internal sealed class DueKeys(NativeLedger ledger)
     /// <summary>The number of keys that expire.</summary>
     public long KeyCount { get; private set; }
 
+    /// <summary>The number of those keys that expire at a date.</summary>
+    public long DatedCount { get; private set; }
+
     /// <summary>The memory that the trees use, in bytes.</summary>
     public long UsedBytes => trees?.UsedBytes ?? 0;
 
@@ -25,14 +28,15 @@ internal sealed class DueKeys(NativeLedger ledger)
 
     /// <summary>Finds the key of a slot that expires first.</summary>
     /// <param name="slot">The slot.</param>
+    /// <param name="isDated">True to look only at keys that expire at a date.</param>
     /// <param name="due">The time at which the key expires, in the slot's time.</param>
     /// <param name="key">The buffer for the key: at least <see cref="StoreLimits.MaxKeyBytes"/> bytes.</param>
     /// <param name="keyLength">The key's length in bytes.</param>
     /// <returns>False if no key of the slot expires.</returns>
-    public bool TryFirst(int slot, out ulong due, Span<byte> key, out int keyLength)
+    public bool TryFirst(int slot, bool isDated, out ulong due, Span<byte> key, out int keyLength)
     {
         (due, keyLength) = (0, 0);
-        if (trees is null || !trees.TryFirst(slot, out BlockRecord first)) return false;
+        if (!TryFirst(slot, isDated, out BlockRecord first)) return false;
         due = BinaryPrimitives.ReadUInt64BigEndian(first.Key);
         ReadOnlySpan<byte> found = first.Key[sizeof(ulong)..];
         found.CopyTo(key);
@@ -41,8 +45,10 @@ internal sealed class DueKeys(NativeLedger ledger)
     }
 
     /// <summary>Returns the time at which the first key of a slot expires, or null if none does.</summary>
-    public ulong? FirstDueOf(int slot) =>
-        trees is not null && trees.TryFirst(slot, out BlockRecord first) ? BinaryPrimitives.ReadUInt64BigEndian(first.Key) : null;
+    /// <param name="slot">The slot.</param>
+    /// <param name="isDated">True to look only at keys that expire at a date; false to leave these out.</param>
+    public ulong? FirstDueOf(int slot, bool isDated = false) =>
+        TryFirst(slot, isDated, out BlockRecord first) ? BinaryPrimitives.ReadUInt64BigEndian(first.Key) : null;
 
     [SkipLocalsInit]
     public void Add(int slot, ulong due, ReadOnlySpan<byte> key)
@@ -54,6 +60,7 @@ internal sealed class DueKeys(NativeLedger ledger)
         Unsafe.SkipInit(out BlockPath path);
         trees.Seek(slot, named, ref path);
         if (!path.IsFound && Trees.IsOfKeys(slot)) KeyCount++;
+        if (!path.IsFound && Dates.Is(due)) DatedCount++;
         if (!path.IsFound) trees.Put(ref path, new RecordDraft(named, 0, 0, default));
         trees.Settle();
     }
@@ -67,6 +74,7 @@ internal sealed class DueKeys(NativeLedger ledger)
         Unsafe.SkipInit(out BlockPath path);
         trees!.Seek(slot, named, ref path);
         if (path.IsFound && Trees.IsOfKeys(slot)) KeyCount--;
+        if (path.IsFound && Dates.Is(due)) DatedCount--;
         if (path.IsFound) trees.Remove(ref path);
         trees.Settle();
     }
@@ -74,7 +82,19 @@ internal sealed class DueKeys(NativeLedger ledger)
     public void Clear()
     {
         trees?.Clear();
-        (trees, KeyCount) = (null, 0);
+        (trees, KeyCount, DatedCount) = (null, 0, 0);
+    }
+
+    private bool TryFirst(int slot, bool isDated, out BlockRecord first)
+    {
+        first = default;
+        if (trees is null) return false;
+        if (!isDated) return trees.TryFirst(slot, out first) && !Dates.Is(BinaryPrimitives.ReadUInt64BigEndian(first.Key));
+        if (DatedCount == 0) return false;
+        var cursor = default(BlockCursor);
+        cursor.SeekFrom(trees, slot, Name(stackalloc byte[sizeof(ulong)], Dates.First, default));
+        if (!cursor.IsAtEnd) first = cursor.Record;
+        return !cursor.IsAtEnd;
     }
 
     private static Span<byte> Name(Span<byte> named, ulong due, ReadOnlySpan<byte> key)

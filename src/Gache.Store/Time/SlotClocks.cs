@@ -18,7 +18,18 @@ internal sealed class SlotClocks
     /// <summary>The sum of the hashes of all entries. It is 0 at the start.</summary>
     public UInt128 Checksum { get; private set; }
 
-    public bool AreUntouched => offsets.Count == 0 && stopped.Count == 0;
+    public bool AreUntouched => offsets.Count == 0 && stopped.Count == 0 && PassedDate == 0;
+
+    /// <summary>Keys that expire up to this date are gone, although they are not deleted yet. It is 0 once all of them are.</summary>
+    public ulong PassedDate
+    {
+        get;
+        set
+        {
+            Checksum += (UInt128)value - field;
+            field = value;
+        }
+    }
 
     /// <summary>Returns a slot's time, in milliseconds.</summary>
     /// <param name="slot">The slot.</param>
@@ -52,6 +63,7 @@ internal sealed class SlotClocks
     {
         offsets.Clear();
         stopped.Clear();
+        PassedDate = 0;
         Checksum = 0;
     }
 
@@ -66,6 +78,8 @@ internal sealed class SlotClocks
             writer.WriteBoolean(stopped.TryGetValue(slot, out ulong at));
             writer.WriteUInt64(at);
         }
+
+        if (PassedDate != 0) writer.WriteUInt64(PassedDate);
     }
 
     /// <summary>Reads what <see cref="WriteTo"/> wrote. Returns false if the bytes are invalid.</summary>
@@ -84,6 +98,7 @@ internal sealed class SlotClocks
             Set(slot, offset, isStopped ? at : null);
         }
 
+        if (reader.Remaining > 0) PassedDate = reader.ReadUInt64();
         return reader.IsValid;
     }
 

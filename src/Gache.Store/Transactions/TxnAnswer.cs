@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store.Items;
 
 namespace Gache.Store.Transactions;
 
@@ -8,7 +9,11 @@ namespace Gache.Store.Transactions;
 /// <param name="Revision">The revision that the operation made. For a Get or a Touch: the key's revision. 0 if there was no key to read, touch or delete.</param>
 /// <param name="Number">Add: the sum.</param>
 /// <param name="Value">Get: the value.</param>
-public readonly record struct TxnResult(TxnOperationKind Kind, bool Existed, ulong Revision, long Number, ReadOnlyMemory<byte> Value);
+public readonly record struct TxnResult(TxnOperationKind Kind, bool Existed, ulong Revision, long Number, ReadOnlyMemory<byte> Value)
+{
+    /// <summary>Get: the size of a collection that has a head. The value is its packed form, or empty if it has none.</summary>
+    public CollectionSize? Collection { get; init; }
+}
 
 /// <summary>
 /// The answer to a transaction that was carried out. It is the same on every replica, and is kept for repeats if the transaction has an Idempotency-Key.
@@ -18,6 +23,7 @@ public readonly record struct TxnResult(TxnOperationKind Kind, bool Existed, ulo
 public sealed record TxnAnswer(bool Succeeded, IReadOnlyList<TxnResult> Results)
 {
     private const byte ExistedFlag = 0x80;
+    private const byte CollectionFlag = 0x40; // the size follows the value; only at feature level 3
 
     /// <summary>Reads an encoded answer.</summary>
     /// <returns>Null if the bytes are not a valid answer.</returns>
@@ -31,13 +37,16 @@ public sealed record TxnAnswer(bool Succeeded, IReadOnlyList<TxnResult> Results)
         for (int i = 0; i < count && reader.IsValid; i++)
         {
             byte head = reader.ReadByte();
-            var kind = (TxnOperationKind)(head & ~ExistedFlag);
+            var kind = (TxnOperationKind)(head & ~(ExistedFlag | CollectionFlag));
             bool existed = (head & ExistedFlag) != 0;
             ulong revision = reader.ReadUInt64();
             long number = kind == TxnOperationKind.Add ? (long)reader.ReadUInt64() : 0;
             int length = kind == TxnOperationKind.Get && existed ? reader.ReadBlob().Length : 0;
             int end = encoded.Length - reader.Remaining;
             results[i] = new TxnResult(kind, existed, revision, number, encoded[(end - length)..end]);
+            if ((head & CollectionFlag) == 0) continue;
+            if (CollectionSize.Read(ref reader) is not { } size) return null;
+            results[i] = results[i] with { Collection = size };
         }
 
         return reader.IsValid && reader.Remaining == 0 ? new TxnAnswer(succeeded, results) : null;
@@ -47,6 +56,14 @@ public sealed record TxnAnswer(bool Succeeded, IReadOnlyList<TxnResult> Results)
     {
         writer.WriteBoolean(succeeded);
         writer.WriteByte((byte)count);
+    }
+
+    internal static void WriteCollection(ByteWriter writer, ulong revision, ReadOnlySpan<byte> packed, CollectionSize size)
+    {
+        writer.WriteByte((byte)TxnOperationKind.Get | ExistedFlag | CollectionFlag);
+        writer.WriteUInt64(revision);
+        writer.WriteBlob(packed);
+        size.WriteTo(writer);
     }
 
     internal static void Write(ByteWriter writer, TxnOperationKind kind, bool existed, ulong revision)

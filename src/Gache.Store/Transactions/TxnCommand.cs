@@ -41,10 +41,11 @@ public sealed record TxnOperation(
 /// <param name="Exists">If there is no revision: true if the key must exist, false if it must not.</param>
 public sealed record TxnCompare(ReadOnlyMemory<byte> Key, ulong? Revision, bool Exists = true);
 
-/// <summary>A transaction: compares keys of one slot and then changes them, all at one index. Either all operations are carried out, or none.</summary>
+/// <summary>A transaction: compares keys of one shard and then changes them, all at one index. Does all operations, or none.</summary>
 /// <remarks>
 /// Format, little-endian, after the head of the command:
-/// flags (1 byte: has an Idempotency-Key, needs space, needs the second feature level), slot (2), the mark of the Idempotency-Key if there is one (24), and the number of
+/// flags (1 byte: has an Idempotency-Key, needs space, needs the second feature level, spans slots), the first key's slot (2),
+/// the mark of the Idempotency-Key if there is one (24), and the number of
 /// comparisons, of operations in "then" and of operations in "else" (1 each);
 /// for each comparison: its kind (1), key length (2), revision (8), key;
 /// for each operation: its kind (1), whether the key keeps its expiry time (1), key length (2), value length (4), time to live (8), for an addition its terms (24), key,
@@ -53,7 +54,7 @@ public sealed record TxnCompare(ReadOnlyMemory<byte> Key, ulong? Revision, bool 
 /// <param name="Compare">The comparisons that must hold for <paramref name="Then"/>.</param>
 /// <param name="Then">The operations that run if all comparisons hold.</param>
 /// <param name="Else">The operations that run if a comparison does not hold.</param>
-/// <param name="IdempotencyKey">The Idempotency-Key: 1 to 64 bytes, or empty for none. It is valid for the slot.</param>
+/// <param name="IdempotencyKey">The Idempotency-Key: 1 to 64 bytes, or empty for none. It is valid for the first key's slot.</param>
 public sealed record TxnCommand(
     IReadOnlyList<TxnCompare> Compare, IReadOnlyList<TxnOperation> Then, IReadOnlyList<TxnOperation> Else, ReadOnlyMemory<byte> IdempotencyKey = default)
 {
@@ -91,6 +92,9 @@ public sealed record TxnCommand(
         }
     }
 
+    /// <summary>The slot of each key: first of the comparisons, then of both branches. The first one chooses the shard.</summary>
+    public IEnumerable<int> AllSlots => Keys.Select(static key => Slots.Slot.Of(key.Span));
+
     /// <summary>True if the transaction reads keys. Its answer can then be long.</summary>
     public bool Reads => Then.Concat(Else).Any(one => one.Kind == TxnOperationKind.Get);
 
@@ -99,17 +103,24 @@ public sealed record TxnCommand(
 
     private IEnumerable<ReadOnlyMemory<byte>> Keys => Compare.Select(one => one.Key).Concat(Then.Concat(Else).Select(one => one.Key));
 
+    /// <summary>Returns true if an encoded command is a transaction on several slots.</summary>
+    public static bool SpansSlots(ReadOnlySpan<byte> command) =>
+        (CommandKind)command[0] == CommandKind.Txn && (command[Command.HeadBytes] & TxnView.SpansSlotsFlag) != 0;
+
     /// <summary>Encodes the transaction. Its time is 0 until <see cref="Command.StampTime"/> sets it.</summary>
-    /// <exception cref="InvalidOperationException">The transaction exceeds a limit, or its keys are not all in one slot.</exception>
+    /// <exception cref="InvalidOperationException">The transaction exceeds a limit, or has no key.</exception>
     public byte[] Encode()
     {
-        if (Slot is not { } slot || Compare.Count > MaxOperations || Then.Count + Else.Count > MaxOperations)
-            throw new InvalidOperationException("a transaction has keys of one slot, and not more operations than it may");
+        int slot = AllSlots.First();
+        if (Compare.Count > MaxOperations || Then.Count + Else.Count > MaxOperations)
+            throw new InvalidOperationException($"a transaction has at most {MaxOperations} operations, and as many comparisons");
         var writer = new ByteWriter(1_024);
         Command.WriteHead(writer, CommandKind.Txn);
         bool touches = Then.Concat(Else).Any(one => one.Kind == TxnOperationKind.Touch);
         bool needsSpace = touches || Then.Concat(Else).Any(one => one.Kind is TxnOperationKind.Set or TxnOperationKind.Add);
-        writer.WriteByte((byte)((IdempotencyKey.IsEmpty ? 0 : TxnView.KeyedFlag) | (needsSpace ? TxnView.NeedsSpaceFlag : 0) | (touches ? TxnView.SecondLevelFlag : 0)));
+        int flags = (IdempotencyKey.IsEmpty ? 0 : TxnView.KeyedFlag) | (needsSpace ? TxnView.NeedsSpaceFlag : 0)
+            | (touches ? TxnView.SecondLevelFlag : 0) | (Slot is null ? TxnView.SpansSlotsFlag : 0);
+        writer.WriteByte((byte)flags);
         writer.WriteUInt16((ushort)slot);
         if (!IdempotencyKey.IsEmpty) writer.WriteBytes(stackalloc byte[IdempotencyMark.Bytes]);
         writer.WriteByte((byte)Compare.Count);

@@ -14,10 +14,12 @@ internal enum TxnComparison : byte
 }
 
 /// <summary>A comparison, with the place of its key in the transaction's bytes.</summary>
-internal readonly record struct TxnCompareAt(TxnComparison Asks, int KeyAt, int KeyLength, ulong Revision);
+internal readonly record struct TxnCompareAt(TxnComparison Asks, int Slot, int KeyAt, int KeyLength, ulong Revision);
 
 /// <summary>An operation, with the places of its key and value in the transaction's bytes.</summary>
-internal readonly record struct TxnOperationAt(TxnOperationKind Kind, bool KeepsTtl, int KeyAt, int KeyLength, int ValueAt, int ValueLength, ulong Ttl, CounterTerms Counter);
+internal readonly record struct TxnOperationAt(
+    TxnOperationKind Kind, bool KeepsTtl, int Slot, int KeyAt, int KeyLength, int ValueAt, int ValueLength, ulong Ttl,
+    CounterTerms Counter);
 
 /// <summary>A transaction, read in place from the body of a command. For the format see <see cref="TxnCommand"/>.</summary>
 internal readonly ref struct TxnView
@@ -27,6 +29,9 @@ internal readonly ref struct TxnView
 
     /// <summary>The transaction has an operation that needs <see cref="FeatureLevels.Second"/>.</summary>
     public const byte SecondLevelFlag = 4;
+
+    /// <summary>The keys are in several slots. This needs <see cref="FeatureLevels.Third"/>.</summary>
+    public const byte SpansSlotsFlag = 8;
 
     /// <summary>The position of an Idempotency-Key's mark in the whole command.</summary>
     public const int MarkOffset = Command.HeadBytes + HeadBytes;
@@ -42,7 +47,13 @@ internal readonly ref struct TxnView
         Mark = mark;
     }
 
+    /// <summary>The slot of the first key. It keeps the answer for repeats.</summary>
     public int Slot { get; }
+
+    public bool SpansSlots => (body[0] & SpansSlotsFlag) != 0;
+
+    /// <summary>The slot of each key, in the comparisons and in both branches.</summary>
+    public IEnumerable<int> AllSlots => Compare.Select(static one => one.Slot).Concat(Then.Concat(Else).Select(static one => one.Slot));
 
     /// <summary>The mark of the Idempotency-Key, or empty if there is none.</summary>
     public ReadOnlySpan<byte> Mark { get; }
@@ -73,12 +84,12 @@ internal readonly ref struct TxnView
     }
 
     /// <summary>Reads a whole transaction.</summary>
-    /// <returns>False if the bytes are truncated, exceed a limit, or name a key of another slot.</returns>
+    /// <returns>False if the bytes are truncated, exceed a limit, or name a key of another slot without the flag for that.</returns>
     public static bool TryParse(ReadOnlySpan<byte> body, out TxnView txn)
     {
         txn = default;
         if (body.Length > TxnCommand.MaxCommandBytes || !TryReadMark(body, out int slot, out ReadOnlySpan<byte> mark)) return false;
-        if ((body[0] & ~(KeyedFlag | NeedsSpaceFlag | SecondLevelFlag)) != 0 || slot >= Slots.Slot.Count) return false;
+        if ((body[0] & ~(KeyedFlag | NeedsSpaceFlag | SecondLevelFlag | SpansSlotsFlag)) != 0 || slot >= Slots.Slot.Count) return false;
         var reader = new ByteReader(body[(HeadBytes + mark.Length)..]);
         int compares = reader.ReadByte();
         int thens = reader.ReadByte();
@@ -109,8 +120,9 @@ internal readonly ref struct TxnView
         int keyLength = reader.ReadUInt16();
         ulong revision = reader.ReadUInt64();
         int keyAt = body.Length - reader.Remaining;
-        one = new TxnCompareAt((TxnComparison)asks, keyAt, keyLength, revision);
-        return IsKey(reader.ReadBytes(keyLength), slot) && asks <= (byte)TxnComparison.Missing;
+        bool isKey = TryReadKey(body, ref reader, keyLength, ref slot);
+        one = new TxnCompareAt((TxnComparison)asks, slot, keyAt, keyLength, revision);
+        return isKey && asks <= (byte)TxnComparison.Missing;
     }
 
     private static bool TryRead(ReadOnlySpan<byte> body, int slot, ref ByteReader reader, out TxnOperationAt one)
@@ -125,14 +137,22 @@ internal readonly ref struct TxnView
             ? new CounterTerms((long)reader.ReadUInt64(), (long)reader.ReadUInt64(), (long)reader.ReadUInt64())
             : default;
         int keyAt = body.Length - reader.Remaining;
-        if (!IsKey(reader.ReadBytes(keyLength), slot) || valueLength > StoreLimits.MaxValueBytes) return false;
+        if (!TryReadKey(body, ref reader, keyLength, ref slot) || valueLength > StoreLimits.MaxValueBytes) return false;
         reader.ReadBytes((int)valueLength);
         bool isKnown = kind is >= TxnOperationKind.Set and <= TxnOperationKind.Touch && (kind != TxnOperationKind.Touch || ttl > 0);
         bool mayLive = kind is TxnOperationKind.Set or TxnOperationKind.Add or TxnOperationKind.Touch;
         bool isGood = isKnown && (valueLength == 0 || kind == TxnOperationKind.Set) && (ttl == 0 || (mayLive && !keepsTtl && ttl <= WriteOptions.MaxTtlMilliseconds)) && (!keepsTtl || kind == TxnOperationKind.Set);
-        one = new TxnOperationAt(kind, keepsTtl, keyAt, keyLength, keyAt + keyLength, (int)valueLength, ttl, counter);
+        one = new TxnOperationAt(kind, keepsTtl, slot, keyAt, keyLength, keyAt + keyLength, (int)valueLength, ttl, counter);
         return isGood && reader.IsValid;
     }
 
-    private static bool IsKey(ReadOnlySpan<byte> key, int slot) => key.Length is > 0 and <= StoreLimits.MaxKeyBytes && Slots.Slot.Of(key) == slot;
+    /// <summary>Reads a key. Takes the transaction's slot in <paramref name="slot"/>, and returns the key's slot there.</summary>
+    private static bool TryReadKey(ReadOnlySpan<byte> body, ref ByteReader reader, int length, ref int slot)
+    {
+        ReadOnlySpan<byte> key = reader.ReadBytes(length);
+        if (key.Length is 0 or > StoreLimits.MaxKeyBytes) return false;
+        int first = slot;
+        slot = Slots.Slot.Of(key);
+        return slot == first || (body[0] & SpansSlotsFlag) != 0;
+    }
 }

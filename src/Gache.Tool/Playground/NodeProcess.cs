@@ -41,6 +41,7 @@ internal sealed class NodeProcess : IDisposable
             RedirectStandardError = true,
         };
         foreach (string name in start.Environment.Keys.Where(IsNotPassedOn).ToArray()) start.Environment.Remove(name);
+        start.Environment.TryAdd("GACHE_REDIS_MODE", "standalone"); // no option, because that would overrule the user's variable
         return new NodeProcess(Process.Start(start)!, onLine);
     }
 

@@ -2,7 +2,7 @@ namespace Gache.Cluster.Tests.Calls;
 
 /// <summary>
 /// The system's clock, with longer limits. A busy machine may need more than the second or two that the product gives a connect, a preamble or a
-/// handshake, and all calls that wait for the connection would end.
+/// handshake, and all calls that wait for the connection would end. A port would also cut off a sender whose frame a test holds.
 /// </summary>
 internal sealed class PatientTime : TimeProvider
 {
@@ -12,7 +12,7 @@ internal sealed class PatientTime : TimeProvider
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        bool isLimit = period == Timeout.InfiniteTimeSpan && dueTime >= Shortest && dueTime < Calling.Long;
+        bool isLimit = dueTime >= Shortest && dueTime < Calling.Long; // also a port's periodic check for slow senders
         return base.CreateTimer(callback, state, isLimit ? Calling.Long : dueTime, period);
     }
 }

@@ -90,7 +90,8 @@ internal sealed class Port : IAsyncDisposable, ICallHandler
     /// <summary>Closes every connection, as a crash would.</summary>
     public void Kill()
     {
-        foreach ((Socket socket, (CancellationTokenSource closed, _)) in accepted)
+        // A copy: the caller may dial again before the loop ends, and that connection must stay.
+        foreach ((Socket socket, (CancellationTokenSource closed, _)) in accepted.ToArray())
         {
             socket.Close(0);
             closed.Cancel();

@@ -1,12 +1,12 @@
 using Gache.Log;
-using Gache.Log.Files;
+using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Membership;
 using Gache.Replication;
-using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Transport;
+using Gache.Simulation.Files;
 using Gache.Store.Commands;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

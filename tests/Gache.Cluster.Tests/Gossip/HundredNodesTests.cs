@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Gache.Cluster.Gossip.Records;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Cluster.Tests.Gossip;
@@ -12,13 +13,22 @@ public sealed class HundredNodesTests(ITestOutputHelper output)
     private const int Count = 100;
     private const double MostBytesPerSecond = 10_000;
 
+    /// <summary>The checks share one cluster, because it takes long to form.</summary>
     [Fact]
-    public void A_change_is_known_to_a_hundred_nodes_within_a_second()
+    public void A_hundred_nodes_send_little_and_soon_know_a_change_and_a_death()
     {
         var world = new GossipWorld();
         GossipMachine[] nodes = world.Form(Count);
+        AssertChangeIsKnownWithinASecond(world, nodes);
+        AssertLessThanTenKilobytesASecond(world, nodes, isLoaded: false);
+        AssertLessThanTenKilobytesASecond(world, nodes, isLoaded: true);
+        AssertOnlyDeathIsKnownWithinSixSeconds(world, nodes);
+    }
+
+    private void AssertChangeIsKnownWithinASecond(GossipWorld world, GossipMachine[] nodes)
+    {
         List<double> took = [];
-        for (int i = 0; i < 20; i++)
+        for (int i = 0; i < Repeats.Of(10); i++)
         {
             world.Run(world.Random.Between(TimeSpan.FromSeconds(0.5), TimeSpan.FromSeconds(1)));
             GossipMachine changed = world.Random.Pick(nodes);
@@ -29,12 +39,8 @@ public sealed class HundredNodesTests(ITestOutputHelper output)
         output.WriteLine($"known to all after {took.Average():0} ms on average, {took.Max():0} at most");
     }
 
-    [Fact]
-    public void A_death_is_known_to_a_hundred_nodes_within_six_seconds_and_nobody_else_is_suspected()
+    private void AssertOnlyDeathIsKnownWithinSixSeconds(GossipWorld world, GossipMachine[] nodes)
     {
-        var world = new GossipWorld();
-        GossipMachine[] nodes = world.Form(Count);
-        world.Run(TimeSpan.FromSeconds(10));
         foreach (GossipMachine node in nodes) node.Turns.Clear();
         GossipMachine[] rest = nodes[1..];
         nodes[0].Kill(); // the node that all others were started with
@@ -46,18 +52,12 @@ public sealed class HundredNodesTests(ITestOutputHelper output)
         output.WriteLine($"unreachable to the first after {first.TotalSeconds:0.00} s, to all after {all.TotalSeconds:0.00} s");
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_hundred_nodes_send_less_than_ten_kilobytes_a_second_each(bool isLoaded)
+    private void AssertLessThanTenKilobytesASecond(GossipWorld world, GossipMachine[] nodes, bool isLoaded)
     {
-        var world = new GossipWorld();
-        GossipMachine[] nodes = world.Form(Count);
-        world.Run(TimeSpan.FromSeconds(10));
-        const int Seconds = 20;
+        int seconds = Repeats.Of(10);
         foreach (GossipMachine node in nodes) node.BytesOnWire = 0;
         long began = Stopwatch.GetTimestamp();
-        for (int second = 0; second < Seconds; second++)
+        for (int second = 0; second < seconds; second++)
         {
             foreach (GossipMachine node in nodes)
             {
@@ -68,9 +68,10 @@ public sealed class HundredNodesTests(ITestOutputHelper output)
             world.Run(TimeSpan.FromSeconds(1));
         }
 
-        double perNode = nodes.Average(node => (double)node.BytesOnWire) / Seconds;
-        double cpu = Stopwatch.GetElapsedTime(began).TotalSeconds / Seconds / Count;
-        output.WriteLine($"{perNode:0} bytes/s a node, worst {nodes.Max(node => node.BytesOnWire) / Seconds}; {cpu:P2} of a core each, the simulation's own part included");
+        double perNode = nodes.Average(node => (double)node.BytesOnWire) / seconds;
+        double cpu = Stopwatch.GetElapsedTime(began).TotalSeconds / seconds / Count;
+        output.WriteLine($"{perNode:0} bytes/s a node, worst {nodes.Max(node => node.BytesOnWire) / seconds}; "
+            + $"{cpu:P2} of a core each, the simulation's own part included");
         Assert.True(perNode < MostBytesPerSecond, $"{perNode:0} bytes/s");
         Assert.True(nodes.All(node => node.Others.All(other => other.Load is not null)));
     }

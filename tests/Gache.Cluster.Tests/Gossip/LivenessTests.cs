@@ -1,3 +1,4 @@
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Cluster.Tests.Gossip;
@@ -60,7 +61,7 @@ public sealed class LivenessTests
         GossipMachine[] nodes = world.Form(30);
         world.Run(TimeSpan.FromSeconds(5));
         foreach (GossipMachine node in nodes) node.Turns.Clear();
-        world.Run(TimeSpan.FromMinutes(2));
+        world.Run(TimeSpan.FromSeconds(Repeats.Of(40)));
         Assert.All(nodes, node => Assert.Empty(node.Turns));
         nodes[7].Gossip.Update(nodes[7].Gossip.Own with { Term = 9 });
         world.RunUntil(() => nodes.All(node => node.View(nodes[7])!.Record.Term == 9), TimeSpan.FromSeconds(5));

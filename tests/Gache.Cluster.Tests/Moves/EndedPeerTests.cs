@@ -71,7 +71,7 @@ public sealed class EndedPeerTests : IShardFinder, IDisposable
     {
         own.Apply(new SlotsCommand(CommandKind.Leave, Old, false, SlotSet.Of(Moving, Moving)).Encode());
         own.Apply(new SlotCommand(CommandKind.Hand, Moving, 1, Old).Encode());
-        (successor, leader) = (Recovered, new ClusterPeer(new NodeId(9), "a:1", "recovered:9000"));
+        (successor, leader) = (Recovered, Peers.At("recovered:9000"));
         After(ticks: 100);
         Assert.Empty(asked);
         After(ticks: 400);

@@ -82,7 +82,7 @@ public sealed class KeptCopyTests : IShardFinder, ICalls, IDisposable
     void ICalls.Call(string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done) =>
         done(new CallResult(CallOutcome.Answered, Ask(recovered, kind, body), null!));
 
-    public ClusterPeer? LeaderOf(ShardId shard) => shard == Other ? new ClusterPeer(new NodeId(9), "a:1", "other:9000") : null;
+    public ClusterPeer? LeaderOf(ShardId shard) => shard == Other ? Peers.At("other:9000") : null;
 
     public bool Knows(ShardId shard) => true;
 

@@ -2,6 +2,7 @@ using Gache.Cluster.Calls;
 using Gache.Cluster.Moves;
 using Gache.Cluster.Slots;
 using Gache.Cluster.Tests.Founding;
+using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Replication.Node.Recovery;
 using Gache.Store;
@@ -239,7 +240,7 @@ public sealed class RecoveredOwnerTests : IShardFinder, ICalls, IDisposable
         else done(new CallResult(CallOutcome.Answered, said, null!));
     }
 
-    public ClusterPeer? LeaderOf(ShardId shard) => shard == (isLostAlive ? Lost : Recovered) ? new ClusterPeer(new NodeId(9), "a:1", "target:9000") : null;
+    public ClusterPeer? LeaderOf(ShardId shard) => shard == (isLostAlive ? Lost : Recovered) ? Peers.At("target:9000") : null;
 
     public bool Knows(ShardId shard) => true;
 

@@ -98,7 +98,7 @@ public sealed class RecoveredTargetTests : IShardFinder, ICalls, IDisposable
 
     void ICalls.Call(string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done) => calls.Add((kind, body.ToArray(), done));
 
-    public ClusterPeer? LeaderOf(ShardId shard) => shard == Recovered ? new ClusterPeer(new NodeId(9), "a:1", "recovered:9000") : null;
+    public ClusterPeer? LeaderOf(ShardId shard) => shard == Recovered ? Peers.At("recovered:9000") : null;
 
     public bool Knows(ShardId shard) => true;
 

@@ -2,6 +2,7 @@ using Gache.Cluster.Calls;
 using Gache.Cluster.Moves;
 using Gache.Cluster.Slots;
 using Gache.Cluster.Tests.Founding;
+using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Replication.Node.Recovery;
 using Gache.Store;
@@ -88,7 +89,7 @@ public sealed class ReturnedSlotTests : IShardFinder, ICalls, IDisposable
         done(new CallResult(CallOutcome.Answered, said, null!));
     }
 
-    public ClusterPeer? LeaderOf(ShardId shard) => shard == Other ? new ClusterPeer(new NodeId(9), "a:1", "other:9000") : null;
+    public ClusterPeer? LeaderOf(ShardId shard) => shard == Other ? Peers.At("other:9000") : null;
 
     public bool Knows(ShardId shard) => true;
 

@@ -148,7 +148,7 @@ public sealed class StuckImportsTests : IShardFinder, ICalls, IDisposable
         done(new CallResult(CallOutcome.Answered, said, null!));
     }
 
-    public ClusterPeer? LeaderOf(ShardId shard) => shard == Source ? new ClusterPeer(new NodeId(9), "a:1", "source:9000") : null;
+    public ClusterPeer? LeaderOf(ShardId shard) => shard == Source ? Peers.At("source:9000") : null;
 
     public bool Knows(ShardId shard) => true;
 

@@ -42,7 +42,7 @@ public sealed class SlotMapTests
             }
         }
 
-        for (int slot = 0; slot < Slot.Count; slot++) Assert.Equal(owners[slot], map.OwnerOf(slot));
+        Assert.DoesNotContain(Enumerable.Range(0, Slot.Count), slot => owners[slot] != map.OwnerOf(slot));
         Assert.Equal(owners.Count(owner => owner.Shard.IsNone), map.Unassigned().Count);
         Assert.Equal(owners.Select(owner => owner.Shard).Distinct(), map.OwnersOf(0, Slot.Count - 1));
         Assert.Equal(owners[10..21].Select(owner => owner.Shard).Distinct(), map.OwnersOf(10, 20));

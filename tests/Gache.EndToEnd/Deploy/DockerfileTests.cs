@@ -52,7 +52,7 @@ public sealed class DockerfileTests
     public async Task Its_own_arguments_start_a_node_that_serves()
     {
         string[] arguments = JsonSerializer.Deserialize<string[]>(One("CMD "))!;
-        await using var node = new DeployedNodes([new DeployedNode("alone", arguments, [])], apiPort: 8000);
+        await using var node = new DeployedNodes([new DeployedNode("single", arguments, [])], apiPort: 8000);
 
         await node.StartAsync();
         await node.AllServeAsync();

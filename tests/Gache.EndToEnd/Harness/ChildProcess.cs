@@ -18,15 +18,8 @@ internal sealed class ChildProcess : IAsyncDisposable
     public ChildProcess(string name, string file, IEnumerable<string> arguments, string folder, IReadOnlyDictionary<string, string>? environment = null)
     {
         Name = name;
-        var start = new ProcessStartInfo(file, arguments)
-        {
-            WorkingDirectory = folder,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        foreach (string variable in start.Environment.Keys.Where(IsOurs).ToArray()) start.Environment.Remove(variable);
-        start.Environment["DOTNET_ROOT"] = DotnetRoot;
+        ProcessStartInfo start = StartInfo(file, arguments, folder);
+        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         foreach ((string variable, string value) in environment ?? new Dictionary<string, string>()) start.Environment[variable] = value;
 
         Log.Add($"[{name}] {file} {string.Join(' ', start.ArgumentList)}");
@@ -52,6 +45,15 @@ internal sealed class ChildProcess : IAsyncDisposable
     private static readonly TimeSpan ForLastWords = TimeSpan.FromSeconds(5);
 
     private static string DotnetRoot => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(typeof(object).Assembly.Location)!, "../../.."));
+
+    /// <summary>Describes a process that finds the runtime, and gets none of the variables that steer the tests.</summary>
+    public static ProcessStartInfo StartInfo(string file, IEnumerable<string> arguments, string folder)
+    {
+        var start = new ProcessStartInfo(file, arguments) { WorkingDirectory = folder };
+        foreach (string variable in start.Environment.Keys.Where(IsOurs).ToArray()) start.Environment.Remove(variable);
+        start.Environment["DOTNET_ROOT"] = DotnetRoot;
+        return start;
+    }
 
     public void Send(UnixSignal signal) => ProcessSignals.Send(process, signal);
 

@@ -16,6 +16,7 @@ internal sealed class MixedLoad : IAsyncDisposable
     private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(60);
 
     private readonly CancellationTokenSource stop = new();
+    private readonly ClientSpeed speed = new();
     private readonly Client client;
     private readonly ConcurrentDictionary<string, string?> expected = new();
     private readonly IReadOnlyList<Node> nodes;
@@ -44,7 +45,7 @@ internal sealed class MixedLoad : IAsyncDisposable
     public Task GoOnAsync(int more = 20)
     {
         int goal = Rounds + more;
-        return Wait.UntilAsync($"{more} more rounds of writes are done", async () =>
+        return speed.HurryUntilAsync($"{more} more rounds of writes are done", async () =>
         {
             if (tasks.FirstOrDefault(task => task.IsFaulted) is { } failed) await failed;
             return Rounds >= goal;
@@ -169,6 +170,7 @@ internal sealed class MixedLoad : IAsyncDisposable
     private Task<Answer> SendAsync(Random random, HttpMethod method, string target, string? body, params (string, string)[] headers) =>
         Wait.ForAsync($"{method} {target} has a clear outcome", async () =>
         {
+            await speed.RestAsync();
             Node node = nodes[random.Next(nodes.Count)];
             Answer answer = await client.FollowAsync(method, $"{node.Url}{target}", body is null ? null : Encoding.UTF8.GetBytes(body), headers);
             if (answer.Status is not (0 or 307 or 429 or 503 or 504 or 508)) return answer;

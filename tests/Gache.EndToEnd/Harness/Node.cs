@@ -94,6 +94,17 @@ internal sealed class Node(string name, string folder, string? join = null, para
     public Task HasAsync(string key, string value) => Wait.UntilAsync($"{name} has {key}={value}", async () =>
         await Client.SendAsync(HttpMethod.Get, Key(key) + "?level=stale") is { Status: 200 } answer && answer.Text == value);
 
+    /// <summary>Waits until the node raises an alarm with this code, and returns the text of <c>/readyz</c>.</summary>
+    public async Task<string> RaisesAsync(string code, TimeSpan? within = null)
+    {
+        await Wait.UntilAsync($"{name} raises the alarm {code}", () => HasAlarmAsync(code), within);
+        return (await Client.SendAsync(HttpMethod.Get, $"{Url}/readyz")).Text;
+    }
+
+    public async Task<bool> HasAlarmAsync(string code) => (await Client.SendAsync(HttpMethod.Get, $"{Url}/metrics")).Text.Split('\n')
+        .Any(line => line.StartsWith("gache_server_alarm{", StringComparison.Ordinal)
+            && line.Contains($"code=\"{code}\"", StringComparison.Ordinal) && line.Split(' ')[1] == "1");
+
     /// <summary>Returns its shard as <c>/cluster</c> shows it, or null without an answer or a shard.</summary>
     public async Task<JsonElement?> ClusterAsync()
     {

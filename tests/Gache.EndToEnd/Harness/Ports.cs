@@ -1,5 +1,10 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using System.Reflection;
+using Xunit.v3;
+
+[assembly: Gache.EndToEnd.Harness.Ports.Release]
 
 namespace Gache.EndToEnd.Harness;
 
@@ -9,7 +14,7 @@ namespace Gache.EndToEnd.Harness;
 /// </summary>
 /// <remarks>
 /// A node has no port before its start and while it is down. So each test process takes a block of ports for itself: it listens on the
-/// first one as long as it lives.
+/// first one as long as it lives. And a port that a test got goes to no other test until that test is over.
 /// </remarks>
 internal sealed class Ports : IDisposable
 {
@@ -18,6 +23,7 @@ internal sealed class Ports : IDisposable
     private const int BlockSize = 750; // more than the largest test needs: a hundred shards with three ports each
 
     private static readonly Lazy<Ports> Own = new(() => new Ports());
+    private static readonly ConcurrentDictionary<int, string> TestOfPort = new();
 
     private readonly Socket holder;
     private readonly int first;
@@ -38,7 +44,19 @@ internal sealed class Ports : IDisposable
     }
 
     /// <summary>Returns a free port of this process.</summary>
-    public static int Free() => Own.Value.Next();
+    public static int Free()
+    {
+        int port = Own.Value.Next();
+        if (Xunit.TestContext.Current.Test is { } test) TestOfPort[port] = test.UniqueID;
+        return port;
+    }
+
+    /// <summary>Returns true if nobody listens on the port.</summary>
+    public static bool IsFree(int port)
+    {
+        using Socket? free = Listen(port);
+        return free is not null;
+    }
 
     /// <summary>Returns the next free port of the block. After the last one it begins again.</summary>
     public int Next()
@@ -46,8 +64,7 @@ internal sealed class Ports : IDisposable
         for (int tries = 1; tries < BlockSize; tries++)
         {
             int port = first + 1 + (int)((uint)(Interlocked.Increment(ref given) - 1) % (BlockSize - 1));
-            using Socket? free = Listen(port);
-            if (free is not null) return port;
+            if (!TestOfPort.ContainsKey(port) && IsFree(port)) return port;
         }
 
         throw new InvalidOperationException($"no free port between {first} and {first + BlockSize - 1}");
@@ -69,6 +86,16 @@ internal sealed class Ports : IDisposable
         {
             socket.Dispose();
             return null;
+        }
+    }
+
+    /// <summary>Releases the ports of each test at its end.</summary>
+    [AttributeUsage(AttributeTargets.Assembly)]
+    internal sealed class ReleaseAttribute : BeforeAfterTestAttribute
+    {
+        public override void After(MethodInfo methodUnderTest, IXunitTest test)
+        {
+            foreach (KeyValuePair<int, string> taken in TestOfPort.Where(pair => pair.Value == test.UniqueID)) TestOfPort.TryRemove(taken);
         }
     }
 }

@@ -56,7 +56,9 @@ internal sealed class ReleasedProgram
     /// <summary>Runs <paramref name="start"/>. Every node that it starts runs the released program.</summary>
     public async Task<T> StartAsync<T>(Func<Task<T>> start)
     {
-        ServerBinary.Instead.Value = await server.Value; // only here and in what is called from here
+        string released = await server.Value;
+        _ = ServerBinary.Path; // waits for the build of the present server, before any node or client competes with it
+        ServerBinary.Instead.Value = released; // only here and in what is called from here
         return await start();
     }
 
@@ -95,7 +97,8 @@ internal sealed class ReleasedProgram
         }
     }
 
-    private static string CacheFolder() =>
+    /// <summary>Returns the user's folder for files that can be made again.</summary>
+    public static string CacheFolder() =>
         Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } folder && Path.IsPathFullyQualified(folder)
             ? folder
             : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify), ".cache");

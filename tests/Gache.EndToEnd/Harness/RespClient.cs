@@ -97,13 +97,16 @@ internal sealed class RespClient : IDisposable
         {
             case '+': return rest;
             case '-': return line;
-            case ':': return line;
+            case ':' or ',': return line;
             case '_': return "nil";
             case '$':
                 int length = int.Parse(rest, CultureInfo.InvariantCulture);
                 if (length < 0) return "nil";
                 byte[] value = new byte[length + 2];
-                for (int i = 0; i < value.Length; i++) value[i] = await ByteAsync(late);
+                int buffered = Math.Min(value.Length, end - at);
+                buffer.AsSpan(at, buffered).CopyTo(value);
+                at += buffered;
+                if (buffered < value.Length) await stream.ReadExactlyAsync(value.AsMemory(buffered), late);
                 return $"\"{Encoding.Latin1.GetString(value, 0, length)}\"";
             case '*' or '%' or '~' or '>':
                 int count = int.Parse(rest, CultureInfo.InvariantCulture);

@@ -30,7 +30,8 @@ internal static class ServerBinary
     /// <summary>The baseline: ASP.NET Core without a node behind it.</summary>
     public static string Bare { get; } = BuiltWithThis("bench/Gache.Bench.Bare", "gache-bench-bare");
 
-    private static string BuiltWithThis(string project, string program) =>
+    /// <summary>Returns the path of a program that was built together with this test.</summary>
+    public static string BuiltWithThis(string project, string program) =>
         System.IO.Path.Combine(Root, project, "bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net10.0", program);
 
     private static string Publish()

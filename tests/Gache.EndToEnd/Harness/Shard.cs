@@ -105,6 +105,19 @@ internal sealed class Shard : IAsyncDisposable
         return null;
     }, within);
 
+    /// <summary>Transfers the leadership to a node, unless it leads already, and waits until it does.</summary>
+    public Task TransferToAsync(Node node) => Wait.UntilAsync($"{node.Name} leads", async () =>
+    {
+        Node leader = await LeaderAsync();
+        if (leader == node) return true;
+        if (await leader.ClusterAsync() is not { } cluster) return false;
+        JsonElement member = cluster.GetProperty("members").EnumerateArray()
+            .Single(one => one.GetProperty("apiAddr").ValueEquals(node.Api));
+        byte[] body = System.Text.Encoding.UTF8.GetBytes($$"""{"to":"{{member.GetProperty("id")}}"}""");
+        await Client.SendAsync(HttpMethod.Post, $"{leader.Url}/cluster/transfer", body, ("Content-Type", "application/json"));
+        return false;
+    });
+
     /// <summary>Returns the shard's term. It is another one after an election.</summary>
     public Task<string> TermAsync() => Wait.ForAsync("the leader shows its term", async () => (await (await LeaderAsync()).ClusterAsync())?.GetProperty("term").GetRawText());
 

@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace Gache.EndToEnd.Harness;
 
 /// <summary>A key as a scan returns it.</summary>
-internal sealed record StoredKey(string Value, ulong Revision);
+internal sealed record KeyAtNode(string Value, ulong Revision);
 
 /// <summary>Reads everything that a shard or a cluster stores.</summary>
 internal static class StoredKeys
@@ -13,9 +13,9 @@ internal static class StoredKeys
     /// <summary>
     /// Scans all keys through <paramref name="node"/>. Each page is linearizable. To get one state, stop the writers first.
     /// </summary>
-    public static async Task<Dictionary<string, StoredKey>> ScanAsync(Node node)
+    public static async Task<Dictionary<string, KeyAtNode>> ScanAsync(Node node)
     {
-        var stored = new Dictionary<string, StoredKey>();
+        var stored = new Dictionary<string, KeyAtNode>();
         string cursor = "";
         while (true)
         {
@@ -25,7 +25,10 @@ internal static class StoredKeys
                 return tried.Status == 200 ? tried : null;
             });
             foreach (JsonElement key in page.Json.GetProperty("keys").EnumerateArray())
-                stored.Add(key.GetProperty("key").ToString(), new StoredKey(key.GetProperty("value").ToString(), key.GetProperty("revision").GetUInt64()));
+            {
+                JsonElement content = key.TryGetProperty("value", out JsonElement value) ? value : key.GetProperty("count"); // a collection
+                stored.Add(key.GetProperty("key").ToString(), new KeyAtNode(content.ToString(), key.GetProperty("revision").GetUInt64()));
+            }
 
             if (!page.Json.TryGetProperty("cursor", out JsonElement next)) return stored;
             cursor = $"&cursor={next.GetString()}";

@@ -14,6 +14,9 @@ internal static class Wait
     public static Task UntilAsync(string what, Func<Task<bool>> isTrue, TimeSpan? within = null) =>
         ForAsync(what, async () => await isTrue() ? "" : null, within);
 
+    /// <summary>Polls until <paramref name="isTrue"/> returns true.</summary>
+    public static Task UntilAsync(string what, Func<bool> isTrue) => UntilAsync(what, () => Task.FromResult(isTrue()));
+
     /// <summary>Polls until <paramref name="look"/> returns a value.</summary>
     public static async Task<T> ForAsync<T>(string what, Func<Task<T?>> look, TimeSpan? within = null)
         where T : class

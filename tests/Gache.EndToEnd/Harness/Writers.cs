@@ -4,10 +4,11 @@ using System.Text;
 
 namespace Gache.EndToEnd.Harness;
 
-/// <summary>Clients that write through all nodes without a pause while a test runs, and remember every answer.</summary>
+/// <summary>Clients that write through all nodes while a test runs, and remember every answer.</summary>
 internal sealed class Writers : IAsyncDisposable
 {
     private readonly CancellationTokenSource stop = new();
+    private readonly ClientSpeed speed = new();
     private readonly Client client;
     private readonly Stopwatch clock = Stopwatch.StartNew();
     private readonly IReadOnlyList<Node> nodes;
@@ -35,11 +36,6 @@ internal sealed class Writers : IAsyncDisposable
     /// <summary>Keys whose write got no answer, or the answer "unknown".</summary>
     public ConcurrentDictionary<string, string> Unknown { get; } = new();
 
-    /// <summary>
-    /// How long each writer rests after a write. A test that waits long saves the processors, and has fewer keys to check.
-    /// </summary>
-    public TimeSpan Rest { get; set; }
-
     public int Attempts => Volatile.Read(ref attempts);
 
     /// <summary>The longest time between two acknowledgements, over all writers.</summary>
@@ -49,7 +45,8 @@ internal sealed class Writers : IAsyncDisposable
     public async Task GoOnAsync(int more = 50, TimeSpan? within = null)
     {
         int goal = Acknowledged.Count + more;
-        await Wait.UntilAsync($"{more} more writes are acknowledged", () => Task.FromResult(Acknowledged.Count >= goal), within ?? TimeSpan.FromMinutes(2));
+        await speed.HurryUntilAsync(
+            $"{more} more writes are acknowledged", () => Task.FromResult(Acknowledged.Count >= goal), within ?? TimeSpan.FromMinutes(2));
     }
 
     public void ForgetGaps()
@@ -160,7 +157,7 @@ internal sealed class Writers : IAsyncDisposable
 
             // A stopped node refuses at once. Wait a little, so that the retries leave the processors to the others.
             if (answer.Outcome != RequestOutcome.Done) await Task.Delay(TimeSpan.FromMilliseconds(5));
-            await Task.Delay(Rest);
+            await speed.RestAsync();
         }
     }
 

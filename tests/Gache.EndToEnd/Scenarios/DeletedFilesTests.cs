@@ -19,7 +19,7 @@ public sealed class DeletedFilesTests
         Assert.Equal((503, "not-serving", RequestOutcome.NotApplied), (refused!.Status, refused.Code, refused.Outcome));
         Assert.Contains("was deleted while the node runs", refused.Text, StringComparison.Ordinal);
         Assert.Equal("value", await shard.ReadAsync(shard.First, "key"));
-        Assert.Contains("was deleted while the node runs", (await shard.Client.SendAsync(HttpMethod.Get, $"{shard.First.Url}/readyz")).Text, StringComparison.Ordinal);
+        Assert.True(await shard.First.HasAlarmAsync("file-deleted"));
     }
 
     [Fact]

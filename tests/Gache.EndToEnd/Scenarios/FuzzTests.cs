@@ -1,3 +1,5 @@
+extern alias product;
+
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
@@ -10,9 +12,9 @@ using Gache.EndToEnd.Harness;
 using Gache.Log.Files;
 using Gache.Primitives;
 using Gache.Raft.Messages;
-using Gache.Replication.Node;
 using Gache.Replication.Transport;
 using Gache.Replication.Transport.Wire;
+using product::Gache.Node.Life;
 
 namespace Gache.EndToEnd.Scenarios;
 

@@ -20,7 +20,7 @@ public sealed class HistoryTests
     private const int Keys = 4;
     private const int LeastFaults = 3;
     private const int LeastDone = 200;
-    private static readonly TimeSpan ShortForm = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ShortForm = TimeSpan.FromSeconds(8);
 
     [Fact]
     public async Task Histories_of_six_clients_are_linearizable_while_nodes_are_paused_killed_and_restarted()

@@ -74,7 +74,7 @@ public sealed class MovedMembersTests
         await using var copy = new Node("copy", shard.Folder["copy"]) { From = shard.Folder.Path };
         copy.Start();
         await Wait.UntilAsync("the copy ends, or asks for a person", async () =>
-            copy.Process.HasExited || (await shard.Client.SendAsync(HttpMethod.Get, $"{copy.Url}/readyz")).Text.Contains("says that this node was replaced", StringComparison.Ordinal));
+            copy.Process.HasExited || await copy.HasAlarmAsync("unconfirmed-replacement"));
         if (copy.Process.HasExited)
         {
             Assert.Equal(73, await copy.Process.ExitAsync());

@@ -42,8 +42,8 @@ public sealed class OldMajorityTests
 
         foreach (Node node in shard.Nodes)
         {
-            await Wait.UntilAsync($"{node.Name} reports acknowledged writes that the others do not have", async () =>
-                (await node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/readyz")).Text.Contains($"at {living.Api} has acknowledged writes", StringComparison.Ordinal), TimeSpan.FromSeconds(90));
+            string said = await node.RaisesAsync(node == living ? "log-conflict" : "member-log-conflict", TimeSpan.FromSeconds(90));
+            Assert.Contains(living.Api, said, StringComparison.Ordinal);
         }
 
         // The message explains how to look at its data, and does not tell the user to delete it.

@@ -20,6 +20,7 @@ public sealed class RecoverTests
     {
         await using Shard shard = await Shard.StartAsync();
         for (int i = 0; i < Keys; i++) await shard.WriteAsync(shard.First, $"key-{i}", $"value-{i}");
+        GrowingCollections collections = await GrowingCollections.CreateAsync(shard.First);
         Node kept = await shard.LeaderAsync();
         ulong revision = Revision(await Wait.ForAnswerAsync(() => shard.Client.FollowAsync(HttpMethod.Get, kept.Key($"key-{Keys - 1}"))));
         JsonElement before = (await kept.ClusterAsync())!.Value;
@@ -55,12 +56,12 @@ public sealed class RecoverTests
         foreach (Node other in others)
         {
             other.Start();
-            if (!areTogether) await SaysAsync(other, $"continues as shard {made} at {kept.Api}. To join it, move {other.Folder} away");
+            if (!areTogether) await AdvisesToJoinAsync(other, kept, made);
         }
 
         foreach (Node other in others)
         {
-            await SaysAsync(other, $"continues as shard {made} at {kept.Api}. To join it, move {other.Folder} away");
+            await AdvisesToJoinAsync(other, kept, made);
             Assert.Equal(503, (await other.Client.SendAsync(HttpMethod.Get, other.Key("key-0"))).Status);
         }
 
@@ -75,6 +76,7 @@ public sealed class RecoverTests
         }
 
         await shard.VotersAsync(3);
+        await collections.VerifyAsync(others[0]);
         Assert.Equal(made, (await kept.ClusterAsync())!.Value.GetProperty("shard").GetString());
     }
 
@@ -229,14 +231,13 @@ public sealed class RecoverTests
         await shard.WriteAsync(cut, "key", "recovered");
         await shard.WriteAsync(one, "key", "old");
         await Wait.UntilAsync("the old shard reports it", async () =>
-            (await Task.WhenAll(new[] { one, two }.Select(node => node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/readyz"))))
-                .Any(answer => answer.Text.Contains("which was still serving. This shard continues", StringComparison.Ordinal)));
+            await one.HasAlarmAsync("shard-duplicated") || await two.HasAlarmAsync("shard-duplicated"));
 
         // The old members call its old raft address again.
         await cut.StopAsync();
         await using var met = new Node("met", third.Folder) { Port = third.Port, RaftPort = third.RaftPort, From = shard.Folder.Path };
         met.Start();
-        await SaysAsync(met, $"was recovered from old data of shard {id}, which was still serving");
+        Assert.Contains($"old data of shard {id}", await met.RaisesAsync("shard-superseded"), StringComparison.Ordinal);
         Answer refused = await met.Client.SendAsync(HttpMethod.Post, met.Key("key"), "more"u8.ToArray());
         Assert.Equal((503, "not-serving"), (refused.Status, refused.Code));
         Assert.Equal("recovered", await shard.ReadAsync(met, "key"));
@@ -434,19 +435,10 @@ public sealed class RecoverTests
     }
 
     /// <summary>Waits until <c>/readyz</c> contains a text.</summary>
-    private static async Task SaysAsync(Node node, string words)
-    {
-        Answer? last = null;
-        try
-        {
-            await Wait.UntilAsync($"{node.Name} says: {words}", async () =>
-                (last = await node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/readyz")).Text.Contains(words, StringComparison.Ordinal));
-        }
-        catch (TimeoutException e)
-        {
-            throw new TimeoutException($"{e.Message}; /readyz: {last}\n{node.Process.Log}");
-        }
-    }
+    private static async Task AdvisesToJoinAsync(Node old, Node recovered, string shard) => Assert.Contains(
+        $"{shard} at {recovered.Api}. To join it, move {old.Folder} away",
+        await old.RaisesAsync("shard-replaced"),
+        StringComparison.Ordinal);
 
     /// <summary>Runs <c>gache recover</c> on a node's folder.</summary>
     internal static async Task<(int Code, string Text)> RecoverAsync(Node node, params string[] more)

@@ -9,12 +9,14 @@ public sealed class RestartTests
     public async Task Nodes_are_stopped_and_started_in_any_order()
     {
         await using Shard shard = await Shard.StartAsync();
+        GrowingCollections collections = await GrowingCollections.CreateAsync(shard.First);
         int[][] orders = [[2, 1, 0], [1, 2, 0], [0, 2, 1]];
         foreach (int[] order in orders)
         {
             await shard.WriteAsync(shard.First, $"k{order[0]}", "v");
             foreach (int i in order) Assert.Equal(0, await shard.Nodes[i].StopAsync());
             await shard.RestartAllAsync(order.Select(i => shard.Nodes[i]));
+            await collections.VerifyAsync(shard.Nodes[order[0]]);
         }
 
         foreach (int[] order in orders) Assert.Equal("v", await shard.ReadAsync(shard.Nodes[2], $"k{order[0]}"));

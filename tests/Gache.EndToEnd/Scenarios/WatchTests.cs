@@ -298,6 +298,7 @@ public sealed class WatchTests
     private sealed class CountingWriters : IAsyncDisposable
     {
         private readonly CancellationTokenSource stop = new();
+        private readonly ClientSpeed speed = new();
         private readonly Client client = new();
         private readonly Dictionary<string, List<int>> acknowledged;
         private readonly Task[] tasks;
@@ -314,7 +315,8 @@ public sealed class WatchTests
         public Task GoOnAsync(int more)
         {
             int goal = Volatile.Read(ref count) + more;
-            return Wait.UntilAsync($"{more} more writes are acknowledged", () => Task.FromResult(Volatile.Read(ref count) >= goal), LongWait);
+            return speed.HurryUntilAsync(
+                $"{more} more writes are acknowledged", () => Task.FromResult(Volatile.Read(ref count) >= goal), LongWait);
         }
 
         public async Task StopAsync()
@@ -360,6 +362,7 @@ public sealed class WatchTests
                     Interlocked.Increment(ref count);
                 }
                 else await Task.Delay(TimeSpan.FromMilliseconds(5)); // a stopped node refuses at once: leave the processors to the others
+                await speed.RestAsync();
             }
         }
     }

@@ -1,4 +1,5 @@
 using Gache.Log.Files;
+using Gache.Simulation.Files;
 using Xunit;
 
 namespace Gache.Log.Tests.Files;

@@ -1,5 +1,6 @@
 using CsCheck;
 using Gache.Log.Files;
+using Gache.Simulation.Files;
 using Xunit;
 
 namespace Gache.Log.Tests.Files;

@@ -3,6 +3,7 @@ using Gache.Log.Files;
 using Gache.Log.Segments;
 using Gache.Log.Tests.Model;
 using Gache.Raft.Log;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Log.Tests.Log;
@@ -37,7 +38,7 @@ public sealed class DamageTests
 
             AssertWhole(test, 1);
             passed++;
-        }, iter: 600, threads: 1);
+        }, iter: Repeats.Of(600), threads: 1);
         Assert.True(passed > 20 && named > 200, $"{passed} passed, {named} named");
     }
 
@@ -70,7 +71,7 @@ public sealed class DamageTests
             test.Open(whole: whole); // the wrong byte is still there
             Assert.Equal(Last + 1, test.Recovered.LastIndex);
             passed++;
-        }, iter: 600, threads: 1);
+        }, iter: Repeats.Of(600), threads: 1);
         Assert.True(passed > 200 && named > 100, $"{passed} passed, {named} named");
     }
 

@@ -1,6 +1,7 @@
 using CsCheck;
 using Gache.Log.Tests.Model;
 using Gache.Primitives;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Log.Tests.Log;
@@ -11,7 +12,7 @@ public class RandomWalkTests
 
     [Fact]
     public void P1_P3_P4_After_any_crash_all_durable_records_are_there_and_the_rest_is_a_prefix() =>
-        Gen.Int.Sample(seed => new LogWalk(seed).Run(Steps), iter: 1500);
+        Gen.Int.Sample(seed => new LogWalk(seed).Run(Steps), iter: Repeats.Of(500));
 
 #if DEBUG
     [Fact]

@@ -5,6 +5,7 @@ using Gache.Log.Tests.Model;
 using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
+using Gache.Simulation.Files;
 using Xunit;
 
 namespace Gache.Log.Tests.Log;

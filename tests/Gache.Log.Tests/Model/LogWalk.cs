@@ -2,6 +2,7 @@ using System.Globalization;
 using Gache.Log.Files;
 using Gache.Primitives;
 using Gache.Raft.Log;
+using Gache.Simulation.Files;
 using Xunit;
 
 namespace Gache.Log.Tests.Model;

@@ -4,6 +4,7 @@ using Gache.Log.Snapshots;
 using Gache.Log.Tests.Model;
 using Gache.Primitives;
 using Gache.Raft.Log;
+using Gache.Simulation.Files;
 using Xunit;
 
 namespace Gache.Log.Tests.Snapshots;

@@ -57,7 +57,9 @@ public sealed class ScheduleTests(ITestOutputHelper output)
         Planted.Active = fault;
         try
         {
-            for (int seed = 1; seed <= MaxSeeds; seed++)
+            // The rarest fault has a likely seed, which only saves time. The test's output names a new one.
+            int likely = fault == PlantedFault.OldTermCommittedByCounting ? 742 : 1;
+            foreach (int seed in Enumerable.Range(1, MaxSeeds).OrderBy(seed => seed != likely))
             {
                 try
                 {

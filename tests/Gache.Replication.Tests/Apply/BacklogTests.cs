@@ -1,11 +1,10 @@
 using System.Globalization;
 using System.Text;
 using Gache.Log;
-using Gache.Log.Files;
 using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Replication.Apply;
-using Gache.Replication.Tests.Node;
+using Gache.Simulation.Files;
 using Xunit;
 
 namespace Gache.Replication.Tests.Apply;
@@ -19,9 +18,18 @@ public sealed class BacklogTests
     public void Entries_are_read_in_order_while_more_are_committed()
     {
         var disk = new SimulatedFileSystem(new Random(1));
-        LogOptions large = OldMember.SmallLog with { SegmentSize = 16 << 20, MaxBatchEntries = Entries, MaxBatchBytes = 8 << 20 };
+        var large = new LogOptions
+        {
+            SegmentSize = 16 << 20, ZeroAhead = 8 << 10, MaxEntryBytes = 8 << 10, MaxBatchEntries = Entries, MaxBatchBytes = 8 << 20,
+        };
         using WriteAheadLog log = WriteAheadLog.Open(disk, "/log", new ShardId(1), new NodeId(1), large, out _);
-        OldMember.Drain(log, new LogWrite { Number = 1, HardState = new HardState(1, default), Entries = Enumerable.Range(1, Entries).Select(i => new Entry((ulong)i, 1, EntryKind.Command, Payload((ulong)i))).ToArray() });
+        Entry[] entries = [.. Enumerable.Range(1, Entries).Select(i => new Entry((ulong)i, 1, EntryKind.Command, Payload((ulong)i)))];
+        log.Submit(new LogWrite { Number = 1, HardState = new HardState(1, default), Entries = entries });
+        while (log.TryTake(out LogBatch batch))
+        {
+            log.Write(batch);
+            log.Sync(batch);
+        }
 
         var backlog = new Backlog(log);
         ulong limit = 20_000;

@@ -2,15 +2,17 @@ using System.Globalization;
 using System.Text;
 using CsCheck;
 using Gache.Log.Files;
+using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Replication.History;
-using Gache.Replication.Node;
+using Gache.Simulation.Files;
 using Gache.Store;
 using Gache.Store.Changes;
 using Gache.Store.Commands;
 using Gache.Store.Moves;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.History;
@@ -140,7 +142,7 @@ public sealed class ChangeHistoryTests : IDisposable
     {
         Shard shard = NewShard(1 << 20, stores: Stores.Late);
         var random = new Random(5);
-        for (int round = 0; round < 200; round++)
+        for (int round = 0; round < Repeats.Of(50); round++)
         {
             var reader = new Reader(Everything);
             reader.Begin(shard);

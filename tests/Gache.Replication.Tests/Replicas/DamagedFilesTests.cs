@@ -28,9 +28,9 @@ public sealed class DamagedFilesTests
         room.Until("it leads", () => seat.Leads && seat.Core.HasCommittedInTerm);
 
         Assert.Equal(revision + 1, seat.Store.Revision);
-        Assert.Contains(seat.Replica.Status.Alarms, alarm => alarm.Contains(".snapshot", StringComparison.Ordinal));
+        Assert.Contains(seat.Replica.Status.Alarms, alarm => alarm.Text.Contains(".snapshot", StringComparison.Ordinal));
         room.Until("a new snapshot is there", () => seat.Snapshots[0].Index > newest);
-        room.Until("it is said", () => seat.Replica.Status.Alarms.Any(alarm => alarm.Contains("Nothing was lost", StringComparison.Ordinal)));
+        room.Until("it is said", () => seat.Replica.Status.Has(AlarmCode.FileRepaired));
         Assert.Null(seat.End);
     }
 
@@ -72,7 +72,7 @@ public sealed class DamagedFilesTests
         room.Until("the follower has caught up", () => follower.Replica.AppliedIndex == leader.Replica.AppliedIndex, withinTicks: 3_000);
         Assert.Null(leader.End);
         Assert.True(leader.Replica.Counters.SnapshotsSent > 0);
-        Assert.Contains(leader.Replica.Status.Alarms, alarm => alarm.Contains(".log", StringComparison.Ordinal));
+        Assert.Contains(leader.Replica.Status.Alarms, alarm => alarm.Text.Contains(".log", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class DamagedFilesTests
         room.Until("the follower has caught up", () => follower.Replica.AppliedIndex == leader.Replica.AppliedIndex, withinTicks: 6_000);
 
         Assert.Equal(0, refused);
-        Assert.Contains(leader.Replica.Status.Alarms, alarm => alarm.Contains(".snapshot", StringComparison.Ordinal));
+        Assert.Contains(leader.Replica.Status.Alarms, alarm => alarm.Text.Contains(".snapshot", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -200,7 +200,7 @@ public sealed class DamagedFilesTests
         for (int n = 0; n < 3_000; n++) Tick();
         Seat left = Assert.Single(room.Seats, seat => seat.IsUp);
         Assert.True(room.Answered(left.Replica.ReadAsync("a"u8.ToArray(), ReadLevel.Stale).AsTask()).IsFound);
-        Assert.Contains(left.Replica.Status.Alarms, alarm => alarm.Contains(".log was deleted while the node runs", StringComparison.Ordinal));
+        Assert.Contains(".log", left.Replica.Status.Alarms.Single(one => one.Code == AlarmCode.FileDeleted).Text, StringComparison.Ordinal);
 
         void Tick()
         {
@@ -226,7 +226,7 @@ public sealed class DamagedFilesTests
         if (isInLog) CorruptEntry(seat, seat.Core.LastIndex);
         else seat.Disk.Corrupt(seat.Snapshots[^1].Path, offset: 2_000, Mask);
 
-        room.Until("it is found and put right", () => seat.Replica.Status.Alarms.Any(alarm => alarm.Contains("Nothing was lost", StringComparison.Ordinal)), withinTicks: 20_000);
+        room.Until("it is found and put right", () => seat.Replica.Status.Has(AlarmCode.FileRepaired), withinTicks: 20_000);
         Assert.True(seat.Core.SnapshotIndex > newest);
         seat.Kill();
         seat.Start();

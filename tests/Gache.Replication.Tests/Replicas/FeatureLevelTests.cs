@@ -4,11 +4,12 @@ using System.Text;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Log.Snapshots;
+using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Replication.Membership;
-using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Transport;
+using Gache.Simulation.Files;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Gache.Store.Transactions;
@@ -26,6 +27,7 @@ public sealed class FeatureLevelTests
 
     private static readonly TxnCommand Touch = new([], [new TxnOperation(TxnOperationKind.Touch, "{t}a"u8.ToArray(), TtlMilliseconds: 60_000)], []);
     private static readonly TxnCommand Plain = new([], [new TxnOperation(TxnOperationKind.Set, "{t}a"u8.ToArray(), "1"u8.ToArray())], []);
+    private static readonly TxnCommand Spanning = Plain with { Compare = [new TxnCompare("other"u8.ToArray(), null, Exists: false)] };
 
     [Fact]
     public void Until_an_operator_upgrades_the_shard_new_commands_are_refused_and_the_way_back_is_open()
@@ -80,11 +82,37 @@ public sealed class FeatureLevelTests
     }
 
     [Fact]
-    public void Adopting_the_slots_of_a_lost_shard_also_counts_as_the_upgrade_by_an_operator()
+    public void Adopting_the_slots_of_a_lost_shard_raises_the_level_only_as_far_as_it_needs()
     {
         using Room room = OfAnEarlierVersion(3);
         Assert.Null(room.Answered(room.Leader.Replica.WriteAsync(new AdoptCommand(new ShardId(9), 0, 0, new SlotSet(), IsSuccessor: true).Encode()).AsTask()).Refusal);
-        room.Until("all have switched", () => room.Seats.All(seat => seat.FeatureLevel == FeatureLevels.Latest));
+        room.Until("all have switched", () => room.Seats.All(seat => seat.FeatureLevel == FeatureLevels.Second));
+        Assert.Equal(RefusalCode.MemberTooOld, Write(room, Spanning)?.Code);
+    }
+
+    /// <summary>The first upgrade comes while the command that begins the move is in the log, but not applied.</summary>
+    [Fact]
+    public void A_shard_is_not_upgraded_while_a_slot_is_leaving()
+    {
+        using Room room = Room.OfVoters(3, level: FeatureLevels.Second);
+        Replica leader = room.Leader.Replica;
+        Task<WriteAnswer> left = leader.WriteAsync(new SlotsCommand(CommandKind.Leave, new(9), false, SlotSet.Of(7, 7)).Encode()).AsTask();
+        Task<LevelAnswer> early = leader.UpgradeAsync();
+        Assert.False(left.IsCompleted);
+        Assert.Equal(RefusalCode.SlotsLeaving, room.Answered(early).Refusal?.Code);
+        Assert.Equal(FeatureLevels.Second, room.Leader.FeatureLevel);
+
+        Assert.Null(room.Answered(leader.WriteAsync(new SlotCommand(CommandKind.Keep, 7, 1).Encode()).AsTask()).Refusal);
+        Assert.Equal(new LevelAnswer(null, FeatureLevels.Second, FeatureLevels.Third), room.Answered(leader.UpgradeAsync()));
+    }
+
+    [Fact]
+    public void The_leader_counts_transactions_on_several_slots()
+    {
+        using Room room = Room.OfVoters(3);
+        Assert.Null(Write(room, Plain));
+        Assert.Null(Write(room, Spanning));
+        Assert.Equal(1, room.Leader.Replica.Counters.CommandsAcrossSlots);
     }
 
     [Fact]

@@ -86,7 +86,9 @@ public sealed class MemberTests
         Assert.All(room.Seats, seat => Assert.Null(seat.End));
         room.Write("goes on");
         foreach (Seat seat in room.Seats.Skip(1)) seat.Kill();
-        room.Until("the last one hears no leader, and says what it was told", () => room.Seats[0].Replica.Status.Alarms.Any(alarm => alarm.Contains($"node {stranger} says", StringComparison.Ordinal)));
+        room.Until("the last one hears no leader, and says what it was told", () =>
+            room.Seats[0].Replica.Status.Alarms is [{ Code: AlarmCode.UnconfirmedReplacement } alarm]
+            && alarm.Text.Contains($"{stranger}", StringComparison.Ordinal));
     }
 
     /// <summary>A machine was only tried and then removed for good. One more failure would stop the shard, and nobody would know.</summary>
@@ -100,7 +102,8 @@ public sealed class MemberTests
         Assert.Empty(leader.Replica.Status.Alarms);
 
         room.Tick(200);
-        Assert.Contains($"./gache cluster remove {away.ApiAddress}", Assert.Single(leader.Replica.Status.Alarms), StringComparison.Ordinal);
+        Assert.Equal(AlarmCode.MemberMissing, Assert.Single(leader.Replica.Status.Alarms).Code);
+        Assert.Contains($"./gache cluster remove {away.ApiAddress}", leader.Replica.Status.Alarms[0].Text, StringComparison.Ordinal);
         Assert.Equal(away.Node, Assert.Single(leader.Replica.Status.Members, member => member.IsMissing).Node);
 
         away.Start();

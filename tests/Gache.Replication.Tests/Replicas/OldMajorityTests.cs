@@ -1,5 +1,6 @@
 using Gache.Log.Files;
-using Gache.Replication.Node;
+using Gache.Node.Life;
+using Gache.Simulation.Files;
 using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
@@ -59,7 +60,7 @@ public sealed class OldMajorityTests
 
         Assert.True(living.End is null, $"the living member ends: {living.End}");
         Assert.True(living.Store.TryGet("later2"u8, out _), "the living member lost what was acknowledged");
-        Assert.Contains(living.Replica.Status.Alarms, words => words.Contains("has acknowledged writes, from log entry", StringComparison.Ordinal)); // an operator must decide
+        Assert.True(living.Replica.Status.Has(AlarmCode.LogConflict)); // an operator must decide
         Assert.False(living.Replica.Status.MayServe);
     }
 

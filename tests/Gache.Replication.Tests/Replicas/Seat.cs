@@ -1,12 +1,12 @@
 using Gache.Log;
-using Gache.Log.Files;
 using Gache.Log.Snapshots;
+using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Membership;
 using Gache.Replication.Membership;
-using Gache.Replication.Node;
 using Gache.Replication.Transport;
+using Gache.Simulation.Files;
 using Gache.Store;
 using Gache.Store.Commands;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -24,6 +24,9 @@ internal sealed class Seat(Room room, string name) : IBackground
     private int ticksPassed;
     private int ticksAsleep;
     private bool isHurried;
+
+    /// <summary>True while work that the replica gives to other threads must wait.</summary>
+    public bool HoldsOtherThreads { get; set; }
 
     public string RaftAddress { get; set; } = $"{name}:7000";
 
@@ -176,7 +179,7 @@ internal sealed class Seat(Room room, string name) : IBackground
     public bool Work()
     {
         bool worked = false;
-        while (IsUp && handedOver.TryDequeue(out Action? next))
+        while (IsUp && !HoldsOtherThreads && handedOver.TryDequeue(out Action? next))
         {
             next();
             worked = true;

@@ -29,7 +29,8 @@ public sealed class SickLeaderTests : IDisposable
         Assert.Equal(RefusalCode.LeadershipLost, room.Answered(lost).Refusal?.Code);
         room.Write("large", 2 * PacketBytes);
         room.Tick(Second);
-        Assert.Contains("MTU", Assert.Single(sick.Replica.Status.Alarms), StringComparison.Ordinal);
+        Assert.Equal(AlarmCode.SlowLeader, Assert.Single(sick.Replica.Status.Alarms).Code);
+        Assert.Contains("MTU", sick.Replica.Status.Alarms[0].Text, StringComparison.Ordinal);
         Assert.Equal(1, sick.Replica.Counters.SlowLeaderHandovers);
     }
 

@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text;
-using Gache.Log.Files;
 using Gache.Log.Snapshots;
 using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
 using Gache.Replication.Snapshots;
+using Gache.Simulation.Files;
 using Gache.Store;
 using Gache.Store.Commands;
 using Xunit;

@@ -11,5 +11,7 @@ internal sealed class VirtualTime(TimeSpan uptime) : TimeProvider
 
     public void Advance(TimeSpan by) => now += by.Ticks;
 
+    public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddYears(56) + Now;
+
     public override long GetTimestamp() => now;
 }

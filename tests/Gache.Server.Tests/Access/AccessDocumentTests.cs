@@ -1,6 +1,6 @@
 using System.Text;
+using Gache.Node.Access;
 using Gache.Primitives.Keys;
-using Gache.Server.Access;
 using Xunit;
 
 namespace Gache.Server.Tests.Access;

@@ -1,7 +1,7 @@
-using Gache.Server.Access;
+using Gache.Node.Access;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Server.Http;
-using Gache.Server.Http.Problems;
-using Gache.Server.Http.Routing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Gache.Server.Access;
+using Gache.Node.Access;
 using Gache.Server.Http.Docs;
 using Gache.Server.Http.Parameters;
 using Xunit;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using Gache.Node.Access;
 using Gache.Primitives.Keys;
-using Gache.Server.Access;
 using Gache.Server.Http;
 using Gache.Store;
 using Gache.Store.Commands;
@@ -146,7 +146,7 @@ public sealed class AccessTests
     public async Task A_node_that_knows_the_rights_stores_them_again_if_they_are_lost_or_older_ones_come_back()
     {
         await using TestNode node = await SecuredNode.StartAsync(("ann", Ann));
-        AccessDocument old = node.Host.Dispatcher.Access!.Rules!.Document;
+        AccessDocument old = node.Host.Parts.Access!.Rules!.Document;
         await SecuredNode.StoreAsync(node, SecuredNode.With(("bob", Ann)));
 
         await node.Shard.WriteAsync(TestNode.Free, Command.EncodeSet(ReservedKeys.Access, old.Write(SecuredNode.Key)));
@@ -182,7 +182,7 @@ public sealed class AccessTests
         await using TestNode node = await SecuredNode.StartAsync(("ann", Ann));
         DateTimeOffset before = DateTimeOffset.UtcNow.AddSeconds(-1);
         Assert.Equal(201, (await node.AskAsync("POST", "/access/ann/tokens", SecuredNode.LoginOf("root"))).Status);
-        await UntilAsync(() => node.Host.Dispatcher.Access!.Rules!.Document.Users["ann"].Tokens.Count == 2);
+        await UntilAsync(() => node.Host.Parts.Access!.Rules!.Document.Users["ann"].Tokens.Count == 2);
 
         using var list = JsonDocument.Parse((await node.AskAsync("GET", "/access", SecuredNode.LoginOf("root"))).Body);
 
@@ -210,7 +210,8 @@ public sealed class AccessTests
         byte[] forged = SecuredNode.With(("eve", new AccessUser { Roles = Rights.Admin })).Write(Primitives.Keys.ClusterKey.Create());
         ulong revision = (await node.Shard.WriteAsync(TestNode.Free, Command.EncodeSet(ReservedKeys.Access, forged))).Revision;
         DateTime end = DateTime.UtcNow.AddSeconds(30);
-        while (node.Host.Dispatcher.Access!.Revision < revision && DateTime.UtcNow < end) await Task.Delay(5, TestContext.Current.CancellationToken); // between two looks
+        while (node.Host.Parts.Access!.Revision < revision && DateTime.UtcNow < end)
+            await Task.Delay(5, TestContext.Current.CancellationToken); // between two looks
 
         AssertProblem.Is(await node.AskAsync("GET", "/access", SecuredNode.LoginOf("eve")), 401, "login-unknown");
         foreach (string page in (string[])["/access", "/readyz"])
@@ -268,16 +269,18 @@ public sealed class AccessTests
     {
         await using TestNode node = await SecuredNode.StartAsync(("ann", Ann));
         using RawConnection connection = await node.ConnectAsync();
-        for (int tries = 1; tries <= ConnectionLogin.MostFailures; tries++)
+        for (int tries = 1; tries <= ConnectionTrust.MaxFailedLogins; tries++)
         {
             await connection.SendAsync($"GET /key/a HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {tries}\r\n\r\n");
             RawAnswer answer = await connection.ReadAsync();
             Assert.Equal(401, answer.Status);
-            Assert.Equal(tries == ConnectionLogin.MostFailures, answer["Connection"] == "close");
+            Assert.Equal(tries == ConnectionTrust.MaxFailedLogins, answer["Connection"] == "close");
         }
 
         Assert.Equal(404, (await node.AskAsync("GET", "/key/a/1", SecuredNode.LoginOf("ann"))).Status);
-        Assert.InRange(node.Host.Dispatcher.AccessLog!.Logins, ConnectionLogin.MostFailures - 1, ConnectionLogin.MostFailures); // an answer is counted after it was sent
+
+        // An answer is counted after it was sent.
+        Assert.InRange(node.Host.Parts.AccessLog!.Logins, ConnectionTrust.MaxFailedLogins - 1, ConnectionTrust.MaxFailedLogins);
     }
 
     [Fact]

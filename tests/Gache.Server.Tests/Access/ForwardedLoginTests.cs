@@ -1,10 +1,11 @@
 using Gache.Cluster.Calls;
+using Gache.Node.Access;
+using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Server.Access;
 using Gache.Server.Http;
-using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Routing;
+using Microsoft.AspNetCore.Http;
 using Xunit;
 
 namespace Gache.Server.Tests.Access;
@@ -138,11 +139,16 @@ public sealed class ForwardedLoginTests : IAsyncLifetime
         follower.Shard.Status = status with
         {
             Role = ReplicaRole.Follower,
+            Leader = new NodeId(9),
             LeaderApi = "leader:8001",
             Members = [new MemberStatus(new NodeId(9), "leader:7001", "leader:8001", "leader", 0, true)],
         };
-        var calls = new DirectCalls(new ForwardHandler(leader.Host.Dispatcher.AnswerAsync, new ByteBudget(BodyLimits.MaxForwardedAnswers)));
-        follower.Host.Dispatcher.Router.Attach(null, new ForwardClient(calls, follower.Host.Settings, follower.Host.Dispatcher.Router.Clients), () => follower.Shard.Status);
+
+        // Each node reads the rights from its own shard, so that a test can give the nodes different copies.
+        Task AnswerAsync(HttpContext context) =>
+            (RawTarget.Of(context).StartsWith(AccessKeeper.Target, StringComparison.Ordinal) ? follower : leader).Host.Answer(context);
+        var calls = new DirectCalls(new ForwardHandler(AnswerAsync, new ByteBudget(BodyLimits.MaxForwardedAnswers)));
+        follower.Host.Parts.Router.Attach(null, calls, () => follower.Shard.Status);
     }
 
     /// <summary>Calls another node in the same process.</summary>

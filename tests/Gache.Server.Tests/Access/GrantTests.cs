@@ -1,6 +1,6 @@
 using System.Text;
+using Gache.Node.Access;
 using Gache.Replication.Node;
-using Gache.Server.Access;
 using Gache.Store;
 using Xunit;
 

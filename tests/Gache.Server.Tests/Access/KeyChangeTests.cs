@@ -1,7 +1,7 @@
+using Gache.Node.Access;
+using Gache.Node.Routing;
 using Gache.Primitives.Keys;
-using Gache.Server.Access;
 using Gache.Server.Http;
-using Gache.Server.Http.Routing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

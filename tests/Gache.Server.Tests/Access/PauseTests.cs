@@ -1,6 +1,6 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
-using Gache.Server.Access;
+using Gache.Node.Access;
 using Gache.Store;
 using Gache.Store.Commands;
 using Xunit;
@@ -11,7 +11,8 @@ namespace Gache.Server.Tests.Access;
 public sealed class PauseTests : IAsyncLifetime
 {
     private static readonly string Rights = Encoding.UTF8.GetString(ReservedKeys.Access);
-    private static readonly AccessUser Ann = new() { Read = ["a"u8.ToArray()], Write = ["a"u8.ToArray()], Roles = Server.Access.Rights.Operate };
+    private static readonly AccessUser Ann =
+        new() { Read = ["a"u8.ToArray()], Write = ["a"u8.ToArray()], Roles = Gache.Node.Access.Rights.Operate };
 
     private readonly JumpingClock clock = new();
     private readonly TaskCompletionSource answersOfRights = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -137,10 +138,24 @@ public sealed class PauseTests : IAsyncLifetime
         Assert.Empty(node.Shard.Wishes);
     }
 
-    /// <summary>The commands were in the node's memory during the pause.</summary>
+    /// <summary>The commands were one request, which waited at the replica during the pause.</summary>
+    [Fact]
+    public async Task A_pipeline_of_the_Redis_protocol_tells_no_values()
+    {
+        node.Shard.WriteGate = answers.Task;
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskAsync("AUTH", "ann", SecuredNode.TokenOf("ann"));
+        Task<string[]> replies = client.AskLinesAsync("GET a1", "SET a2 1", "GETDEL a1", "MGET a1 a2");
+        await PauseInWriteAsync(replies);
+
+        Assert.Matches(@"^-NOAUTH[^|]*\|OK\|-ERR outcome unknown[^|]*\|-NOAUTH[^|]*$", string.Join('|', await replies));
+    }
+
+    /// <summary>The commands were in the node's memory during the pause, because below level 3 writes wait there for reads.</summary>
     [Fact]
     public async Task Commands_of_the_Redis_protocol_are_refused()
     {
+        node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("AUTH", "ann", SecuredNode.TokenOf("ann"));
         string[][] commands = [["GET", "a1"], ["MGET", "a1", "a2"], ["SET", "a1", "1"], ["APPEND", "a2", "1"], ["KEYS", "a*"], ["PING"]];
@@ -180,7 +195,7 @@ public sealed class PauseTests : IAsyncLifetime
             await Task.Delay(1, TestContext.Current.CancellationToken);
         }
 
-        AccessDocument revoked = node.Host.Dispatcher.Access!.Rules!.Document.With("ann", null);
+        AccessDocument revoked = node.Host.Parts.Access!.Rules!.Document.With("ann", null);
         await node.Shard.WriteAsync(TestNode.Free, Command.EncodeSet(ReservedKeys.Access, revoked.Write(SecuredNode.Key)));
         clock.Jump(TimeSpan.FromSeconds(5));
 

@@ -1,6 +1,6 @@
+using Gache.Node.Access;
 using Gache.Primitives.Keys;
 using Gache.Replication;
-using Gache.Server.Access;
 using Gache.Server.Backups;
 using Gache.Server.Hosting;
 using Gache.Server.Tls;

@@ -1,6 +1,6 @@
 using Gache.Cluster.Watches;
+using Gache.Node.Access;
 using Gache.Primitives.Keys;
-using Gache.Server.Access;
 using Gache.Store;
 using Gache.Store.Commands;
 using Xunit;
@@ -46,7 +46,7 @@ internal static class SecuredNode
     /// <summary>Stores a document as another node would, and waits until this node has it.</summary>
     public static async Task StoreAsync(TestNode node, AccessDocument document)
     {
-        AccessKeeper keeper = node.Host.Dispatcher.Access!;
+        AccessKeeper keeper = node.Host.Parts.Access!;
         while (keeper.Rules?.Document.Number >= document.Number) document = document.With("nobody", null); // a later document has a higher number
         ulong revision = (await node.Shard.WriteAsync(TestNode.Free, Command.EncodeSet(ReservedKeys.Access, document.Write(Key)))).Revision;
         DateTime end = DateTime.UtcNow.AddSeconds(30);

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
+using Gache.Node.Problems;
 using Gache.Replication;
 using Gache.Server.Http.Docs;
-using Gache.Server.Http.Problems;
 using Gache.Server.Tests.Access;
 using Xunit;
 
@@ -141,7 +141,7 @@ public sealed partial class ContractTests
                 bool isOfWrites = refusal is RefusalCode.Timeout or RefusalCode.LeadershipLost or RefusalCode.Superseded or RefusalCode.IdempotencyFull or RefusalCode.Outdated;
                 bool isOfPuts = refusal is RefusalCode.DiskFull or RefusalCode.MemoryFull;
                 bool isOfReads = refusal is RefusalCode.RevisionNotReached;
-                if (refusal == RefusalCode.MemberTooOld) continue; // only for transactions
+                if (refusal is RefusalCode.MemberTooOld or RefusalCode.SlotsLeaving) continue; // only for transactions and upgrades
                 if ((isOfReads && method is not ("GET" or "HEAD")) || (isOfWrites && method is "GET" or "HEAD") || (isOfPuts && method is not ("POST" or "PUT"))) continue; // these operations never answer so
                 node.Shard.Refusal = new Refusal(refusal, "a reason");
                 document.Allows(Key, method, await node.AskAsync(method, "/key/a"));

@@ -1,16 +1,19 @@
 using System.Globalization;
 using System.Text.Json;
 using Gache.Cluster.Watches;
+using Gache.Node.Access;
+using Gache.Node.Operate;
+using Gache.Node.Scans;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
-using Gache.Server.Access;
 using Gache.Server.Http.Cluster.Operate;
-using Gache.Server.Http.Many;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Tests.Access;
+using Gache.Server.Tests.Many;
+using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Xunit;
@@ -50,7 +53,7 @@ public sealed class DocumentedRequestsTests
         foreach ((string path, string method, JsonElement operation) in document.Operations)
         {
             bool isCarriedOut = false;
-            foreach (DocumentedRequest request in DocumentedRequest.Of(path, method, operation, Given(node)))
+            foreach (DocumentedRequest request in RequestsOf(node, path, method, operation))
             {
                 await node.AskAsync("POST", "/key/greeting", body: "5"); // an earlier request may have changed it
                 if (path.StartsWith("/access", StringComparison.Ordinal)) await SecuredNode.StoreAsync(node, Users);
@@ -128,6 +131,28 @@ public sealed class DocumentedRequestsTests
         Assert.True(sent > 30, $"only {sent} requests were sent");
     }
 
+    /// <summary>Returns the requests of the document, and those whose answers have the fields of collections.</summary>
+    private static IEnumerable<DocumentedRequest> RequestsOf(TestNode node, string path, string method, JsonElement operation)
+    {
+        const string Get = """{"op":"get","key":"set"}""";
+        Dictionary<string, string> given = Given(node);
+        if (path == "/key/{key}") given["cursor"] = new ItemCursor(ValueKind.List, 1).Encode();
+        (string Target, string Body)[] more = $"{method} {path}" switch
+        {
+            "GET /key/{key}" =>
+                [.. "hash list set zset stream".Split(' ').Select(key => ($"/key/{key}?format=json&limit=1", "")), ("/key/set", "")],
+            "GET /keys" => [("/keys?prefix=set", "")],
+            "POST /batch" => [("/batch", Get)],
+            "POST /txn" => [("/txn", $$"""{"then":[{{Get}}]}""")],
+            _ => [],
+        };
+        return DocumentedRequest.Of(path, method, operation, given)
+            .Select(one => one.Path.Contains("cursor=", StringComparison.Ordinal)
+                ? one with { Path = one.Path.Replace("greeting", "list", StringComparison.Ordinal) }
+                : one)
+            .Concat(more.Select(one => new DocumentedRequest(one.Target, method, one.Target, "", one.Body)));
+    }
+
     /// <summary>Returns the errors in an answer.</summary>
     private static IEnumerable<string> Check(JsonShape shape, JsonElement operation, string name, RawAnswer answer)
     {
@@ -202,6 +227,9 @@ public sealed class DocumentedRequestsTests
         };
         node.Shard.LooksAtKeys = true;
         node.Shard.Fill(["user:1", "user:2", "tmp:1"]);
+        foreach (string line in (string[])["HSET hash f v", "RPUSH list a b", "SADD set a", "ZADD zset 1 a", "XADD stream * f v"])
+            await Collections.RunAsync(node.Shard, line);
+
         await node.AskAsync("POST", "/key/%FF?ttl=30m", body: "v"); // an example of a batch reads it
         return node;
     }

@@ -36,6 +36,7 @@ public sealed class OddBytesTests
         {
             foreach (string odd in (string[])[((char)value).ToString(), $"%{value:x2}", $"%{value:X2}%"])
             {
+                if (odd == "\n" && method == "GET" && headers == "") continue; // the first line is then a command of Redis
                 using RawConnection connection = await node.ConnectAsync();
                 string length = method is "POST" or "PUT" ? "Content-Length: 0\r\n" : "";
                 await connection.SendAsync($"{method} {target.Replace("@", odd, StringComparison.Ordinal)} HTTP/1.1\r\nHost: localhost\r\n{length}{headers.Replace("@", odd, StringComparison.Ordinal)}\r\n");

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
+using Gache.Node.Access;
+using Gache.Node.Steps;
 using Gache.Replication;
-using Gache.Server.Access;
-using Gache.Server.Http.Many;
 using Gache.Server.Tests.Access;
 using Xunit;
 

@@ -1,10 +1,10 @@
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Routing;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Server.Access;
-using Gache.Server.Http;
-using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Many;
-using Gache.Server.Http.Routing;
 using Gache.Server.Tests.Access;
 using Microsoft.AspNetCore.Http;
 using Xunit;
@@ -27,10 +27,11 @@ public sealed class BatchValuesTests
         Assert.Equal(200, (await node.AskAsync("POST", "/key/k", body: new string('v', ValueBytes))).Status);
         int tries = 0;
         node.Shard.RefusalOf = _ => Interlocked.Increment(ref tries) <= 25 ? new Refusal(RefusalCode.NotLeader, "an election is running") : null;
-        RequestRouter router = node.Host.Dispatcher.Router;
+        Router router = node.Host.Parts.Router;
         ApiSettings settings = node.Host.Settings;
-        var run = new BatchRun(new ManyWork(settings, router), new SlotLeaders(router), router, followsLeader: true);
-        var batch = new BatchEndpoint(settings, run, new ByteBudget(BodyLimits.MaxBytesOfAll), new ByteBudget(ManyLimits.MaxAnswerBytes), router.Clients);
+        var run = new BatchRun(new ManyWork(router, settings.ForwardTimeout).RunAsync, router, followsLeader: true);
+        var batch = new BatchEndpoint(
+            settings, run, new ByteBudget(BodyLimits.MaxBytesOfAll), new ByteBudget(ManyLimits.MaxAnswerBytes), node.Host.Parts.Clients);
         using var answer = new MemoryStream();
         var context = new DefaultHttpContext { Response = { Body = answer }, Request = { Body = new MemoryStream([.. "{\"op\":\"set\",\"key\":\"a\",\"value\":\"1\"}\n"u8, .. System.Text.Encoding.ASCII.GetBytes(AllGets)]) } };
         await batch.AnswerAsync(context, Grant.Open, node.Shard);

@@ -1,3 +1,4 @@
+using Gache.Node.Steps;
 using Gache.Server.Http.Many;
 using Xunit;
 

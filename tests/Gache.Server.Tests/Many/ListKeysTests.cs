@@ -1,7 +1,8 @@
 using System.Text;
 using System.Text.Json;
+using Gache.Node.Scans;
+using Gache.Node.Steps;
 using Gache.Replication;
-using Gache.Server.Http.Many;
 using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;

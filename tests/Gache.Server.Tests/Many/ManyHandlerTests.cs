@@ -1,9 +1,8 @@
 using System.Diagnostics;
 using Gache.Cluster.Calls;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Server.Http.Bodies;
-using Gache.Server.Http.Many;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Xunit;
@@ -42,7 +41,7 @@ public sealed class ManyHandlerTests
         Step[] steps = [Set("1"), new Step(TestNode.Free, null, "k"u8.ToArray()), Set("2"), new Step(TestNode.Free, null, "k"u8.ToArray()), Set("3")];
         var answered = new TaskCompletionSource();
         using var gone = new CancellationTokenSource();
-        ICallHandler handler = new ManyHandler(() => shard, new ByteBudget(BodyLimits.MaxForwardedAnswers), static () => null, static () => false);
+        ICallHandler handler = TestNode.HandlerOf(shard);
         handler.Handle(default, CallKind.Steps, ManyWire.Encode(steps), _ => answered.SetResult(), gone.Token);
         for (int looks = 0; looks < 2_000 && shard.Waiting == 0; looks++) await Task.Delay(5, TestContext.Current.CancellationToken);
         Assert.Equal(1, shard.Waiting);
@@ -63,7 +62,7 @@ public sealed class ManyHandlerTests
             gone.Cancel();
             return null;
         };
-        StepEnd[] ends = await ShardWork.RunAsync(shard, [Set("1"), Set("2")], abandoned: gone.Token);
+        StepEnd[] ends = await ShardWork.RunAsync(TestNode.LoneRouter, shard, [Set("1"), Set("2")], abandoned: gone.Token);
         Assert.Equal([StepEndKind.Written, StepEndKind.Refused], ends.Select(static end => end.Kind));
         Assert.Equal("1"u8.ToArray(), shard.Stored("k"u8));
     }
@@ -73,7 +72,7 @@ public sealed class ManyHandlerTests
     {
         using var shard = new MemoryShard();
         var answered = new TaskCompletionSource<ReadOnlyMemory<byte>>();
-        ICallHandler handler = new ManyHandler(() => shard, new ByteBudget(BodyLimits.MaxForwardedAnswers), static () => SlotSet.Of(Slot.Of("k"u8), Slot.Of("k"u8)), static () => false);
+        ICallHandler handler = TestNode.HandlerOf(shard, outdated: SlotSet.Of(Slot.Of("k"u8), Slot.Of("k"u8)));
         Step[] steps = [new Step(TestNode.Free, null, "a"u8.ToArray()), Set("1"), ManyWire.StepOf(TestNode.Free, Command.EncodeSet("b"u8, "2"u8))];
         handler.Handle(default, CallKind.Steps, ManyWire.Encode(steps), answer => answered.SetResult(answer.ToArray()), TestContext.Current.CancellationToken);
         StepEnd[] ends = ManyWire.ReadEnds(await answered.Task.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken), steps.Length)!;
@@ -88,11 +87,12 @@ public sealed class ManyHandlerTests
     public async Task Joined_reads_stop_copying_when_the_budget_is_used_up(int budgetBytes, string? refusal)
     {
         using var shard = new MemoryShard();
-        await ShardWork.RunAsync(shard, [Set(new string('x', 2_000))], abandoned: TestContext.Current.CancellationToken);
+        Step write = Set(new string('x', 2_000));
+        await ShardWork.RunAsync(TestNode.LoneRouter, shard, [write], abandoned: TestContext.Current.CancellationToken);
         var budget = new ByteBudget(budgetBytes);
         using var share = new BudgetShare(budget);
         Step[] steps = [.. Enumerable.Range(0, 400).Select(i => new Step(TestNode.Free, null, "k"u8.ToArray()) { IsJoined = i > 0 })];
-        StepEnd[] ends = await ShardWork.RunAsync(shard, steps, share, TestContext.Current.CancellationToken);
+        StepEnd[] ends = await ShardWork.RunAsync(TestNode.LoneRouter, shard, steps, share, TestContext.Current.CancellationToken);
         Assert.All(ends, end => Assert.Equal(refusal, end.Answer.Refusal?.Detail));
         Assert.Equal(refusal is null ? 400 * 2_000 : 0, budget.Taken);
     }

@@ -1,12 +1,11 @@
 using System.Runtime.InteropServices;
 using CsCheck;
 using Gache.Cluster.Calls;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
-using Gache.Server.Http.Bodies;
-using Gache.Server.Http.Many;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Scans;
@@ -93,14 +92,14 @@ public sealed class ManyWireTests
     public async Task A_node_carries_out_the_steps_of_another_one_or_says_why_it_cannot()
     {
         using var shard = new MemoryShard { LooksAtKeys = true };
-        var handler = new ManyHandler(() => shard, new ByteBudget(BodyLimits.MaxForwardedAnswers), static () => null, static () => false);
+        ManyHandler handler = TestNode.HandlerOf(shard);
         Assert.Equal(StepEndKind.Written, ManyWire.ReadEnds(await AskAsync(handler, CallKind.Steps, ManyWire.Encode([ManyWire.StepOf(TestNode.Free, Command.EncodeSet("a"u8, "v"u8))])), 1)![0].Kind);
         ScanQuery all = Query with { Prefix = default, From = ScanPosition.Start, LastSlot = Slot.Count - 1 };
         Assert.Single(ManyWire.ReadPage(await AskAsync(handler, CallKind.ScanKeys, ManyWire.Encode(all)))!.Value.Seen!.Keys);
 
-        ReadOnlyMemory<byte> full = await AskAsync(new ManyHandler(() => shard, new ByteBudget(1_000), static () => null, static () => false), CallKind.ScanKeys, ManyWire.Encode(all));
+        ReadOnlyMemory<byte> full = await AskAsync(TestNode.HandlerOf(shard, 1_000), CallKind.ScanKeys, ManyWire.Encode(all));
         Assert.Equal(RefusalCode.Overloaded, ManyWire.ReadPage(full)!.Value.Refusal!.Code);
-        ReadOnlyMemory<byte> starting = await AskAsync(new ManyHandler(() => null, new ByteBudget(BodyLimits.MaxForwardedAnswers), static () => null, static () => false), CallKind.ScanKeys, ManyWire.Encode(all));
+        ReadOnlyMemory<byte> starting = await AskAsync(TestNode.HandlerOf(null), CallKind.ScanKeys, ManyWire.Encode(all));
         Assert.Equal(RefusalCode.NotServing, ManyWire.ReadPage(starting)!.Value.Refusal!.Code);
         bool isAnswered = false;
         handler.Handle(default, CallKind.Steps, new byte[] { 9, 9, 9 }, _ => isAnswered = true, TestContext.Current.CancellationToken);

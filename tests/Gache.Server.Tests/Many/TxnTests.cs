@@ -1,5 +1,8 @@
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Slots;
 using Gache.Store.Transactions;
 using Xunit;
 
@@ -8,6 +11,8 @@ namespace Gache.Server.Tests.Many;
 /// <summary>POST /txn over HTTP.</summary>
 public sealed class TxnTests
 {
+    private const string OnTwoSlots = """{"then":[{"op":"add","key":"a","value":-1},{"op":"add","key":"b","value":1}]}""";
+
     [Fact]
     public async Task All_is_done_if_all_holds_and_the_other_branch_otherwise()
     {
@@ -95,13 +100,47 @@ public sealed class TxnTests
     [InlineData("""{"compare":[{"key":"a"}]}""", 400, "body-malformed")]
     [InlineData("""{"compare":[{"key":"a","exists":true,"revision":1}]}""", 400, "body-malformed")]
     [InlineData("""{"compare":[{"key":"a","revision":-1}]}""", 400, "body-malformed")]
-    [InlineData("""{"then":[{"op":"set","key":"a","value":"1"},{"op":"set","key":"b","value":"1"}]}""", 400, "txn-cross-slot")]
     public async Task An_invalid_body_is_refused_and_nothing_is_done(string body, int status, string code)
     {
         await using TestNode node = await TestNode.StartAsync();
         AssertProblem.Is(await node.AskAsync("POST", "/txn", body: body), status, code);
         Assert.Equal(0, node.Shard.Writes);
     }
+
+    [Fact]
+    public async Task Keys_of_several_slots_need_an_upgraded_shard()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        node.Shard.LooksAtKeys = true;
+        RawAnswer early = await node.AskAsync("POST", "/txn", body: OnTwoSlots);
+        AssertProblem.Is(early, 400, "txn-cross-slot");
+        Assert.Contains("cluster upgrade", early.Text, StringComparison.Ordinal);
+        Assert.Null(node.Shard.Stored("a"u8));
+
+        node.Shard.Apply(FeatureLevels.Encode(FeatureLevels.Third)); // the status does not show it yet
+        Assert.Equal(200, (await node.AskAsync("POST", "/txn", body: OnTwoSlots)).Status);
+        Assert.Equal(("-1", "1"), (Stored(node, "a"u8), Stored(node, "b"u8)));
+    }
+
+    [Fact]
+    public async Task A_slot_that_leaves_refuses_new_transactions_but_no_repeat()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        node.Shard.Status = node.Shard.Status with { FeatureLevel = FeatureLevels.Third };
+        RawAnswer first = await node.AskAsync("POST", "/txn", "Idempotency-Key: k\r\n", OnTwoSlots);
+        (int slot, ShardId other) = (Slot.Of("b"u8), new ShardId(9));
+
+        node.Shard.Apply(new SlotsCommand(CommandKind.Leave, other, false, SlotSet.Of(slot, slot)).Encode());
+        node.Shard.Apply(new SlotCommand(CommandKind.Hand, slot, 1, other).Encode());
+        AssertProblem.Is(await node.AskAsync("POST", "/txn", body: OnTwoSlots), 503, "slot-moving", isRetryable: true);
+        node.Shard.Apply(new SlotCommand(CommandKind.Release, slot, 2, Number: 9).Encode());
+        AssertProblem.Is(await node.AskAsync("POST", "/txn", body: OnTwoSlots), 400, "txn-cross-slot");
+
+        RawAnswer again = await node.AskAsync("POST", "/txn", "Idempotency-Key: k\r\n", OnTwoSlots);
+        Assert.Equal((200, first.Text, "-1"), (again.Status, again.Text, Stored(node, "a"u8)));
+    }
+
+    private static string Stored(TestNode node, ReadOnlySpan<byte> key) => System.Text.Encoding.ASCII.GetString(node.Shard.Stored(key)!);
 
     [Fact]
     public async Task Bounds_are_checked_before_anything_is_done()

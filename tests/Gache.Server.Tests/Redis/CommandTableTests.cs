@@ -1,5 +1,6 @@
-using Gache.Server.Access;
-using Gache.Server.Redis;
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Server.Resp;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -10,26 +11,32 @@ public sealed class CommandTableTests
     [Fact]
     public void The_manual_shows_all_commands()
     {
-        string page = File.ReadAllText(SourceFiles.PathOf("docs/redis.md"));
+        string page = File.ReadAllText(SourceFiles.PathOf("docs/redis-commands.md"));
         int begin = page.IndexOf(CommandsMarkdown.Begin, StringComparison.Ordinal);
         int end = page.IndexOf(CommandsMarkdown.End, StringComparison.Ordinal) + CommandsMarkdown.End.Length;
         string shown = begin < 0 || end < begin ? "" : page[begin..end];
 
-        Assert.True(shown == CommandsMarkdown.Write(), $"docs/redis.md must have this, word for word:\n{CommandsMarkdown.Write()}");
+        string table = CommandsMarkdown.Write();
+        Assert.True(shown == table, $"docs/redis-commands.md must have this, word for word:\n{table}");
     }
 
     [Fact]
     public void Every_command_has_code_and_none_is_also_listed_as_missing()
     {
-        Assert.True(CommandTable.All.Count > 50);
-        Assert.All(CommandTable.All, command => Assert.True(command.Answer is not null || command.Later is not null || command.Compute is not null, command.Name));
-        Assert.All(CommandTable.All, command => Assert.Equal(command.Plan is null, command.Reply is null));
-        Assert.All(CommandTable.All, command => Assert.DoesNotContain(command.Name, MissingCommands.Names));
-        Assert.All(CommandTable.All, command => Assert.Same(command, CommandTable.Find(System.Text.Encoding.ASCII.GetBytes(command.Name.ToLowerInvariant()))));
+        Assert.True(RedisCommands.All.Count > 50);
+        Assert.All(
+            RedisCommands.All,
+            command => Assert.True(command.Answer is not null || command.Later is not null || command.Run is not null, command.Name));
+        Assert.All(RedisCommands.All, command => Assert.DoesNotContain(command.Name, MissingCommands.Names));
+        Assert.All(
+            RedisCommands.All,
+            command => Assert.Same(command, RedisCommands.Find(System.Text.Encoding.ASCII.GetBytes(command.Name.ToLowerInvariant()))));
     }
 
     /// <summary>A command on keys that asks for no right would open them to everybody (P13).</summary>
     [Fact]
     public void Every_command_on_keys_needs_a_right() =>
-        Assert.All(CommandTable.All.Where(command => command.Keys.First > 0), command => Assert.NotEqual(Rights.None, command.Needs & (Rights.Read | Rights.Write)));
+        Assert.All(
+            RedisCommands.All.Where(command => command.Keys.First > 0),
+            command => Assert.NotEqual(Rights.None, command.Needs & (Rights.Read | Rights.Write)));
 }

@@ -1,7 +1,8 @@
+using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Server.Redis;
+using Gache.Server.Resp;
 using Gache.Store.Scans;
 using Xunit;
 
@@ -31,6 +32,7 @@ public sealed class CommandTests
         "HSET h a 1 b 2 => :2 | HSET h a 3 c 4 => :1 | HGET h a => \"3\" | HGET h x => nil | HMGET h b x c => [\"2\" nil \"4\"] | HLEN h => :3 | HEXISTS h b => :1 | HDEL h b x => :1 | HSETNX h a 9 => :0 | HSETNX h d 9 => :1 | HMSET h a 0 => OK | HDEL h a c d => :3 | EXISTS h => :0",
         "HMSET h absexp -1 sldexp 5 data v => OK | EXPIRE h 100 => :1 | HSET h data w => :0 | TTL h => :100 | TYPE h => hash | GET h => -WRONGTYPE Operation against a key holding the wrong kind of value | APPEND h x => -WRONGTYPE Operation against a key holding the wrong kind of value | SET h x => OK | HLEN h => -WRONGTYPE Operation against a key holding the wrong kind of value",
         "RPUSH l a b => :2 | RPUSH l c => :3 | LRANGE l 0 -1 => [\"a\" \"b\" \"c\"] | LRANGE l -2 1 => [\"b\"] | LRANGE l 5 9 => [] | LLEN l => :3 | TYPE l => list | HGET l a => -WRONGTYPE Operation against a key holding the wrong kind of value | DEL l => :1 | LLEN l => :0",
+        "HSET h f 1 => :1 | INCR h => -" + CommandErrors.WrongType + " | RPUSH l 1 => :1 | DECRBY l 2 => -" + CommandErrors.WrongType,
         "SET a 1 => OK | EXPIRE a 10 FOO => -ERR Unsupported option FOO | EXPIRE a 10 GT LT => -ERR GT and LT options at the same time are not compatible",
     ];
 
@@ -50,16 +52,8 @@ public sealed class CommandTests
         await using TestNode node = await TestNode.StartAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         (string Command, string Reply)[] lines = [.. Read(story)];
-        bool isOneSlot = lines.Select(line => line.Command.Split(' ')[1]).Distinct().Count(key => !key.StartsWith("{t}", StringComparison.Ordinal)) <= 1 && !story.Contains("none", StringComparison.Ordinal);
-        foreach ((string command, string reply)[] part in isOneSlot ? [lines] : lines.Select(line => new[] { line }))
-        {
-            Assert.Equal("OK", await client.AskAsync("MULTI"));
-            foreach ((string command, _) in part) Assert.Equal("QUEUED", await client.AskLineAsync(command));
-            string expected = $"[{string.Join(' ', part.Select(line => line.reply))}]";
-            string answer = await client.AskAsync("EXEC");
-            if (!answer.StartsWith("-CROSSSLOT", StringComparison.Ordinal)) Assert.Equal(expected, answer);
-            else foreach ((string command, _) in part) await client.AskLineAsync(command);
-        }
+        string[] replies = await client.AskLinesAsync(["MULTI", .. lines.Select(static line => line.Command), "EXEC"]);
+        Assert.Equal($"[{string.Join(' ', lines.Select(static line => line.Reply))}]", replies[^1]);
     }
 
     [Fact]
@@ -110,52 +104,13 @@ public sealed class CommandTests
         Assert.Equal("\"mine\"", await client.AskLineAsync("GET a"));
     }
 
-    /// <summary>A key that is missing has no revision. It may have been there meanwhile, and the client may have acted on it.</summary>
     [Theory]
-    [InlineData("GET a", "\"1\"")]
-    [InlineData("MGET b{a} a", "[nil \"1\"]")]
-    [InlineData("GETRANGE a 0 0", "\"1\"")]
-    [InlineData("DEL a", ":1")]
-    [InlineData("SET a 2", "OK")]
-    [InlineData("APPEND a 2", ":2")]
-    [InlineData("MSET a 2", "OK")]
-    [InlineData("MSETNX b{a} 2 a 2", ":0")]
-    [InlineData("WATCH a", "OK")]
-    public async Task A_transaction_does_nothing_if_a_watched_missing_key_was_seen_to_exist(string command, string reply)
-    {
-        await using TestNode node = await TestNode.StartAsync();
-        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        using RespClient other = await RespClient.OpenAsync(node.EndPoint);
-        Assert.Equal("OK", await client.AskLineAsync("WATCH a"));
-        Assert.Equal("OK", await other.AskLineAsync("SET a 1"));
-        Assert.Equal(reply, await client.AskLineAsync(command));
-        await other.AskLineAsync("DEL a");
-        Assert.Equal("OK", await client.AskAsync("MULTI"));
-        Assert.Equal("QUEUED", await client.AskLineAsync("SET a mine"));
-        Assert.Equal("nil", await client.AskAsync("EXEC"));
-        Assert.Equal("nil", await client.AskLineAsync("GET a"));
-    }
-
-    [Fact]
-    public async Task Keys_of_several_slots_cannot_be_changed_as_one()
-    {
-        await using TestNode node = await TestNode.StartAsync();
-        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        const string CrossSlot = "-CROSSSLOT Keys in request don't hash to the same slot: give them the same {tag}, or send the pipeline without a transaction";
-        Assert.Equal(CrossSlot, await client.AskLineAsync("MSET a 1 b 2"));
-        Assert.Equal(CrossSlot, await client.AskLineAsync("WATCH a b"));
-        Assert.Equal("OK", await client.AskAsync("UNWATCH"));
-        await client.AskAsync("MULTI");
-        await client.AskLineAsync("SET a 1");
-        await client.AskLineAsync("SET b 1");
-        Assert.Equal(CrossSlot, await client.AskAsync("EXEC"));
-        Assert.Equal(":0", await client.AskLineAsync("EXISTS a b"));
-    }
-
-    [Fact]
-    public async Task Many_clients_that_change_one_key_lose_nothing()
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Many_clients_that_change_one_key_lose_nothing(bool isOld)
     {
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        node.Shard.IsOld = isOld;
         await Task.WhenAll(Enumerable.Range(0, 8).Select(async _ =>
         {
             using RespClient client = await RespClient.OpenAsync(node.EndPoint);
@@ -170,6 +125,7 @@ public sealed class CommandTests
     public async Task Two_hundred_clients_can_change_one_key_with_transactions()
     {
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        node.Shard.IsOld = true;
         using var done = new CancellationTokenSource();
         Task disk = SyncAsync(node.Shard, done.Token);
         await Task.WhenAll(Enumerable.Range(0, 200).Select(async _ =>
@@ -295,10 +251,10 @@ public sealed class CommandTests
         Assert.StartsWith("{\"server\" \"gache\" \"version\" \"7.2.0\" \"proto\" :3", await client.AskLineAsync("HELLO 3 SETNAME me"), StringComparison.Ordinal);
         Assert.Equal("\"me\"", await client.AskLineAsync("CLIENT GETNAME"));
         Assert.Equal("nil", await client.AskLineAsync("GET none"));
-        Assert.Equal("{\"databases\" \"1\"}", await client.AskLineAsync("CONFIG GET data*"));
+        Assert.Equal("{\"databases\" \"16\"}", await client.AskLineAsync("CONFIG GET data*"));
         Assert.StartsWith("-NOPROTO", await client.AskLineAsync("HELLO 4"), StringComparison.Ordinal);
         Assert.Equal("RESET", await client.AskAsync("RESET"));
-        Assert.Equal("[\"databases\" \"1\"]", await client.AskLineAsync("CONFIG GET data*"));
+        Assert.Equal("[\"databases\" \"16\"]", await client.AskLineAsync("CONFIG GET data*"));
         Assert.Equal("OK", await client.AskAsync("QUIT"));
         Assert.True(await client.IsClosedAsync());
     }

@@ -13,6 +13,7 @@ public sealed class LateStepsTests
     public async Task No_write_begins_after_its_client_was_told_that_the_outcome_is_unknown()
     {
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMilliseconds(200) });
+        node.Shard.IsOld = true;
         var reading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.GateOf = key => key == "l" ? reading.Task : null;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
@@ -42,18 +43,17 @@ public sealed class LateStepsTests
 
     /// <summary>Some clients send WATCH, read the key and send the transaction without a look at the answer to WATCH.</summary>
     [Theory]
-    [InlineData(false, false, "k")]
-    [InlineData(true, false, "k")]
-    [InlineData(false, true, "k")]
-    [InlineData(false, false, "k", "other")] // in another slot
-    public async Task A_transaction_does_nothing_if_its_watch_was_refused(bool isLate, bool isRepeated, params string[] watched)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task A_transaction_does_nothing_if_its_watch_was_refused(bool isLate, bool isRepeated)
     {
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromSeconds(1) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint), other = await RespClient.OpenAsync(node.EndPoint);
         var reading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (isLate) node.Shard.GateOf = key => key == "k" ? reading.Task : null;
-        else if (watched.Length == 1) node.Shard.ReadRefusalOf = key => key == "k" ? new Refusal(RefusalCode.NoQuorum, "no majority") : null;
-        Assert.StartsWith(watched.Length == 1 ? "-TRYAGAIN" : "-CROSSSLOT", await client.AskAsync(["WATCH", .. watched]), StringComparison.Ordinal);
+        else node.Shard.ReadRefusalOf = key => key == "k" ? new Refusal(RefusalCode.NoQuorum, "no majority") : null;
+        Assert.StartsWith("-TRYAGAIN", await client.AskAsync("WATCH", "k"), StringComparison.Ordinal);
         reading.SetResult();
         node.Shard.ReadRefusalOf = null;
         await client.AskAsync("GET", "k"); // waits for the late one
@@ -72,12 +72,13 @@ public sealed class LateStepsTests
 
     /// <summary>A client that does not look at the answer to WATCH would repeat the transaction for ever after a null.</summary>
     [Theory]
-    [InlineData("other", 1, "-CROSSSLOT")]
-    [InlineData("k", 20_001, "-ERR a command has at most")] // refused before it is read
+    [InlineData("a", 1, "-CROSSSLOT")] // in the other shard
+    [InlineData("k", Resp.RedisConnection.MaxWords, "-ERR a command has at most")]
+    [InlineData("k", Resp.RedisConnection.MaxWordsForOneKey, "-ERR a command has at most")] // refused before it is read
     public async Task A_transaction_fails_if_one_of_its_watches_can_never_succeed(string key, int times, string refusal)
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
-        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await using RedisNode node = await RedisNode.StartAsync(Way.TwoShards);
+        using RespClient client = await node.ConnectAsync();
         Assert.Equal("OK", await client.AskAsync("WATCH", "k"));
         Assert.StartsWith(refusal, await client.AskAsync(["watch", .. Enumerable.Repeat(key, times)]), StringComparison.Ordinal);
         Assert.Equal("OK", await client.AskAsync("MULTI"));
@@ -92,6 +93,7 @@ public sealed class LateStepsTests
     {
         const int Bytes = 5 * 1024 * 1024;
         await using TestNode node = await TestNode.StartAsync(settings => settings with { MaxValueBytes = Bytes, RedisPatience = TimeSpan.FromMinutes(1) });
+        node.Shard.IsOld = true;
         using RespClient first = await RespClient.OpenAsync(node.EndPoint), second = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await first.AskAsync("SET", "{c}big", new string('x', Bytes)));
         Assert.Equal("OK", await second.AskAsync("WATCH", "{c}big"));
@@ -134,25 +136,32 @@ public sealed class LateStepsTests
         Assert.InRange(pages, 1, Pages / 2);
     }
 
-    /// <summary>Each of the commands writes the whole hash again.</summary>
-    [Fact]
-    public async Task A_transaction_that_takes_too_long_to_compute_is_not_to_be_repeated()
+    /// <summary>Each of the commands writes the whole value again. Released versions allow more of that than a leader's step.</summary>
+    [Theory]
+    [InlineData(Way.Leader, "l", "[:900001 :900002 ")]
+    [InlineData(Way.Follower, "l", "[:900001 :900002 ")]
+    [InlineData(Way.OldLeader, "l", "[:900001 :900002 ")]
+    [InlineData(Way.Leader, "of-another-slot", "[:900001 :900002 ")]
+    [InlineData(Way.Leader, "of-another-slot", "-ERR these commands take too long together", 800)]
+    public async Task A_long_transaction_is_executed_or_refused_for_good(Way way, string lastKey, string expected, int commands = 80)
     {
-        const int Commands = 10_000, MostTries = 5;
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { MaxValueBytes = 4 * 1024 * 1024, RedisPatience = TimeSpan.FromSeconds(2) });
-        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        string value = new('v', 350);
-        string reply = "-ERR outcome unknown";
-        for (int tries = 0; tries < MostTries && reply.StartsWith("-ERR outcome unknown", StringComparison.Ordinal); tries++) // on a busy machine the client's patience may end first
-        {
-            await client.SendAllAsync([RespClient.Encode("MULTI"), .. Enumerable.Range(0, Commands).Select(i => RespClient.Encode("HSET", "h", $"{i}", value)), RespClient.Encode("EXEC")]);
-            Assert.Equal("OK", await client.ReadAsync());
-            for (int i = 0; i < Commands; i++) Assert.Equal("QUEUED", await client.ReadAsync());
-            reply = await client.ReadAsync();
-        }
+        await using RedisNode node = await RedisNode.StartAsync(way, static all => all with { RedisPatience = TimeSpan.FromMinutes(1) });
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal("OK", await client.AskAsync("SET", "l", new string('x', 900_000)));
+        string[] replies = await client.AskLinesAsync(["MULTI", .. Enumerable.Repeat("APPEND l x", commands), $"STRLEN {lastKey}", "EXEC"]);
+        Assert.StartsWith(expected, replies[^1], StringComparison.Ordinal);
+        Assert.Equal($":{900_000 + (expected[0] == '-' ? 0 : commands)}", await client.AskLineAsync("STRLEN l"));
+    }
 
-        Assert.StartsWith("-ERR these commands take too long together", reply, StringComparison.Ordinal);
-        Assert.Null(node.Shard.Stored("h"u8));
+    /// <summary>A leader below level 3 sends the value of a single key, even if only its revision is needed.</summary>
+    [Fact]
+    public async Task A_large_watched_value_does_not_count_for_a_transaction()
+    {
+        const int Bytes = 5 * 1024 * 1024;
+        await using RedisNode node = await RedisNode.StartAsync(Way.OldFollower, settings => settings with { MaxValueBytes = Bytes });
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal("OK", await client.AskAsync("SET", "{c}big", new string('x', Bytes)));
+        Assert.Equal("[:1]", (await client.AskLinesAsync("WATCH {c}big", "MULTI", "INCR c", "EXEC"))[^1]);
     }
 
     /// <summary>The keys are compared and then written, so they count twice.</summary>
@@ -162,6 +171,7 @@ public sealed class LateStepsTests
     public async Task A_transaction_that_is_too_large_only_with_its_keys_is_refused_in_words(bool isWatched)
     {
         await using TestNode node = await TestNode.StartAsync();
+        node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string[] keys = [.. Enumerable.Range(0, 128).Select(i => $"{{t}}{i}{new string('k', 1_900)}")];
         string value = new('v', (4 * 1024 * 1024 / keys.Length) - 2_000);

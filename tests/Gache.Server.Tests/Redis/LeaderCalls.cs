@@ -1,14 +1,15 @@
 using Gache.Cluster.Calls;
+using Gache.Node.Clients;
+using Gache.Node.Commands;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Server.Http.Bodies;
-using Gache.Server.Http.Many;
-using Gache.Server.Http.Routing;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Gache.Server.Tests.Redis;
 
 /// <summary>The calls of a follower to its leader. The leader answers the first ones, and then nothing more.</summary>
-internal sealed class LeaderCalls(ManyHandler handler, int answered) : ICalls
+internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, int answered) : ICalls
 {
     private int count;
 
@@ -19,19 +20,24 @@ internal sealed class LeaderCalls(ManyHandler handler, int answered) : ICalls
     /// <summary>If set, the leader refuses joined reads with these words.</summary>
     public string? RefusalOfJoinedReads { get; set; }
 
+    /// <summary>If true, the leader refuses the kinds of calls that no released version knows.</summary>
+    public bool IsReleased { get; set; }
+
     /// <summary>Makes a node the follower of a leader.</summary>
     public static LeaderCalls Follow(TestNode node, MemoryShard leader, int answered = int.MaxValue)
     {
         node.Shard.Status = MemoryShard.Leading() with
         {
             Role = ReplicaRole.Follower,
+            Leader = new NodeId(9),
             LeaderApi = "leader:8001",
             Members = [new MemberStatus(new NodeId(9), "leader:7001", "leader:8001", "leader", 0, true)],
         };
-        var handler = new ManyHandler(() => leader, new ByteBudget(BodyLimits.MaxBytesOfAll), static () => null, static () => false);
-        var calls = new LeaderCalls(handler, answered);
-        RequestRouter router = node.Host.Dispatcher.Router;
-        router.Attach(null, new ForwardClient(calls, node.Host.Settings, router.Clients), () => node.Shard.Status);
+        ManyHandler handler = TestNode.HandlerOf(leader, BodyLimits.MaxBytesOfAll);
+        var budget = new ByteBudget(BodyLimits.MaxBytesOfAll);
+        var commands = new RequestHandler(() => leader, node.Host.Parts.Router, budget, new CommandParts(budget, NullLogger.Instance));
+        var calls = new LeaderCalls(handler, commands, answered);
+        node.Host.Parts.Router.Attach(null, calls, () => node.Shard.Status);
         return calls;
     }
 
@@ -48,9 +54,14 @@ internal sealed class LeaderCalls(ManyHandler handler, int answered) : ICalls
         {
             done(new CallResult(CallOutcome.Refused, default, refusal));
         }
+        else if (IsReleased && kind > CallKind.JoinedReads)
+        {
+            done(new CallResult(CallOutcome.Refused, default, $"this node does not know calls of kind {(int)kind}"));
+        }
         else if (Interlocked.Increment(ref count) <= answered)
         {
-            handler.Handle(default, kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")), givenUp);
+            ICallHandler to = kind == CallKind.Commands ? commands : handler;
+            to.Handle(default, kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")), givenUp);
         }
         else
         {

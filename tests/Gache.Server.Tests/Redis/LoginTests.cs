@@ -1,6 +1,6 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
-using Gache.Server.Access;
+using Gache.Node.Access;
 using Gache.Server.Tests.Access;
 using Xunit;
 

@@ -1,7 +1,12 @@
-using System.Buffers;
 using System.Diagnostics;
 using System.Text;
+using Gache.Commands;
+using Gache.Commands.Tests;
 using Gache.EndToEnd.Harness;
+using Gache.Node.Commands;
+using Gache.Node.Routing;
+using Gache.Primitives;
+using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -57,31 +62,29 @@ public sealed class ManyFieldsTests
         Assert.Equal(":0", await client.AskLineAsync("EXISTS h"));
     }
 
-    /// <summary>The thread that gives a replica's answers has other clients to serve.</summary>
-    [Theory]
-    [InlineData("HGETALL h", 5_000)]
-    [InlineData("HMGET h f00000 f00001", 20_000)]
-    [InlineData("LRANGE h 0 -1", 20_000)] // the wrong kind
-    [InlineData("GET h", 20_000)]
-    public async Task Replies_from_large_hashes_are_made_on_another_thread(string line, int fields)
+    [Fact]
+    public async Task A_shard_below_level_3_keeps_a_large_hash_as_one_value()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
-        using var server = new PipedServer(node);
-        using var memory = new WatchedMemory();
-        await using PipedClient client = server.Connect(unread: 0, memory);
-        await client.SendAsync(RespClient.Encode("SET", "h", Hash(fields)));
-        Assert.Equal("+OK", await client.ReadAsync());
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { MaxValueBytes = 8_000 });
+        node.Shard.IsOld = true;
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        string half = new('x', 5_000);
+        Assert.Equal([":1", "\"listpack\""], await client.AskLinesAsync($"HSET h a {half}", "OBJECT ENCODING h"));
+        Assert.EndsWith("a hash or a list is one value", await client.AskLineAsync($"HSET h b {half}"), StringComparison.Ordinal);
+    }
 
-        var gate = new TaskCompletionSource(); // whoever opens it continues with the command, as the thread of a replica does
-        node.Shard.GateOf = _ => gate.Task;
-        await client.SendAsync(RespClient.Encode(line.Split(' ')));
-        memory.Threads.Clear();
-        var replica = new Thread(gate.SetResult);
-        replica.Start();
-        replica.Join();
-        Assert.Matches(@"^(\*|-WRONGTYPE)", await client.ReadAsync());
-        Assert.NotEmpty(memory.Threads);
-        Assert.DoesNotContain(replica.ManagedThreadId, memory.Threads);
+    /// <summary>The replica's step also sends heartbeats, and has other clients to serve.</summary>
+    [Theory]
+    [InlineData("HLEN h", ":70000")]
+    [InlineData("LRANGE h 0 -1", "-WRONGTYPE")]
+    public async Task A_pipeline_on_a_large_hash_is_cut_into_several_requests(string line, string expected)
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal("OK", await client.AskAsync("SET", "h", Hash(Fields)));
+        string[] replies = await client.AskLinesAsync([.. Enumerable.Repeat(line, 32)]);
+        Assert.All(replies, reply => Assert.StartsWith(expected, reply, StringComparison.Ordinal));
+        Assert.InRange(node.Shard.Reads, 4, 8);
     }
 
     /// <summary>The thread that reads a socket reads many others, too.</summary>
@@ -92,6 +95,7 @@ public sealed class ManyFieldsTests
     public async Task Commands_that_may_take_long_leave_the_thread_of_the_socket(string line, string expected)
     {
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        node.Shard.IsOld = true;
         node.Shard.LooksAtKeys = true;
         using var server = new PipedServer(node);
         await using PipedClient client = server.Connect(unread: 0);
@@ -108,12 +112,44 @@ public sealed class ManyFieldsTests
             return null;
         };
         Task sent = Task.CompletedTask;
-        var socket = new Thread(() => sent = client.SendAsync(RespClient.Encode(line.Split(' '))));
-        socket.Start();
-        socket.Join();
+        Thread socket = RunToEnd(() => sent = client.SendAsync(RespClient.Encode(line.Split(' '))));
         await sent;
         Assert.Equal(expected, await client.ReadAsync());
         Assert.NotSame(socket, await reading.Task);
+    }
+
+    /// <summary>A method that has moved to the pool may end before its caller awaits it. The caller then stays on its own thread.</summary>
+    [Theory]
+    [InlineData("RPUSH l item")]
+    [InlineData("LRANGE l 0 -1")]
+    public async Task Computed_commands_leave_the_thread_of_the_socket_also_if_the_pool_is_quicker(string line)
+    {
+        using var shard = new MemoryShard { IsOld = true };
+        Thread? reading = null;
+        shard.GateOf = _ =>
+        {
+            reading ??= Thread.CurrentThread;
+            return null;
+        };
+        var router = new Router(TimeProvider.System, static next => RunToEnd(next), TimeSpan.FromMinutes(1));
+        var runner = new CommandRunner(router, TimeSpan.FromMinutes(1), new ByteBudget(1 << 20), new(new(0), NullLogger.Instance));
+        RespArgs args = RandomLines.ArgsOf(line.Split(' '));
+        var call = new CommandCall([new Invocation(CommandTable.Find(args.Span(0))!, args)]) { Options = new(false, 100, 1_000) };
+        CommandStep step = new CommandStep().Begin(TestNode.Free, call);
+        Task run = Task.CompletedTask;
+        Thread socket = RunToEnd(() => run = runner.RunAsync(shard, [step], null, CancellationToken.None));
+        await run;
+        Assert.Null(step.Error);
+        Assert.NotNull(reading);
+        Assert.NotSame(socket, reading);
+    }
+
+    private static Thread RunToEnd(Action work)
+    {
+        var thread = new Thread(() => work());
+        thread.Start();
+        thread.Join();
+        return thread;
     }
 
     /// <summary>Returns a hash as it is stored, with fields such as <c>f0001a</c> and empty values.</summary>
@@ -122,23 +158,5 @@ public sealed class ManyFieldsTests
         var text = new StringBuilder("\u00FFgache\u00FE\u0001\u0001");
         for (int i = 0; i < fields; i++) text.Append("\u0006\0\0\0f").Append(i.ToString("x5", null)).Append("\0\0\0\0");
         return text.ToString();
-    }
-
-    /// <summary>Notes which threads take memory for replies.</summary>
-    private sealed class WatchedMemory : MemoryPool<byte>
-    {
-        public System.Collections.Concurrent.ConcurrentBag<int> Threads { get; } = [];
-
-        public override int MaxBufferSize => Shared.MaxBufferSize;
-
-        public override IMemoryOwner<byte> Rent(int minBufferSize = -1)
-        {
-            Threads.Add(Environment.CurrentManagedThreadId);
-            return Shared.Rent(minBufferSize);
-        }
-
-        protected override void Dispose(bool disposing)
-        {
-        }
     }
 }

@@ -2,9 +2,9 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using Gache.EndToEnd.Harness;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Server.Http.Many;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 
@@ -16,28 +16,31 @@ public sealed class OrderTests
     private static readonly Refusal Election = new(RefusalCode.NotLeader, "an election is running");
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task One_order_explains_the_replies_to_concurrent_pipelines(bool isAtFollower) =>
-        Assert.Null(await FindFaultAsync(isAtFollower, commands: 1_500));
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    [InlineData(Way.OldLeader)]
+    [InlineData(Way.OldFollower)]
+    [InlineData(Way.TwoShards)]
+    public async Task One_order_explains_the_replies_to_concurrent_pipelines(Way way) =>
+        Assert.Null(await FindFaultAsync(way, commands: 1_000));
 
     /// <summary>A leader that was just elected may refuse one command and take the next.</summary>
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task One_order_explains_the_replies_while_the_leader_refuses_some_writes(bool isAtFollower) =>
-        Assert.Null(await FindFaultAsync(isAtFollower, commands: 1_500, static _ => Random.Shared.Next(4) == 0 ? Election : null));
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    [InlineData(Way.OldFollower)]
+    [InlineData(Way.TwoShards)]
+    public async Task One_order_explains_the_replies_while_the_leader_refuses_some_writes(Way way) =>
+        Assert.Null(await FindFaultAsync(way, commands: 1_000, static _ => Random.Shared.Next(4) == 0 ? Election : null));
 
 #if DEBUG
     [Theory]
-    [InlineData(PlantedFault.ReadsBesideWrites, false)]
-    [InlineData(PlantedFault.ReadsBesideWrites, true)]
-    [InlineData(PlantedFault.KeysOfSlotReadApart, false)]
-    [InlineData(PlantedFault.KeysOfSlotReadApart, true)]
-    public async Task The_histories_show_a_planted_fault(PlantedFault fault, bool isAtFollower)
+    [InlineData(PlantedFault.ReadsBesideWrites, Way.TwoShards)]
+    [InlineData(PlantedFault.KeysOfSlotReadApart, Way.Follower)]
+    public async Task The_histories_show_a_planted_fault(PlantedFault fault, Way way)
     {
         Planted.InFlow.Value = fault;
-        Assert.NotNull(await FindFaultAsync(isAtFollower, commands: 20_000));
+        Assert.NotNull(await FindFaultAsync(way, commands: 20_000));
     }
 #endif
 
@@ -59,16 +62,28 @@ public sealed class OrderTests
         Assert.Equal(reply == "OK" ? "+OK" : "$-1", await client.ReadAsync());
     }
 
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    public async Task The_reads_and_writes_of_a_pipeline_share_one_entry(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal(["OK", "\"1\"", ":1", ":2", "nil"], await client.AskLinesAsync("SET a 1", "GET a", "HSET h f v", "DEL a h", "GET a"));
+        Assert.Equal(1, node.First.Writes);
+    }
+
     /// <summary>They share one sync.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Writes_do_not_wait_for_each_other(bool isAtFollower)
+    public async Task Writes_do_not_wait_for_each_other_below_level_3(bool isAtFollower)
     {
         using var leader = new MemoryShard();
         await using TestNode node = await TestNode.StartAsync();
         if (isAtFollower) LeaderCalls.Follow(node, leader);
         MemoryShard shard = isAtFollower ? leader : node.Shard;
+        shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         var disk = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         shard.WriteGate = disk.Task;
@@ -86,6 +101,7 @@ public sealed class OrderTests
     {
         using var leader = new MemoryShard();
         await using TestNode node = await TestNode.StartAsync();
+        leader.IsOld = true;
         LeaderCalls.Follow(node, leader);
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         int reads = 0;
@@ -109,17 +125,32 @@ public sealed class OrderTests
     [Fact]
     public async Task A_pipeline_waits_for_a_missing_leader_only_once()
     {
-        await using TestNode node = await TestNode.StartAsync();
-        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await using RedisNode node = await RedisNode.StartAsync(Way.TwoShards);
+        using RespClient client = await node.ConnectAsync();
         int triesOfSecond = 0;
-        node.Shard.RefusalOf = key =>
+        node.First.RefusalOf = key =>
         {
-            if (key == "second") triesOfSecond++;
+            if (key == "{b}second") triesOfSecond++;
             return Election;
         };
-        string[] replies = await client.AskLinesAsync("SET first 1", "GET a", "SET second 1", "GET a");
-        Assert.Equal(["-NOTAPPLIED CLUSTERDOWN an election is running", "nil", "-CLUSTERDOWN an election is running", "nil"], replies);
+        string[] replies = await client.AskLinesAsync("SET {b}first 1", "GET a", "SET {b}second 1", "GET a");
+        Assert.Equal(["-CLUSTERDOWN an election is running", "nil", "-CLUSTERDOWN an election is running", "nil"], replies);
         Assert.InRange(triesOfSecond, 1, 2);
+    }
+
+    /// <summary>"Did not get to it" would send an operator to the healthy node.</summary>
+    [Fact]
+    public async Task A_command_whose_time_ends_while_it_waits_for_a_leader_is_told_so()
+    {
+        await using TestNode node = await TestNode.StartAsync(
+            static settings => settings with { LeaderTimeout = TimeSpan.FromMinutes(1), RedisPatience = TimeSpan.FromSeconds(2) });
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        node.Shard.Refusal = Election;
+        string reply = "";
+        for (int tries = 0; tries < 5 && !reply.StartsWith("-CLUSTERDOWN", StringComparison.Ordinal); tries++) // a busy node may be late
+            reply = await client.AskAsync("GET", "a");
+
+        Assert.Equal("-CLUSTERDOWN an election is running", reply);
     }
 
     [Fact]
@@ -134,17 +165,19 @@ public sealed class OrderTests
     }
 
     [Theory]
-    [InlineData(2, 1)]
-    [InlineData(128, 1)]
-    [InlineData(300, 3)]
-    public async Task Keys_of_one_slot_are_removed_by_as_few_transactions_as_possible(int count, int writes)
+    [InlineData(300, false, 1)]
+    [InlineData(2, true, 1)]
+    [InlineData(128, true, 1)]
+    [InlineData(300, true, 3)]
+    public async Task Keys_of_one_slot_are_removed_by_as_few_transactions_as_possible(int count, bool isOld, int writes)
     {
         await using TestNode node = await TestNode.StartAsync();
+        node.Shard.IsOld = isOld;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string[] keys = [.. Enumerable.Range(0, count).Select(static i => $"{{t}}{i}")];
         node.Shard.Fill(keys.Skip(1));
         Assert.Equal($":{count - 1}", await client.AskAsync(["DEL", .. keys]));
-        Assert.Equal(writes, node.Shard.Writes);
+        Assert.Equal((writes, 0), (node.Shard.Writes, node.Shard.Reads));
         Assert.Equal(":0", await client.AskAsync(["EXISTS", .. keys]));
     }
 
@@ -162,41 +195,26 @@ public sealed class OrderTests
     }
 
     /// <summary>Without joined reads an answer ends after a mebibyte.</summary>
-    [Fact]
-    public async Task Large_values_of_one_slot_come_in_one_answer_or_not_at_all()
+    [Theory]
+    [InlineData(false, 1, "-ERR a reply has at most")]
+    [InlineData(true, 2, "-ERR the keys of a command are read together")] // the first call is refused
+    public async Task Large_values_of_one_slot_come_in_one_answer_or_not_at_all(bool isOld, int expectedCalls, string error)
     {
         const int Bytes = 1024 * 1024;
         using var leader = new MemoryShard();
         await using TestNode node = await TestNode.StartAsync();
+        leader.IsOld = isOld;
         LeaderCalls calls = LeaderCalls.Follow(node, leader);
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string value = new('x', Bytes);
         Assert.Equal("OK", await client.AskAsync("SET", "k", value));
-        Assert.Equal([":" + Bytes, $"[\"{value}\" \"{value}\"]"], await client.AskLinesAsync("STRLEN k", "MGET k k"));
-        Assert.Equal(3, calls.Count);
+        int before = calls.Count;
+        Assert.Equal($"[\"{value}\" \"{value}\"]", await client.AskLineAsync("MGET k k"));
+        Assert.Equal(expectedCalls, calls.Count - before);
         string[] tooMany = [.. Enumerable.Repeat("k", (ManyLimits.MaxJoinedBytes / Bytes) + 1)];
-        Assert.StartsWith("-ERR keys of one slot are read together", await client.AskAsync(["MGET", .. tooMany]), StringComparison.Ordinal);
+        Assert.StartsWith(error, await client.AskAsync(["MGET", .. tooMany]), StringComparison.Ordinal);
         Assert.Equal($":{tooMany.Length}", await client.AskAsync(["EXISTS", .. tooMany]));
         Assert.Equal(0, leader.HeldBytes);
-    }
-
-    /// <summary>The values of the first command fill the memory in the middle of the second.</summary>
-    [Fact]
-    public async Task A_command_that_finds_no_memory_for_all_its_values_reads_all_of_them_again()
-    {
-        const int Bytes = 1024 * 1024;
-        await using TestNode node = await TestNode.StartAsync();
-        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        Assert.Equal("OK", await client.AskAsync("SET", "{t}large", new string('x', Bytes)));
-        int readsOfFirst = 0;
-        node.Shard.GateOf = key =>
-        {
-            if (key == "{t}first") readsOfFirst++;
-            return null;
-        };
-        string[] replies = await client.AskLinesAsync([.. Enumerable.Repeat("STRLEN {t}large", 16), "MGET {t}first {t}large {t}last"]);
-        Assert.Equal(Bytes + "[nil \"\" nil]".Length, replies[^1].Length);
-        Assert.Equal(2, readsOfFirst);
     }
 
     [Theory]
@@ -206,6 +224,7 @@ public sealed class OrderTests
     {
         using var leader = new MemoryShard();
         await using TestNode node = await TestNode.StartAsync();
+        leader.IsOld = true;
         LeaderCalls.Follow(node, leader).RefusalOfJoinedReads = refusal;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string[] keys = [.. Enumerable.Range(0, 1_000).Select(static i => $"{{t}}{i}")];
@@ -214,16 +233,15 @@ public sealed class OrderTests
     }
 
     /// <summary>The connections are served in the flow of the test, so that they see a planted fault.</summary>
-    private static async Task<string?> FindFaultAsync(bool isAtFollower, int commands, Func<string, Refusal?>? refusalOf = null)
+    private static async Task<string?> FindFaultAsync(Way way, int commands, Func<string, Refusal?>? refusalOf = null)
     {
-        using var leader = new MemoryShard { IsSlow = true, RefusalOf = refusalOf };
-        await using TestNode node = await TestNode.StartAsync();
-        if (isAtFollower) LeaderCalls.Follow(node, leader);
-        else node.Host.Serve(leader);
-        using var server = new PipedServer(node);
+        await using RedisNode node = await RedisNode.StartAsync(way, isSlow: true);
+        node.First.RefusalOf = node.Second.RefusalOf = refusalOf;
+        using var server = new PipedServer(node.Node);
         var serving = new System.Collections.Concurrent.ConcurrentBag<Task>();
         string? fault;
-        using (var history = new RedisHistory(ConnectAsync)) fault = await history.FindFaultAsync(commands);
+        using (var history = new RedisHistory(ConnectAsync, way == Way.TwoShards ? RedisNode.ShardOf : null))
+            fault = await history.FindFaultAsync(commands);
         await Task.WhenAll(serving);
         return fault;
 

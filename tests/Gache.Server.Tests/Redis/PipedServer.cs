@@ -1,10 +1,9 @@
-using System.Buffers;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.IO.Pipelines;
 using System.Net;
 using System.Text;
-using Gache.Server.Redis;
+using Gache.Server.Resp;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 using Xunit;
@@ -16,14 +15,13 @@ internal sealed class PipedServer : IDisposable
 {
     private readonly Meter meter = new("Gache.Server.Tests");
 
-    public PipedServer(TestNode node) => Server = new RedisServer(node.Host.Settings, node.Host.Dispatcher, meter);
+    public PipedServer(TestNode node) => Server = new RedisServer(node.Host.Settings, node.Host.Parts, meter);
 
     public RedisServer Server { get; }
 
     /// <summary>Connects a client.</summary>
     /// <param name="unread">The number of bytes from which on the server waits for the client to read.</param>
-    /// <param name="memory">Where the replies are written; null for the usual memory.</param>
-    public PipedClient Connect(int unread = 64 * 1024, MemoryPool<byte>? memory = null) => new(Server, unread, memory);
+    public PipedClient Connect(int unread = 64 * 1024) => new(Server, unread);
 
     public void Dispose()
     {
@@ -41,9 +39,11 @@ internal sealed class PipedClient : IAsyncDisposable
     private readonly Link connection;
     private readonly Task serving;
 
-    public PipedClient(RedisServer server, int unread, MemoryPool<byte>? memory)
+    public PipedClient(RedisServer server, int unread)
     {
-        toClient = new Pipe(new PipeOptions(memory, writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: unread, resumeWriterThreshold: Math.Max(1, unread / 2), useSynchronizationContext: false));
+        toClient = new Pipe(new PipeOptions(
+            writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: unread, resumeWriterThreshold: Math.Max(1, unread / 2),
+            useSynchronizationContext: false));
         replies = toClient.Reader.AsStream();
         connection = new Link(new Transport(toNode.Reader, toClient.Writer));
         serving = server.ServeAsync(connection);
@@ -61,6 +61,16 @@ internal sealed class PipedClient : IAsyncDisposable
     /// <summary>Reads one reply that is no array. Returns its first line.</summary>
     public async Task<string> ReadAsync()
     {
+        string first = await ReadLineAsync();
+        if (first[0] != '$' || first == "$-1") return first;
+        byte[] value = new byte[int.Parse(first[1..], CultureInfo.InvariantCulture) + 2];
+        await replies.ReadExactlyAsync(value, TestContext.Current.CancellationToken);
+        return first;
+    }
+
+    /// <summary>Reads only the next line.</summary>
+    public async Task<string> ReadLineAsync()
+    {
         var line = new List<byte>();
         byte[] one = new byte[1];
         while (line is not [.., (byte)'\r', (byte)'\n'])
@@ -69,9 +79,7 @@ internal sealed class PipedClient : IAsyncDisposable
             line.Add(one[0]);
         }
 
-        string first = Encoding.UTF8.GetString([.. line[..^2]]);
-        if (first[0] == '$' && first != "$-1") await replies.ReadExactlyAsync(new byte[int.Parse(first[1..], CultureInfo.InvariantCulture) + 2], TestContext.Current.CancellationToken);
-        return first;
+        return Encoding.UTF8.GetString([.. line[..^2]]);
     }
 
     public async ValueTask DisposeAsync()

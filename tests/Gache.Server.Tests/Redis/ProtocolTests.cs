@@ -1,8 +1,7 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
+using Gache.Node.Steps;
 using Gache.Replication;
-using Gache.Server.Http.Many;
-using Gache.Server.Redis;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -55,41 +54,14 @@ public sealed class ProtocolTests
         Assert.True(await client.IsClosedAsync());
     }
 
-    /// <summary>A web page can send the method <c>PING</c>, but never a line that ends after it.</summary>
-    [Theory]
-    [InlineData("PING /key/a HTTP/1.1\r\nHost: localhost\r\n\r\n")]
-    [InlineData("PINGPONG\r\n")]
-    [InlineData("SET k v\r\n")]
-    [InlineData("INFO\r\n")]
-    public async Task Other_lines_are_HTTP(string bytes)
-    {
-        await using TestNode node = await TestNode.StartAsync();
-        using RawConnection connection = await node.ConnectAsync();
-        await connection.SendAsync(bytes);
-        Assert.InRange((await connection.ReadAsync()).Status, 400, 499);
-    }
-
-    /// <summary>A web page can send any method that is a token, and <c>*1</c> is one.</summary>
-    [Theory]
-    [InlineData("*1 / HTTP/1.1\r\nHost: localhost\r\n\r\n")]
-    [InlineData("*1\r\nSET k v\r\n")]
-    [InlineData("**\r\n")]
-    public async Task Bytes_that_are_not_exactly_the_protocol_get_no_answer(string bytes)
-    {
-        await using TestNode node = await TestNode.StartAsync();
-        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        await client.SendAsync(Encoding.Latin1.GetBytes(bytes));
-        Assert.True(await client.IsClosedAsync());
-    }
-
     [Fact]
     public async Task Bytes_that_are_not_a_command_end_the_connection_with_an_error()
     {
         await using TestNode node = await TestNode.StartAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        await client.SendAllAsync(RespClient.Encode("PING"), "SET k v\r\n"u8.ToArray());
+        await client.SendAllAsync(RespClient.Encode("PING"), "*1\r\nSET k v\r\n"u8.ToArray());
         Assert.Equal("PONG", await client.ReadAsync());
-        Assert.StartsWith("-ERR Protocol error", await client.ReadAsync(), StringComparison.Ordinal);
+        Assert.Equal("-ERR Protocol error: expected '$', got 'S'", await client.ReadAsync());
         Assert.True(await client.IsClosedAsync());
     }
 
@@ -150,7 +122,7 @@ public sealed class ProtocolTests
 
     [Theory]
     [InlineData("*1000000\r\n")]
-    [InlineData("*20002\r\n$3\r\nDEL\r\n")]
+    [InlineData("*262145\r\n$3\r\nDEL\r\n")]
     public async Task A_command_that_announces_too_many_words_is_refused_at_once(string beginning)
     {
         await using TestNode node = await TestNode.StartAsync();
@@ -182,6 +154,7 @@ public sealed class ProtocolTests
     public async Task A_partly_executed_command_gets_no_error_that_clients_repeat()
     {
         await using TestNode node = await TestNode.StartAsync();
+        node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskLineAsync("SET a 1"));
         node.Shard.RefusalOf = static key => key == "b" ? new Refusal(RefusalCode.NoQuorum, "the reason") : null;
@@ -191,13 +164,13 @@ public sealed class ProtocolTests
 
     /// <summary>A leader that was just elected may refuse one command of a pipeline and take the next.</summary>
     [Theory]
-    [InlineData("MSET k 1", "SET k 2")]
-    [InlineData("MSET {k}a 0 k 1", "MSET k 2")]
-    [InlineData("SET k 1", "MSET k 2")]
+    [InlineData("DEL {k}a k", "SET k 2")]
+    [InlineData("SET k 1", "SET k 2")]
     [InlineData("SET other 1", "SET k 2")]
     public async Task A_refused_command_is_not_sent_again_after_a_later_one_of_its_shard(string refused, string later)
     {
         await using TestNode node = await TestNode.StartAsync();
+        node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         int writes = 0;
         node.Shard.RefusalOf = _ => writes++ == 0 ? new Refusal(RefusalCode.NotLeader, "an election is running") : null;
@@ -207,7 +180,20 @@ public sealed class ProtocolTests
         Assert.Equal("\"2\"", await client.AskLineAsync("GET k"));
     }
 
-    /// <summary>The commands of a transaction may be computed several times, and write their replies apart.</summary>
+    [Theory]
+    [InlineData("MSET k 1", "SET k 2")]
+    [InlineData("SET k 1", "MSET k 2")]
+    public async Task A_refused_request_is_sent_again_as_a_whole(string first, string later)
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        int requests = 0;
+        node.Shard.RefusalOf = _ => requests++ == 0 ? new Refusal(RefusalCode.NotLeader, "an election is running") : null;
+        Assert.Equal(["OK", "OK", "\"2\""], await client.AskLinesAsync(first, later, "GET k"));
+        Assert.Equal(2, requests);
+    }
+
+    /// <summary>The leader writes all replies of a transaction in one version of the protocol, and under one login.</summary>
     [Theory]
     [InlineData("HELLO 3")]
     [InlineData("AUTH default x")]
@@ -254,13 +240,25 @@ public sealed class ProtocolTests
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.GateOf = key => key == "slow" ? gate.Task : null;
-        await client.SendAllAsync(RespClient.Encode("INCR", "n"), RespClient.Encode("APPEND", "slow", "x"), RespClient.Encode("INCR", "n"), RespClient.Encode("GET", "slow"));
+        await client.SendAllAsync(RespClient.Encode("INCR", "n"), RespClient.Encode("PING"), RespClient.Encode("GET", "slow"));
         client.Patience = TimeSpan.FromSeconds(10);
         Assert.Equal(":1", await client.ReadAsync());
+        Assert.Equal("PONG", await client.ReadAsync());
         gate.SetResult();
-        Assert.Equal(":1", await client.ReadAsync());
-        Assert.Equal(":2", await client.ReadAsync());
-        Assert.Equal("\"x\"", await client.ReadAsync());
+        Assert.Equal("nil", await client.ReadAsync());
+    }
+
+    [Theory]
+    [InlineData("GEOADD places 1 2 home", "no geographic index")]
+    [InlineData("JSON.GET k", "no modules")]
+    [InlineData("CLIENT TRACKING ON", "no client tracking")]
+    [InlineData("CONFIG SET maxmemory-policy allkeys-lru", "never evicts")]
+    [InlineData("REPLICAOF NO ONE", "nodes find each other")]
+    public async Task What_is_not_built_is_refused_in_words(string line, string reason)
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Matches($"^-ERR .*{reason}", await client.AskLineAsync(line));
     }
 
     [Fact]
@@ -268,14 +266,12 @@ public sealed class ProtocolTests
     {
         await using TestNode node = await TestNode.StartAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        Assert.StartsWith("-ERR unknown command 'EVAL': gache runs no scripts: use WATCH and MULTI", await client.AskLineAsync("EVAL x 0"), StringComparison.Ordinal);
-        Assert.StartsWith("-ERR unknown command 'subscribe'", await client.AskLineAsync("subscribe c"), StringComparison.Ordinal);
-        Assert.StartsWith("-ERR refused: delete by prefix", await client.AskAsync("FLUSHALL"), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR unknown command 'fcall': gache has no", await client.AskLineAsync("fcall f 0"), StringComparison.Ordinal);
         Assert.Equal("-ERR wrong number of arguments for 'get' command", await client.AskAsync("GET"));
-        Assert.StartsWith("-ERR unknown subcommand 'HELP': COMMAND has [COUNT | INFO name", await client.AskLineAsync("COMMAND HELP"), StringComparison.Ordinal);
-        Assert.Equal("-ERR unknown subcommand 'KILL': CLIENT has SETNAME | GETNAME | SETINFO | ID | INFO | LIST [TYPE type] [ID id…]", await client.AskLineAsync("CLIENT KILL x"));
-        string hint = await client.AskLineAsync("HKEYS h");
-        Assert.All(CommandTable.All.Where(command => command.Group == CommandGroup.Hashes), command => Assert.Contains(command.Name, hint, StringComparison.Ordinal));
+        Assert.StartsWith(
+            "-ERR unknown subcommand 'X': COMMAND has COUNT | INFO [name",
+            await client.AskLineAsync("COMMAND X"), StringComparison.Ordinal);
+        Assert.Equal("-ERR unknown subcommand 'X': SLOWLOG has GET [count] | LEN | RESET", await client.AskLineAsync("SLOWLOG X"));
     }
 
     [Fact]

@@ -3,10 +3,10 @@ using System.Diagnostics.Metrics;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using Gache.EndToEnd.Harness;
+using Gache.Node.Clients;
+using Gache.Node.Steps;
 using Gache.Replication;
-using Gache.Server.Http;
-using Gache.Server.Http.Many;
-using Gache.Server.Redis;
+using Gache.Server.Resp;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 
@@ -115,6 +115,7 @@ public sealed class RedisBoundsTests
     public async Task A_command_on_many_keys_leaves_memory_for_others(string command, string reply)
     {
         await using TestNode node = await TestNode.StartAsync();
+        node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.Gate = gate.Task;
@@ -261,6 +262,7 @@ public sealed class RedisBoundsTests
     [InlineData("HGET h f")]
     [InlineData("HMGET h f")]
     [InlineData("GETRANGE k{h} 0 -1")]
+    [InlineData("GETEX k{h} PERSIST")] // its reply cannot be refused after it has run
     public async Task Large_replies_share_a_budget(string line)
     {
         const int HashBytes = 7 * 1024 * 1024;
@@ -302,6 +304,34 @@ public sealed class RedisBoundsTests
         }
     }
 
+    [Theory]
+    [InlineData(Way.Leader, "GETEX k PERSIST")]
+    [InlineData(Way.Follower, "GET k")]
+    [InlineData(Way.Follower, "GETEX k PERSIST")]
+    [InlineData(Way.Leader, "MULTI", "GET k", "EXEC")]
+    [InlineData(Way.Follower, "MULTI", "GET k", "EXEC")]
+    public async Task Clients_that_read_nothing_exceed_the_budget_of_replies_by_one_at_most(Way way, params string[] lines)
+    {
+        await using RedisNode node = await RedisNode.StartAsync(way);
+        await node.First.WriteAsync(TestNode.Free, Store.Commands.Command.EncodeSet("k"u8, new byte[Half]));
+        using var server = new PipedServer(node.Node);
+        Primitives.ByteBudget answers = server.Server.Answers;
+        answers.Take(answers.LimitBytes - (3 * Half));
+        List<PipedClient> clients = [];
+        string reply = "";
+        while (clients.Count < 8 && !reply.StartsWith('-'))
+        {
+            clients.Add(server.Connect());
+            await clients[^1].SendAsync(lines.SelectMany(static line => RespClient.Encode(line.Split(' '))).ToArray());
+            foreach (string _ in lines) reply = await clients[^1].ReadLineAsync();
+        }
+
+        long takenBytes = answers.Taken;
+        foreach (PipedClient client in clients) await client.DisposeAsync();
+        Assert.StartsWith("-TRYAGAIN", reply, StringComparison.Ordinal);
+        Assert.InRange(takenBytes, answers.LimitBytes - (2 * Half), answers.LimitBytes + Half);
+    }
+
     /// <summary>The values of the other commands fill the memory before the election ends.</summary>
     [Theory]
     [InlineData(25, "OK")]
@@ -310,6 +340,7 @@ public sealed class RedisBoundsTests
     {
         int tries = 0;
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
         node.Shard.RefusalOf = _ => Interlocked.Increment(ref tries) <= refusals ? new Refusal(RefusalCode.NotLeader, "an election is running") : null;
@@ -324,6 +355,7 @@ public sealed class RedisBoundsTests
     {
         var tries = new ConcurrentQueue<string>();
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
         node.Shard.RefusalOf = key =>
@@ -369,17 +401,20 @@ public sealed class RedisBoundsTests
         }
     }
 
-    [Fact]
-    public async Task A_transaction_stops_reading_when_its_values_are_too_large()
+    [Theory]
+    [InlineData(10, "-ERR before ./gache cluster upgrade a transaction has at most 128 keys and 4194304 bytes")]
+    [InlineData(30, "-ERR the keys of a command are read together")]
+    public async Task A_transaction_stops_reading_when_its_values_are_too_large(int count, string error)
     {
         await using TestNode node = await TestNode.StartAsync();
+        node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        string[] keys = [.. Enumerable.Range(0, 128).Select(i => $"{{t}}{i}")];
+        string[] keys = [.. Enumerable.Range(0, count).Select(i => $"{{t}}{i}")];
         foreach (string key in keys) Assert.Equal("OK", await client.AskAsync("SET", key, Large));
         Assert.Equal("OK", await client.AskAsync("MULTI"));
         foreach (string key in keys) Assert.Equal("QUEUED", await client.AskAsync("GET", key));
-        Assert.Equal("-ERR the keys of a transaction have at most 4194304 bytes", Short(await client.AskAsync("EXEC")));
-        Assert.InRange(node.Shard.Reads, 1, 10 * ManyLimits.ReadsAtOnce); // each round reads that many and copies 1 MiB
+        Assert.StartsWith(error, Short(await client.AskAsync("EXEC")), StringComparison.Ordinal);
+        Assert.Equal(count, node.Shard.Reads);
     }
 
     /// <summary>Each client may make the node copy 4 MiB, although its reply is short.</summary>
@@ -387,6 +422,7 @@ public sealed class RedisBoundsTests
     public async Task Values_that_transactions_have_read_share_a_budget()
     {
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        node.Shard.IsOld = true;
         using RespClient first = await RespClient.OpenAsync(node.EndPoint);
         string[] keys = [.. Enumerable.Range(0, 7).Select(i => $"{{t}}{i}")];
         foreach (string key in keys) Assert.Equal("OK", await first.AskAsync("SET", key, Large));
@@ -418,6 +454,7 @@ public sealed class RedisBoundsTests
         const int Keys = 24;
         const int Bytes = 2 * 1024 * 1024;
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1), MaxValueBytes = Bytes });
+        node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string[] keys = [.. Enumerable.Range(0, Keys).Select(i => $"{{t}}{i}")];
         string value = new('x', Bytes);
@@ -444,7 +481,8 @@ public sealed class RedisBoundsTests
     {
         await using TestNode node = await TestNode.StartAsync();
         using var meter = new Meter("Gache.Server.Tests");
-        using var server = new RedisServer(new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3" }, node.Host.Dispatcher, meter);
+        using var server = new RedisServer(
+            new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3" }, node.Host.Parts, meter);
         (Pipe toNode, Pipe toClient) = (new Pipe(), new Pipe(new PipeOptions(pauseWriterThreshold: 2, resumeWriterThreshold: 1)));
 
         // The context is not disposed: its Abort cancels on the thread pool, and would then end the process.

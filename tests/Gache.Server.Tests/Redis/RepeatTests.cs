@@ -26,6 +26,31 @@ public sealed class RepeatTests
         Assert.Equal(first.StartsWith("-TRYAGAIN", StringComparison.Ordinal), node.Shard.Writes == 0);
     }
 
+    [Fact]
+    public async Task The_first_reply_tells_to_repeat_if_the_leader_refuses_the_whole_request()
+    {
+        await using TestNode node = await StartAsync();
+        node.Shard.IsOld = false;
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal(["-TRYAGAIN full", "-TRYAGAIN full"], await client.AskLinesAsync("GET bad", "INCR n"));
+        Assert.Equal(0, node.Shard.Writes);
+    }
+
+    [Fact]
+    public async Task The_first_reply_does_not_tell_to_repeat_if_the_leader_refuses_only_its_command()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using var server = new PipedServer(node);
+        await using PipedClient client = server.Connect();
+        await client.SendAsync(RespClient.Encode("SET", "k", new string('x', 100_000)));
+        Assert.Equal("+OK", await client.ReadAsync());
+        server.Server.Answers.Take(server.Server.Answers.LimitBytes);
+        await client.SendAsync((byte[])[.. RespClient.Encode("GETDEL", "k"), .. RespClient.Encode("INCR", "n")]);
+        Assert.StartsWith("-NOTAPPLIED TRYAGAIN", await client.ReadAsync(), StringComparison.Ordinal);
+        Assert.Equal(":1", await client.ReadAsync());
+        Assert.NotNull(node.Shard.Stored("k"u8));
+    }
+
     /// <summary>Clients of a cluster repeat these one by one.</summary>
     [Fact]
     public async Task Later_replies_tell_to_repeat()
@@ -100,6 +125,7 @@ public sealed class RepeatTests
     private static async Task<TestNode> StartAsync()
     {
         TestNode node = await TestNode.StartAsync();
+        node.Shard.IsOld = true; // such a shard takes or refuses each command by itself
         node.Shard.RefusalOf = node.Shard.ReadRefusalOf = static key => key == "bad" ? Full : null;
         return node;
     }

@@ -1,6 +1,7 @@
 using System.Text;
+using Gache.Commands;
 using Gache.EndToEnd.Harness;
-using Gache.Server.Redis;
+using Gache.Server.Resp;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -33,20 +34,66 @@ public sealed class RespReaderTests
     }
 
     [Theory]
-    [InlineData("*1 / HTTP/1.1\r\n")]
-    [InlineData("*0\r\n")]
-    [InlineData("*-1\r\n")]
-    [InlineData("*x\r\n")]
-    [InlineData("*1\n")]
-    [InlineData("*99999999999999999999\r\n")]
-    [InlineData("*1\r\nGET\r\n")]
-    [InlineData("*1\r\n$-1\r\n")]
-    [InlineData("*1\r\n$536870913\r\n")]
-    [InlineData("*1\r\n$3\r\nGETxx")]
-    [InlineData("SET k v\r\n")]
-    [InlineData("\r\n")]
-    [InlineData("PING xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx")]
-    public void Other_bytes_are_not_a_command(string bytes) => Assert.Equal(RespFound.Malformed, new RespReader(1_000, 10).Next(Encoding.Latin1.GetBytes(bytes), out _));
+    [InlineData("*1 / HTTP/1.1\r\n", "invalid multibulk length")]
+    [InlineData("*0 / HTTP/1.1\r\n", "invalid multibulk length")]
+    [InlineData("*x\r\n", "invalid multibulk length")]
+    [InlineData("*-\r\n", "invalid multibulk length")]
+    [InlineData("*1\n", "invalid multibulk length")]
+    [InlineData("*3000000000\r\n", "invalid multibulk length")]
+    [InlineData("*99999999999999999999\r\n", "invalid multibulk length")]
+    [InlineData("*1\r\nGET\r\n", "expected '$', got 'G'")]
+    [InlineData("*1\r\n$-1\r\n", "invalid bulk length")]
+    [InlineData("*1\r\n$536870913\r\n", "invalid bulk length")]
+    [InlineData("*1\r\n$3\r\nGETxx", "expected a line end after a bulk string")]
+    [InlineData("SET k \"v\r\n", "unbalanced quotes in request")]
+    [InlineData("SET k 'v'w\r\n", "unbalanced quotes in request")]
+    [InlineData("SET k \"v\\\"\n", "unbalanced quotes in request")]
+    [InlineData("SET k \"v\\\n", "unbalanced quotes in request")]
+    [InlineData("SET k \0", "a zero byte in an inline request")]
+    [InlineData("\u0016\u0003\u0001\n", "the name of an inline command must be ASCII text")]
+    [InlineData("host: localhost\r\n", "HTTP must begin with the connection")]
+    [InlineData("POST / HTTP/1.1\r\n", "HTTP must begin with the connection")]
+    public void Other_bytes_are_not_a_command(string bytes, string why)
+    {
+        var reader = new RespReader(1_000, 10);
+        Assert.Equal(0, reader.CountIgnored(Encoding.Latin1.GetBytes(bytes)));
+        Assert.Equal(RespFound.Malformed, reader.Next(Encoding.Latin1.GetBytes(bytes), out _));
+        Assert.Equal($"ERR Protocol error: {why}", reader.Error);
+    }
+
+    [Theory]
+    [InlineData("SET k v\n", "SET|k|v")]
+    [InlineData("\u00ef\u00bb\u00bf \tset\tk   v \r\n", "set|k|v")]
+    [InlineData("\r\n*0\r\n*-10\r\n \n\u00ef\u00bb\u00bf*1\r\n$4\r\nPING\r\n", "PING")]
+    [InlineData("SET \"a b\" '' \"\"\r\n", "SET|a b||")]
+    [InlineData("ECHO \"\\x41\\xff\\xg1\\n\\r\\t\\b\\a\\\\\\\"\\q'\"\n", "ECHO|A\u00ffxg1\n\r\t\b\a\\\"q'")]
+    [InlineData("ECHO 'it\\'s \\n \"' a\\n\n", "ECHO|it's \\n \"|a\\n")]
+    [InlineData("ECHO a\"b c\" \u00e4\n", "ECHO|ab c|\u00e4")]
+    public void A_plain_line_is_split_as_Redis_does_it_in_whatever_pieces_it_arrives(string line, string words)
+    {
+        byte[] bytes = Encoding.Latin1.GetBytes(line + line);
+        for (int step = 1; step <= bytes.Length; step++)
+        {
+            var reader = new RespReader(1_000, 10);
+            var found = new List<RespArgs>();
+            for (int at = 0, end = 0; end < bytes.Length;)
+            {
+                end = Math.Min(end + step, bytes.Length);
+                while (true)
+                {
+                    at += reader.CountIgnored(bytes.AsSpan(at..end));
+                    if (reader.Next(bytes.AsMemory(at..end), out RespArgs args) != RespFound.Command) break;
+                    found.Add(args);
+                    at += args.Length;
+                }
+            }
+
+            Assert.Equal([words, words], found.Select(Joined));
+        }
+
+        static string Joined(RespArgs args) =>
+            string.Join('|', Enumerable.Range(0, args.Count).Select(i => Encoding.Latin1.GetString(args.Span(i))));
+    }
 
     /// <summary>The connection must know whether it refuses a WATCH.</summary>
     [Fact]
@@ -58,6 +105,8 @@ public sealed class RespReaderTests
         Assert.True(RespReader.IsWatch(beginning));
         Assert.True(RespReader.IsWatch(beginning.AsSpan(0, 10))); // it may be one
         Assert.False(RespReader.IsWatch("*1000000\r\n$4"u8));
+        Assert.True(RespReader.IsWatch("watch a b"u8));
+        Assert.False(RespReader.IsWatch("SET a b"u8));
     }
 
     [Theory]

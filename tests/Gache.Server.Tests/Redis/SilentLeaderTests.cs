@@ -1,6 +1,5 @@
 using Gache.EndToEnd.Harness;
-using Gache.Server.Http.Bodies;
-using Gache.Server.Http.Many;
+using Gache.Node.Clients;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -10,7 +9,7 @@ public sealed class SilentLeaderTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    /// <summary>The two commands have more keys than one call. So the first one has its reply when the leader falls silent.</summary>
+    /// <summary>The first reply fills the leader's answer. So the second command needs another call.</summary>
     [Fact]
     public async Task A_read_is_refused_when_the_call_ends_and_not_tried_again()
     {
@@ -20,13 +19,12 @@ public sealed class SilentLeaderTests
             using var leader = new MemoryShard();
             await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = Patience });
             LeaderCalls calls = LeaderCalls.Follow(node, leader, answered: 1);
+            await leader.WriteAsync(TestNode.Free, Store.Commands.Command.EncodeSet("a"u8, new byte[1024 * 1024]));
             using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-            await client.SendAllAsync([RespClient.Encode("GET", "a"),
-                RespClient.Encode(["MGET", "c", .. Enumerable.Repeat("b", ManyLimits.LinesAtOnce)])]);
-            string first = await client.ReadAsync();
-            if (first != "nil" && tries < MostTries) continue; // on a busy machine the client's patience may end first
-            Assert.Equal("nil", first);
-            Assert.StartsWith("-TRYAGAIN", await client.ReadAsync(), StringComparison.Ordinal);
+            string[] replies = await client.AskLinesAsync("GET a", "MGET b c");
+            if (replies[0][0] == '-' && tries < MostTries) continue; // on a busy machine the client's patience may end first
+            Assert.Equal('"', replies[0][0]);
+            Assert.Matches("^-(CLUSTERDOWN could not ask leader|TRYAGAIN the node did not answer in time)", replies[1]);
             Assert.Equal(2, calls.Count);
             return;
         }
@@ -49,12 +47,14 @@ public sealed class SilentLeaderTests
         Assert.InRange(calls.Longest, TimeSpan.Zero, Patience);
     }
 
-    /// <summary>The leader sends about a mebibyte in each answer.</summary>
-    [Fact]
-    public async Task A_command_whose_values_find_no_memory_stops_reading()
+    /// <summary>A leader of an earlier version refuses the first call, and sends about a mebibyte in each answer.</summary>
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 2)]
+    public async Task A_command_whose_values_find_no_memory_stops_reading(bool isOld, int expectedCalls)
     {
         const int Values = 10;
-        using var leader = new MemoryShard();
+        using var leader = new MemoryShard { IsOld = isOld };
         await using TestNode node = await TestNode.StartAsync();
         LeaderCalls calls = LeaderCalls.Follow(node, leader, answered: int.MaxValue);
         using var server = new PipedServer(node);
@@ -66,6 +66,6 @@ public sealed class SilentLeaderTests
         int before = calls.Count;
         await client.SendAsync(RespClient.Encode(["MGET", .. Enumerable.Repeat("k", Values), "of another slot"]));
         Assert.StartsWith("-TRYAGAIN", await client.ReadAsync(), StringComparison.Ordinal);
-        Assert.Equal(before + 1, calls.Count);
+        Assert.Equal(before + expectedCalls, calls.Count);
     }
 }

@@ -1,5 +1,5 @@
 using Gache.EndToEnd.Harness;
-using Gache.Server.Access;
+using Gache.Node.Access;
 using Gache.Server.Tests.Access;
 using Xunit;
 
@@ -55,6 +55,7 @@ public sealed class SlowReaderRightsTests
 
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.GateOf = key => key is "a" or "" ? gate.Task : null;
+        node.Shard.WriteGate = gate.Task;
         await client.SendAsync((byte[])[.. RespClient.Encode("PING"), .. RespClient.Encode(line.Split(' '))]);
         // Sends the first reply. The server may continue on another thread, so the second command may not have begun.
         for (int looks = 0; looks < 1_000 && !client.Connection.Look(0, 0); looks++) await Task.Delay(1, TestContext.Current.CancellationToken);

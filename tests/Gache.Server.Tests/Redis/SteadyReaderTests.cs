@@ -1,5 +1,5 @@
 using Gache.EndToEnd.Harness;
-using Gache.Server.Http.Bodies;
+using Gache.Node.Clients;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -68,6 +68,8 @@ public sealed class SteadyReaderTests
         Assert.Equal("+OK", await client.ReadAsync());
         server.Server.Answers.Take(BodyLimits.MaxBytesOfAll);
         await client.SendAsync(Enumerable.Repeat(RespClient.Encode("GET", "small"), Gets).SelectMany(static one => one).ToArray());
+        for (int i = 0; i < Gets; i++) Assert.Equal("$1500", await client.ReadAsync());
+        await client.SendAsync(Enumerable.Repeat(RespClient.Encode("GETEX", "small"), Gets).SelectMany(static one => one).ToArray());
         for (int i = 0; i < Gets; i++) Assert.Equal("$1500", await client.ReadAsync());
         await client.SendAsync(RespClient.Encode(["MGET", .. Enumerable.Repeat("small", Gets)]));
         Assert.StartsWith("-TRYAGAIN", await client.ReadAsync(), StringComparison.Ordinal);

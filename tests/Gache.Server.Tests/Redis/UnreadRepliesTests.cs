@@ -1,5 +1,5 @@
 using Gache.EndToEnd.Harness;
-using Gache.Server.Redis;
+using Gache.Server.Resp;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;

@@ -13,7 +13,7 @@ public sealed class ComparingTests
         await using TestNode node = await TestNode.StartAsync(settings => settings with { IsJoinable = true });
         node.Shard.LooksAtKeys = true;
         var nodes = new TwoNodes();
-        node.Host.Dispatcher.Router.Attach(nodes.Member, null!, () => node.Shard.Status);
+        node.Host.Parts.Router.Attach(nodes.Member, null, () => node.Shard.Status);
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Contains("comparing its slots", await client.AskAsync("KEYS", "*"), StringComparison.Ordinal);
 

@@ -1,11 +1,12 @@
 using System.IO.Pipelines;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
+using Gache.Node.Clients;
+using Gache.Node.Routing;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Server.Http;
-using Gache.Server.Http.Bodies;
-using Gache.Server.Http.Many;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
 using Microsoft.AspNetCore.Http;
@@ -117,7 +118,7 @@ public sealed class ForwardBoundsTests
     [Fact]
     public async Task The_forwarding_node_reserves_memory_for_a_body_before_it_allocates_it()
     {
-        var asker = new ForwardClient(new Calls(_ => Answer(201, [])), new ApiSettings { AdvertisedApi = "me:8001", MaxValueBytes = LargeBytes }, new SlowClients(clock));
+        ForwardClient asker = AskerOf(new Calls(_ => Answer(201, [])), LargeBytes);
         var slow = new List<(Task Asked, HttpContext Context, Pipe Body)>();
         for (int n = 0; n < LargeOnesThatFit; n++) slow.Add(Begin());
         Assert.All(slow, one => Assert.False(one.Asked.IsCompleted));
@@ -142,7 +143,7 @@ public sealed class ForwardBoundsTests
     public async Task Answers_for_slow_clients_are_limited_and_sent_in_slices()
     {
         byte[] value = new byte[LargeBytes];
-        var asker = new ForwardClient(new Calls(_ => Answer(200, value)), new ApiSettings { AdvertisedApi = "me:8001" }, new SlowClients(clock));
+        ForwardClient asker = AskerOf(new Calls(_ => Answer(200, value)));
         var slow = new List<(Task Asked, SlowReader Reader)>();
         for (int n = 0; n < LargeOnesThatFit; n++)
         {
@@ -170,7 +171,7 @@ public sealed class ForwardBoundsTests
     public async Task If_a_forwarded_read_needs_memory_the_slowest_client_is_cut_off()
     {
         byte[] value = new byte[LargeBytes];
-        var asker = new ForwardClient(new Calls(_ => Answer(200, value)), new ApiSettings { AdvertisedApi = "me:8001" }, new SlowClients(clock));
+        ForwardClient asker = AskerOf(new Calls(_ => Answer(200, value)));
         var slow = new List<(Task Asked, SlowReader Reader)>();
         for (int n = 0; n < LargeOnesThatFit; n++)
         {
@@ -204,7 +205,7 @@ public sealed class ForwardBoundsTests
     {
         int passedOn = 0;
         var owner = new List<Action<CallResult>>();
-        var asker = new ForwardClient(new LateCalls(done => (passedOn, owner) = (passedOn + 1, [.. owner, done])), new ApiSettings { AdvertisedApi = "me:8001" }, new SlowClients(clock));
+        ForwardClient asker = AskerOf(new LateCalls(done => (passedOn, owner) = (passedOn + 1, [.. owner, done])));
         var asked = new List<(Task Asked, PassedTxn Txn, SlowReader Reader, HttpContext Context)>();
         for (int n = 0; n < ManyLimits.MaxAnswerBytes / BodyLimits.AnswerShareBytes; n++) asked.Add(Begin(reads: true));
         Assert.Equal(asked.Count, passedOn);
@@ -262,7 +263,7 @@ public sealed class ForwardBoundsTests
     public async Task A_forwarded_transaction_that_reads_counts_towards_the_limit_too()
     {
         await using TestNode node = await TestNode.StartAsync(settings => settings with { ReadingTransactions = 1 });
-        node.Host.Dispatcher.Router.Attach(new TwoNodes().Member, null!, () => node.Shard.Status); // it knows no owner of any slot, and waits a second for one
+        node.Host.Parts.Router.Attach(new TwoNodes().Member, null!, () => node.Shard.Status); // it waits a second for an owner
         const string Read = """{"then":[{"op":"get","key":"{t}a"}]}""";
         int[] statuses = [];
         for (int tries = 0; tries < 5 && !statuses.Contains(429); tries++) // in case one of them ends before the other arrives
@@ -283,25 +284,22 @@ public sealed class ForwardBoundsTests
         nodes.Until("they have met", () => nodes.Router.View.FindAt("member:8001") is not null);
         await using TestNode node = await TestNode.StartAsync(settings => settings with { Routing = RoutingMode.Proxy, ReadingTransactions = 1 });
         ReadOnlyMemory<byte> passed = default;
-        var asker = new ForwardClient(
-            new Calls(body =>
-            {
-                passed = body;
-                return Answer(200, "as the owner says"u8.ToArray());
-            }),
-            node.Host.Settings,
-            node.Host.Dispatcher.Router.Clients);
+        var asker = new Calls(body =>
+        {
+            passed = body;
+            return Answer(200, "as the owner says"u8.ToArray());
+        });
         const string Read = """{"then":[{"op":"get","key":"{t}a"}]}""";
         for (int n = 0; n < 3; n++)
         {
             // The leader changes while it has the transaction.
             var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            node.Host.Dispatcher.Router.Attach(null, null!, () => node.Shard.Status);
+            node.Host.Parts.Router.Attach(null, null!, () => node.Shard.Status);
             (node.Shard.Gate, node.Shard.Refusal) = (gate.Task, new Refusal(RefusalCode.NotLeader, "another leads", "member:8001"));
             int before = node.Shard.Waiting;
             Task<RawAnswer> asked = node.AskAsync("POST", "/txn", body: Read);
             await UntilAsync(() => node.Shard.Waiting > before);
-            node.Host.Dispatcher.Router.Attach(nodes.Router, asker, () => node.Shard.Status);
+            node.Host.Parts.Router.Attach(nodes.Router, asker, () => node.Shard.Status);
             gate.SetResult();
             RawAnswer answer = await asked;
             Assert.Equal((200, "as the owner says"), (answer.Status, answer.Text));
@@ -320,7 +318,7 @@ public sealed class ForwardBoundsTests
     [InlineData("PUT", CallOutcome.Refused, false, 503)]
     public async Task A_request_that_hit_a_limit_is_429_and_one_that_may_have_arrived_is_504(string method, CallOutcome outcome, bool isOverBound, int status)
     {
-        var asker = new ForwardClient(new Calls(_ => new CallResult(outcome, default, "in words", isOverBound)), new ApiSettings { AdvertisedApi = "me:8001" }, new SlowClients(clock));
+        ForwardClient asker = AskerOf(new Calls(_ => new CallResult(outcome, default, "in words", isOverBound)));
         HttpContext context = Context(method, new MemoryStream());
         await asker.SendAsync(context, TestNode.Free, Owner, ReadOnlyMemory<byte>.Empty);
         Assert.Equal(status, context.Response.StatusCode);
@@ -330,7 +328,7 @@ public sealed class ForwardBoundsTests
     public async Task A_waiting_request_is_forwarded_with_its_remaining_wait_and_ends_when_its_client_disconnects()
     {
         var calls = new WaitingCalls();
-        var asker = new ForwardClient(calls, new ApiSettings { AdvertisedApi = "me:8001" }, new SlowClients(clock));
+        ForwardClient asker = AskerOf(calls);
         HttpContext context = Context("GET", new MemoryStream());
         var gone = new CancellationTokenSource();
         context.RequestAborted = gone.Token;
@@ -354,10 +352,13 @@ public sealed class ForwardBoundsTests
         await asked.WaitAsync(Patience, TestContext.Current.CancellationToken);
     }
 
+    private ForwardClient AskerOf(ICalls calls, int maxValueBytes = 1024 * 1024) =>
+        new(TestNode.RouterOf(calls), new ApiSettings { AdvertisedApi = "me:8001", MaxValueBytes = maxValueBytes }, new SlowClients(clock));
+
     private static CallResult Answer(int status, byte[] body)
     {
         var writer = new ByteWriter();
-        int lengthAt = ForwardedAnswer.WriteHead(writer, status, new HeaderDictionary());
+        int lengthAt = ForwardedAnswer.WriteHead(writer, status, []);
         writer.PatchUInt32(lengthAt, (uint)body.Length);
         writer.WriteBytes(body);
         return new CallResult(CallOutcome.Answered, writer.WrittenMemory, "");

@@ -26,7 +26,7 @@ public sealed class RoutingNodeTests
         var nodes = new TwoNodes();
         nodes.Until("they have met", () => Reasons(nodes).Count == 0);
         await using TestNode node = await TestNode.StartAsync();
-        node.Host.Dispatcher.Router.Attach(nodes.Router, null!, () => node.Shard.Status);
+        node.Host.Parts.Router.Attach(nodes.Router, null!, () => node.Shard.Status);
         RawAnswer answer = await node.AskAsync("GET", "/key/a");
         AssertProblem.Is(answer, 503, "slots-unassigned", isRetryable: true);
         Assert.Contains("have been gone for long", answer.Text, StringComparison.Ordinal);
@@ -38,7 +38,7 @@ public sealed class RoutingNodeTests
         var nodes = new TwoNodes { IsCutOff = true };
         nodes.Until("it no longer waits for other nodes", () => nodes.Router.RouteOf(0).Kind == RouteKind.Unassigned);
         await using TestNode node = await TestNode.StartAsync();
-        node.Host.Dispatcher.Router.Attach(nodes.Router, null!, () => node.Shard.Status);
+        node.Host.Parts.Router.Attach(nodes.Router, null!, () => node.Shard.Status);
         foreach (string path in (string[])["/key/a", "/keys?prefix=a"])
         {
             RawAnswer answer = await node.AskAsync("GET", path);

@@ -90,7 +90,7 @@ internal sealed class TwoNodes
         }
     }
 
-    private sealed class Nothing : ICallHandler
+    internal sealed class Nothing : ICallHandler
     {
         public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
         {
@@ -98,7 +98,7 @@ internal sealed class TwoNodes
         }
     }
 
-    private sealed class NoPeers : IPeerStore
+    internal sealed class NoPeers : IPeerStore
     {
         public ulong ReadGeneration() => 0;
 

@@ -1,13 +1,13 @@
 using System.Globalization;
 using Gache.Cluster.Calls;
+using Gache.Node.Access;
+using Gache.Node.Life;
+using Gache.Node.Routing;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
-using Gache.Server.Access;
 using Gache.Server.Http;
-using Gache.Server.Http.Routing;
 using Gache.Simulation.Nodes;
 using Gache.Simulation.Workload;
 using Gache.Store;
@@ -30,12 +30,12 @@ internal sealed class RightsNode : ICallHandler
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
     private readonly World world;
-    private readonly NodeRun run;
+    private readonly SimulatedNode run;
     private readonly TimeProvider time;
     private readonly ICalls calls;
 
     /// <summary>Creates the keeper of a process. It does not ask before <see cref="Start"/>.</summary>
-    public RightsNode(World world, NodeRun run, TimeProvider time, ICalls calls, AccessOptions options)
+    public RightsNode(World world, SimulatedNode run, TimeProvider time, ICalls calls, AccessOptions options)
     {
         (this.world, this.run, this.time, this.calls) = (world, run, time, calls);
         Keeper = new AccessKeeper(options, time, world.Trace?.LoggerFor(run.Process.Name) ?? NullLogger.Instance);
@@ -45,7 +45,7 @@ internal sealed class RightsNode : ICallHandler
     public AccessKeeper Keeper { get; }
 
     /// <summary>The process.</summary>
-    public NodeRun Run => run;
+    public SimulatedNode Run => run;
 
     /// <summary>The time from which the process could reach the shard with the rights.</summary>
     public TimeSpan ReachableSince { get; set; } = TimeSpan.MaxValue;
@@ -88,7 +88,7 @@ internal sealed class RightsNode : ICallHandler
         answer(writer.WrittenMemory);
     }
 
-    /// <summary>Carries out a request of this process, as <see cref="ForwardHandler.AskAsync"/> does.</summary>
+    /// <summary>Carries out a request of this process, as <see cref="AccessKey.AskAsync"/> does.</summary>
     private async Task<ForwardedAnswer?> AskAsync(ForwardedRequest request, CancellationToken late)
     {
         var answer = new TaskCompletionSource<ForwardedAnswer?>(); // continues in the event that completes it, and not on another thread

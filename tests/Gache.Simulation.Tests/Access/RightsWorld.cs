@@ -1,8 +1,8 @@
 using System.Text;
 using Gache.Cluster.Calls;
+using Gache.Node.Access;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
-using Gache.Server.Access;
 using Gache.Simulation.Network;
 using Gache.Simulation.Nodes;
 using Gache.Simulation.Shards;
@@ -54,14 +54,13 @@ internal sealed class RightsWorld : IServerPart
     public int Judged { get; private set; }
 
     /// <inheritdoc/>
-    public ICallHandler Enter(NodeRun run, TimeProvider time, ICalls calls) => nodes[run.Machine] = new RightsNode(world, run, time, calls, options);
+    public ICallHandler Enter(SimulatedNode node) => nodes[node.Machine] = new RightsNode(world, node, node.Time, node.Calls!, options);
 
     /// <inheritdoc/>
-    public void Open(NodeRun run, KeyValueStore store)
-    {
-        store.Observe(new Observer(this));
-        run.Process.After(TimeSpan.Zero, nodes[run.Machine].Start);
-    }
+    public void Start(SimulatedNode node) => nodes[node.Machine].Start();
+
+    /// <inheritdoc/>
+    public void Open(SimulatedNode node, KeyValueStore store) => store.Observe(new Observer(this));
 
     /// <inheritdoc/>
     public void Begin()

@@ -14,14 +14,19 @@ namespace Gache.Simulation.Tests.Workload;
 /// </remarks>
 internal sealed class ProposedOptions
 {
+    private const string Flush = "DeleteRangeCommand without a prefix";
+
     private static readonly Type[] Described = [typeof(TxnCommand), typeof(TxnCompare), typeof(TxnOperation), typeof(CounterTerms), typeof(DeleteRangeCommand)];
 
     private readonly Dictionary<string, object?> firstValues = [];
     private readonly HashSet<string> seen = [];
+    private readonly Lock gate = new();
 
     /// <summary>Everything that a cluster could propose, as text.</summary>
     public static IEnumerable<string> All =>
-        Enum.GetValues<CommandKind>().Select(Name).Concat(Enum.GetValues<WriteParts>().Select(Name)).Concat(Described.SelectMany(PropertiesOf).SelectMany(NamesOf));
+        Enum.GetValues<CommandKind>().Select(Name).Concat(Enum.GetValues<WriteParts>().Select(Name))
+            .Concat(Described.SelectMany(PropertiesOf).SelectMany(NamesOf))
+            .Append(Flush);
 
     /// <summary>The items of <see cref="All"/> that were proposed.</summary>
     public IReadOnlySet<string> Seen => seen;
@@ -30,6 +35,7 @@ internal sealed class ProposedOptions
     public void See(in Entry entry)
     {
         if (entry.Kind != EntryKind.Command || !Command.TryParse(entry.Payload.Span, out CommandView view)) return;
+        using Lock.Scope alone = gate.EnterScope(); // several worlds run at once
         seen.Add(Name(view.Kind));
         if (WriteOptionsView.TryParse(view.Options, out WriteOptionsView options))
         {
@@ -44,6 +50,7 @@ internal sealed class ProposedOptions
         else if (view.Kind == CommandKind.DeleteRange && DeleteRangeCommand.Parse(view.Value) is { } range)
         {
             See(range);
+            if (range.Prefix.IsEmpty) seen.Add(Flush);
         }
     }
 

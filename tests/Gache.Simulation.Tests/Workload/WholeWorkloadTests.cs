@@ -13,13 +13,27 @@ public class WholeWorkloadTests
     [Fact]
     public void Every_command_with_every_option_is_proposed_in_a_few_worlds()
     {
-        var proposed = new ProposedOptions();
-        foreach (WorldOptions options in new[] { ManyKeysSeedsTests.Options, ManyKeysSeedsTests.OfShards })
+        // Other tests play the large worlds, too, so these cost nothing.
+        (WorldOptions Options, ulong Count)[] worlds =
+        [
+            (RedisSeedsTests.Options with { Duration = TimeSpan.FromSeconds(20) }, 1),
+            (ManyKeysSeedsTests.Options with { Duration = TimeSpan.FromSeconds(5) }, 6), // about every second world proposes a recovery
+            (ManyKeysSeedsTests.Options, ManyKeysSeedsTests.CountOfOneShard),
+            (ManyKeysSeedsTests.OfShards, ManyKeysSeedsTests.CountOfShards),
+            (ShardSeedsTests.Options, ShardSeedsTests.DefaultCount),
+            (DisasterSeedsTests.Options, DisasterSeedsTests.DefaultCount),
+            (AccessSeedsTests.Options, AccessSeedsTests.DefaultCount),
+            (ManyKeysSeedsTests.OfShards, Seeds),
+        ];
+        HashSet<string> missing = [.. ProposedOptions.All];
+        foreach ((WorldOptions options, ulong count) in worlds.TakeWhile(_ => missing.Count > 0))
         {
-            for (ulong seed = 1; seed <= Seeds; seed++) Assert.Null(new World(seed, options) { Logged = entry => proposed.See(entry) }.Run().Violation);
+            PlayedSeeds.Shared played = PlayedSeeds.Share(options, count);
+            Assert.All(played.Reports, report => Assert.Null(report.Violation));
+            missing.ExceptWith(played.Proposed);
         }
 
-        Assert.Empty(ProposedOptions.All.Except(proposed.Seen));
+        Assert.Empty(missing);
     }
 
     /// <summary>The other test reads encoded options, so each option must be visible there.</summary>

@@ -17,12 +17,14 @@ internal static class CopiedStore
     /// <param name="wanted">The slots. Null means all.</param>
     /// <param name="between">Called between two pages.</param>
     /// <param name="now">The store time.</param>
-    public static byte[] Copy(KeyValueStore store, SlotSet? wanted = null, Action<int>? between = null, ulong now = 0)
+    /// <param name="maxKeptBytes">The limit for old records.</param>
+    public static byte[] Copy(KeyValueStore store, SlotSet? wanted = null, Action<int>? between = null, ulong now = 0,
+        long maxKeptBytes = 64 << 20)
     {
-        var copier = new SlotCopier(wanted ?? SlotSet.All, Shard);
+        var copier = new SlotCopier(wanted ?? SlotSet.All, Shard, maxKeptBytes);
         var backup = new BackupWriter(new ClusterId(0xC), Begun);
         using var file = new MemoryStream();
-        for (int page = 0; copier.CopyNext(store, now, backup); page++)
+        for (int page = 0; copier.CopyNext(store, now, backup) == CopyState.More; page++)
         {
             file.Write(backup.Pending.Span);
             backup.Clear();

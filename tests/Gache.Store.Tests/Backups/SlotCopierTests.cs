@@ -2,12 +2,13 @@ using System.Text;
 using Gache.Store.Backups;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
+using Gache.Store.Snapshots;
 using Gache.Store.Tests.Moves;
 using Xunit;
 
 namespace Gache.Store.Tests.Backups;
 
-/// <summary>Checks that a slot in a backup has the state of a single index, whatever changes while it is copied.</summary>
+/// <summary>Checks that a backup has the state of a single index, whatever changes while it is copied.</summary>
 public sealed class SlotCopierTests : IDisposable
 {
     private readonly KeyValueStore store = new();
@@ -44,90 +45,91 @@ public sealed class SlotCopierTests : IDisposable
         Assert.Equal(FeatureLevels.Latest, loaded.FeatureLevel);
     }
 
-    /// <summary>The large slot needs many pages, and its keys change between them.</summary>
+    /// <summary>A snapshot and another backup run meanwhile. There are large values, kept answers, and a slot of many pages.</summary>
     [Fact]
-    public async Task A_large_slot_is_complete_although_it_changes_while_it_is_copied()
+    public async Task All_slots_are_as_they_were_at_the_first_page()
     {
-        for (int i = 0; i < 20_000; i++) store.Set(MoveDriver.Key(i), StoreDriver.Value(50, i));
-        var states = new HashSet<UInt128> { store.SlotChecksum(MoveDriver.Number) };
-        byte[] file = CopiedStore.Copy(store, between: page =>
-        {
-            if (page > 100) return;
-            for (int i = 0; i < 500; i++)
-            {
-                store.Set(MoveDriver.Key(((page * 977) + (i * 13)) % 25_000), StoreDriver.Value(60, page));
-                store.Delete(MoveDriver.Key(((page * 331) + (i * 7)) % 25_000));
-            }
-
-            states.Add(store.SlotChecksum(MoveDriver.Number));
-        });
-
-        using KeyValueStore loaded = await CopiedStore.LoadAsync(file);
-
-        Assert.True(states.Count > 10, $"only {states.Count} states");
-        Assert.Contains(loaded.SlotChecksum(MoveDriver.Number), states);
-    }
-
-    /// <summary>A client reads slowly while others write, so more keys change than an export can remember.</summary>
-    [Fact]
-    public async Task A_slow_reader_also_gets_a_large_slot()
-    {
-        const int Keys = 50_000;
-        for (int i = 0; i < Keys; i++) store.Set(MoveDriver.Key(i), BitConverter.GetBytes(i));
-        int changed = 0;
-        var states = new HashSet<UInt128>();
+        var random = new Random(1);
+        for (int i = 0; i < 20_000; i++) Change();
+        UInt128[] before = ChecksumsOf(store);
+        long keys = store.KeyCount;
+        SnapshotCapture snapshot = store.BeginSnapshot();
+        var other = new SlotCopier(SlotSet.All, CopiedStore.Shard, 64 << 20);
+        int pages = 0;
 
         using KeyValueStore loaded = await CopiedStore.LoadAsync(CopiedStore.Copy(store, between: _ =>
         {
-            for (int i = 0; i < 1_500; i++) store.Set(MoveDriver.Key(changed++ * 7 % Keys), BitConverter.GetBytes(changed));
-            states.Add(store.SlotChecksum(MoveDriver.Number));
+            if (++pages % 2 == 0) Assert.Equal(CopyState.More, other.CopyNext(store, 0, new BackupWriter(default, default)));
+            for (int i = 0; i < 500; i++) Change();
         }));
 
-        Assert.True(changed > Gache.Store.Moves.SlotExport.MaxChangedKeys, $"only {changed} changes");
-        Assert.Equal(Keys, loaded.KeyCount);
-        Assert.Contains(loaded.SlotChecksum(MoveDriver.Number), states);
-    }
-
-    [Fact]
-    public async Task A_slot_that_changes_faster_than_it_is_copied_is_copied_all_the_same()
-    {
-        const int Keys = 200;
-        int pages = 0;
-        Change();
-        using KeyValueStore loaded = await CopiedStore.LoadAsync(CopiedStore.Copy(store, between: page =>
-        {
-            Assert.InRange(pages = page, 0, 100);
-            Change(); // two megabytes, and a page has a quarter of one
-        }));
-
-        Assert.Equal(Keys, loaded.KeyCount);
+        Assert.True(pages > 5, $"only {pages} pages");
+        Assert.Equal(keys, loaded.KeyCount);
+        Assert.Equal(before, ChecksumsOf(loaded));
+        Assert.False(snapshot.IsAbandoned);
+        store.Clear();
+        Assert.Equal(CopyState.Failed, other.CopyNext(store, 0, new BackupWriter(default, default)));
+        Assert.Equal(0, store.NativeBytes);
 
         void Change()
         {
-            for (int i = 0; i < Keys; i++) store.Set(MoveDriver.Key(i), StoreDriver.Value(10_000, i + pages));
+            byte[] key = random.Next(2) == 0 ? Key(random.Next(10_000)) : MoveDriver.Key(random.Next(10_000));
+            byte[] value = StoreDriver.Value(random.Next(100) == 0 ? 5_000 : random.Next(50), random.Next(9));
+            if (random.Next(4) == 0) store.Delete(key);
+            else if (random.Next(4) > 0) store.Set(key, value);
+            else store.Write(CommandKind.Set, key, value, new WriteOptions { IdempotencyKey = Key(random.Next()) });
         }
     }
 
     [Fact]
-    public async Task A_slot_that_moves_away_while_it_is_copied_is_left_out_even_if_it_comes_back()
+    public async Task A_slot_that_moves_away_while_it_is_copied_is_complete()
     {
         for (int i = 0; i < 20_000; i++) store.Set(MoveDriver.Key(i), StoreDriver.Value(50, i));
-        store.Set("other"u8, "1"u8);
-        byte[] file = CopiedStore.Copy(store, between: page =>
+        UInt128[] before = ChecksumsOf(store);
+        var slot = SlotSet.Of(MoveDriver.Number, MoveDriver.Number);
+
+        using KeyValueStore loaded = await CopiedStore.LoadAsync(CopiedStore.Copy(store, between: page =>
         {
             if (page != 3) return;
-            Apply(new SlotsCommand(CommandKind.Leave, MoveDriver.TargetShard, false, SlotSet.Of(MoveDriver.Number, MoveDriver.Number)).Encode());
+            Apply(new SlotsCommand(CommandKind.Leave, MoveDriver.TargetShard, false, slot).Encode());
             Apply(new SlotCommand(CommandKind.Hand, MoveDriver.Number, 1, MoveDriver.TargetShard).Encode());
-            while (store.PhaseOf(MoveDriver.Number) != SlotPhase.None) Apply(new SlotCommand(CommandKind.Release, MoveDriver.Number, 2, Number: 1_000).Encode());
-            Apply(new SlotCommand(CommandKind.BeginImport, MoveDriver.Number, 3, MoveDriver.TargetShard, 1).Encode());
-            Apply(new SlotCommand(CommandKind.TakeOver, MoveDriver.Number, 3, MoveDriver.TargetShard, 1).Encode());
-        });
+            Apply(new SlotCommand(CommandKind.Release, MoveDriver.Number, 2, Number: 20_000).Encode());
+        }));
 
-        BackupReader read = await CopiedStore.ReadAsync(new MemoryStream(file));
-
-        Assert.Equal(SlotSet.Of(MoveDriver.Number, MoveDriver.Number), read.Complete.Complement());
+        Assert.Equal(0, store.KeyCount);
+        Assert.Equal(before, ChecksumsOf(loaded));
 
         void Apply(byte[] command) => Assert.Equal(ApplyStatus.Done, store.Apply(store.AppliedIndex + 1, command).Status);
+    }
+
+    /// <summary>The old records exceed their limit in the middle of a large slot.</summary>
+    [Theory]
+    [InlineData(2, 10_000)]
+    [InlineData(1, 0)]
+    public async Task If_too_much_changes_the_remaining_slots_are_copied_at_a_later_index(int deletesEvery, int left)
+    {
+        for (int i = 0; i < 20_000; i++) store.Set(MoveDriver.Key(i), StoreDriver.Value(50, i));
+
+        using KeyValueStore loaded = await CopiedStore.LoadAsync(CopiedStore.Copy(store, maxKeptBytes: 100_000, between: page =>
+        {
+            for (int i = 0; page == 3 && i < 20_000; i += deletesEvery) store.Delete(MoveDriver.Key(i));
+        }));
+
+        Assert.Equal(left, loaded.KeyCount);
+    }
+
+    [Fact]
+    public void A_copy_fails_if_one_slot_exceeds_the_limit_again_and_again()
+    {
+        var copier = new SlotCopier(SlotSet.All, CopiedStore.Shard, 100_000);
+        CopyState state = CopyState.More;
+        for (int page = 0; page < 10 && state == CopyState.More; page++)
+        {
+            for (int i = 0; i < 100; i++) store.Set(MoveDriver.Key(i), StoreDriver.Value(10_000, page));
+            state = copier.CopyNext(store, 0, new BackupWriter(default, default));
+        }
+
+        Assert.Equal(CopyState.Failed, state);
     }
 
     [Theory]
@@ -182,21 +184,6 @@ public sealed class SlotCopierTests : IDisposable
         Assert.Equal(0, loaded.KeyCount);
     }
 
-    /// <summary>Somebody deletes a prefix of many keys while a slow client reads the slot. Nothing breaks off, and no node ends.</summary>
-    [Fact]
-    public async Task A_large_slot_may_be_emptied_while_it_is_copied()
-    {
-        const int Keys = 80_000;
-        for (int i = 0; i < Keys; i++) store.Set(MoveDriver.Key(i), "v"u8);
-
-        using KeyValueStore loaded = await CopiedStore.LoadAsync(CopiedStore.Copy(store, between: page =>
-        {
-            for (int i = 0; page == 36 && i < Keys; i++) store.Delete(MoveDriver.Key(i));
-        }));
-
-        Assert.Equal(0, loaded.KeyCount);
-    }
-
     /// <summary>Since the key was written, only heartbeats told the time, and no entry.</summary>
     [Theory]
     [InlineData(0)]
@@ -209,7 +196,8 @@ public sealed class SlotCopierTests : IDisposable
         using KeyValueStore loaded = await CopiedStore.LoadAsync(CopiedStore.Copy(store, now: 5_000_000 + (ulong)waited));
 
         Assert.True(loaded.TryGet("session"u8, out ValueRef value));
-        Assert.Equal(600_000ul - (ulong)waited, loaded.RemainingMilliseconds(Slot.Of("session"u8), value, loaded.StoreTimeMilliseconds));
+        Assert.Equal(
+            600_000ul - (ulong)waited, loaded.RemainingMilliseconds(Slot.Of("session"u8), value, new(loaded.StoreTimeMilliseconds)));
     }
 
     /// <summary>An empty slot adds only a few frames, so the backup of an idle node is small.</summary>
@@ -231,6 +219,8 @@ public sealed class SlotCopierTests : IDisposable
         Assert.False(export.HasFailed);
         Assert.Equal(5_000, loaded.KeyCount);
     }
+
+    private static UInt128[] ChecksumsOf(KeyValueStore store) => [.. Enumerable.Range(0, Slot.Count).Select(store.SlotChecksum)];
 
     private static byte[] Key(int number) => Encoding.UTF8.GetBytes($"key-{number}");
 }

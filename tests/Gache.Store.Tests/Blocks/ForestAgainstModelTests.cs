@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using CsCheck;
 using Gache.Store.Blocks;
 using Gache.Store.Memory;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Store.Tests.Blocks;
@@ -44,7 +45,7 @@ public sealed class ForestAgainstModelTests
             forest.Clear();
             Assert.Equal(0, ledger.SlabBytes);
         },
-        iter: 300);
+        iter: Repeats.Of(100));
 
     [Fact]
     public void Blocks_that_were_written_in_order_take_any_changes() => Gen.Select(Changes, Changes).Sample(
@@ -66,7 +67,7 @@ public sealed class ForestAgainstModelTests
             CheckWalks(forest, [.. model]);
             forest.Clear();
         },
-        iter: 100);
+        iter: Repeats.Of(40));
 
     /// <summary>From some size on, another thread takes the memory from the system. The unused part of it is returned.</summary>
     [Fact]

@@ -13,7 +13,7 @@ internal static unsafe class ForestStructure
         long blocks = 0;
         long bytes = 0;
         BlockPath path = default;
-        for (int slot = 0; slot < Slot.Count; slot++)
+        for (int slot = 0; slot < Trees.Count; slot++)
         {
             if (forest.IsEmpty(slot)) continue;
             forest.Seek(slot, default, ref path);
@@ -24,7 +24,8 @@ internal static unsafe class ForestStructure
         return blocks;
     }
 
-    private static void Check(Block block, int slot, int level, byte[]? from, byte[]? to, ref long blocks, ref long bytes)
+    /// <summary>Returns the number of records below the block.</summary>
+    private static long Check(Block block, int slot, int level, byte[]? from, byte[]? to, ref long blocks, ref long bytes)
     {
         blocks++;
         bytes += block.Capacity;
@@ -35,6 +36,7 @@ internal static unsafe class ForestStructure
         Assert.InRange(block.Capacity, 1, BlockSizes.MaxBytes);
 
         byte[]? before = null;
+        long records = level == 0 ? block.Count : 0;
         for (int i = 0; i < block.Count; i++)
         {
             byte[] key = block[i].Key.ToArray();
@@ -50,10 +52,14 @@ internal static unsafe class ForestStructure
                 if (i == 0) Assert.Empty(key);
                 else if (i > 1) Assert.True(before.AsSpan().SequenceCompareTo(key) < 0, "separators are out of order");
                 byte[]? childTo = i + 1 < block.Count ? block[i + 1].Key.ToArray() : to;
-                Check(new Block(block[i].Child), slot, level - 1, i == 0 ? from : key, childTo, ref blocks, ref bytes);
+                long below = Check(new Block(block[i].Child), slot, level - 1, i == 0 ? from : key, childTo, ref blocks, ref bytes);
+                if (Trees.IsOfItems(slot)) Assert.Equal(below, block[i].Below);
+                records += below;
             }
 
             before = key;
         }
+
+        return records;
     }
 }

@@ -1,6 +1,7 @@
 using CsCheck;
 using Gache.Store.Blocks;
 using Gache.Store.Snapshots;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Store.Tests.Model;
@@ -52,7 +53,7 @@ public sealed class StoreAgainstModelTests
             Assert.Equal(0, store.NativeBytes);
             Assert.Equal(0, restored.NativeBytes);
         },
-        iter: 400);
+        iter: Repeats.Of(100));
 
     [Fact]
     public void A_slot_with_a_hundred_thousand_keys_behaves_as_a_small_one()

@@ -1,5 +1,7 @@
 using Gache.Store.Commands;
+using Gache.Store.Effects;
 using Gache.Store.Moves;
+using Gache.Store.Time;
 using Xunit;
 
 namespace Gache.Store.Tests.Moves;
@@ -45,7 +47,7 @@ public sealed class MovedExpiryTests : IDisposable
         At(move.Target, start + 700);
         Assert.Null(move.Target.Get(MoveDriver.Key(1)));
         Assert.True(move.Target.TryGet(MoveDriver.Key(3), out ValueRef large));
-        Assert.Equal(9_000ul, move.Target.RemainingMilliseconds(MoveDriver.Number, large, start + 700));
+        Assert.Equal(9_000ul, move.Target.RemainingMilliseconds(MoveDriver.Number, large, new(start + 700)));
         Set(move.Target, 4, 50);
         At(move.Target, start + 750);
         Assert.Null(move.Target.Get(MoveDriver.Key(4)));
@@ -53,12 +55,33 @@ public sealed class MovedExpiryTests : IDisposable
         Assert.Equal(ulong.MaxValue, move.Source.NextDueMilliseconds);
     }
 
+    /// <summary>More keys have the date than the entries before the hand-over delete.</summary>
+    [Fact]
+    public void A_key_whose_date_has_passed_does_not_come_back_at_the_target()
+    {
+        var keys = new Rehearsal(move.Source, maxEntryBytes: 1 << 20);
+        keys.Begin(new Moment(1, Date: 1));
+        keys.BeginCommand(MoveDriver.Number, null);
+        for (int i = 0; i < 1_500; i++) keys.Put(MoveDriver.Key(i), "v"u8, new Expiry(ExpiryKind.AtDate, 100));
+        keys.EndCommand(out _);
+        move.Source.Apply(move.Source.AppliedIndex + 1, keys.End());
+        Assert.True(move.Leave() && move.BeginImport(2));
+        using SlotExport export = move.Source.BeginExport(MoveDriver.Number);
+        ulong chunk = move.Stream(export, 2, 1, 0);
+        move.Source.Apply(move.Source.AppliedIndex + 1, EffectsEntry.EncodeEmpty(new Moment(2, Date: 100)));
+        Assert.True(move.Hand(1));
+        move.Stream(export, 2, 1, chunk);
+        Assert.True(move.TakeOver(2));
+        Assert.Equal(0, move.Target.KeyCount);
+    }
+
     [Fact]
     public void A_record_with_an_expiry_flag_but_no_time_is_refused()
     {
         byte[] key = MoveDriver.Key(1);
-        byte[] good = new byte[MovedRecords.LengthOf(key.Length, 1, 5)];
-        MovedRecords.Write(good, key, 1, "v"u8, isRemoved: false, isIdempotency: false, due: 5);
+        var written = new Primitives.ByteWriter();
+        MovedRecords.TryAppend(written, new MovedRecord(MoveDriver.Number, key) { Revision = 1, Value = "v"u8, Due = 5 }, maxBytes: 0);
+        byte[] good = written.Written.ToArray();
         ReadOnlySpan<byte> rest = good;
         Assert.True(MovedRecords.TryTake(ref rest, MoveDriver.Number, out MovedRecord record));
         Assert.Equal(5ul, record.Due);

@@ -1,7 +1,9 @@
 using System.Text;
 using Gache.Store.Commands;
+using Gache.Store.Effects;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
+using Gache.Store.Time;
 using Gache.Store.Transactions;
 
 namespace Gache.Store.Tests.Restarts;
@@ -12,7 +14,7 @@ internal sealed class RandomCommands(Random dice)
     private const int KeysOfASlot = 40;
     private const int KeptForRepeats = 40;
 
-    private static readonly string[] Tags = ["{a}", "{b}", "{c}", "{d}"];
+    private static readonly string[] Tags = ["{a}", "{b}", "{c}", "{d}", "\0gache/1/{a}", "\0gache/15/{b}"];
 
     private readonly List<byte[]> keyed = [];
 
@@ -24,19 +26,57 @@ internal sealed class RandomCommands(Random dice)
 
     /// <summary>Returns a random command, or repeats an earlier one with its idempotency key.</summary>
     /// <param name="store">The store, whose present revisions some conditions name.</param>
-    public byte[] Next(KeyValueStore store)
+    /// <param name="now">The time that the command will get.</param>
+    public byte[] Next(KeyValueStore store, ulong now)
     {
         if (keyed.Count > 0 && Chance(3)) return [.. Pick(keyed)];
         byte[] command = dice.Next(20) switch
         {
             0 => Command.EncodeTime(0),
             1 => NextRange(),
-            < 8 => NextTxn(store),
+            < 6 => NextTxn(store),
+            < 10 => NextEffects(store, now),
             _ => NextOnKey(store),
         };
         if (Command.IsKeyed(command)) keyed.Add([.. command]);
         if (keyed.Count > KeptForRepeats) keyed.RemoveAt(0);
         return command;
+    }
+
+    /// <summary>Rehearses a few commands. Sometimes their entry is dropped, as when the leader loses its term.</summary>
+    private byte[] NextEffects(KeyValueStore store, ulong time)
+    {
+        var now = new Moment(time, Date: 1_000_000 + time - (ulong)dice.Next(50)); // the date may go back
+        var rehearsal = new Rehearsal(store, maxEntryBytes: 8 << 20);
+        rehearsal.Begin(now);
+        for (int commands = dice.Next(1, 5); commands > 0; commands--)
+        {
+            rehearsal.BeginCommand(NextSlot(), null);
+            for (int changes = Chance(10) ? 40 : dice.Next(1, 4); changes > 0; changes--)
+            {
+                byte[] key = NextKey(Pick(Tags));
+                ExpiryKind kind = Pick(Enum.GetValues<ExpiryKind>());
+                var expiry = new Expiry(kind, kind == ExpiryKind.AtDate ? rehearsal.Date + NextTtl() : NextTtl());
+                if (Chance(3)) ChangeCollection(rehearsal, key, expiry);
+                else if (Chance(4)) rehearsal.Remove(key);
+                else if (Chance(3)) rehearsal.SetExpiry(key, expiry);
+                else rehearsal.Put(key, NextValue(), expiry);
+            }
+
+            if (Chance(8)) rehearsal.Refuse(CommandEnd.Failed);
+            rehearsal.EndCommand(out _);
+        }
+
+        return rehearsal.End() is { } entry && !Chance(4) ? entry : EffectsEntry.EncodeEmpty(now);
+    }
+
+    private void ChangeCollection(Rehearsal rehearsal, byte[] key, Expiry expiry)
+    {
+        if ((rehearsal.Open(key, ValueKind.List) ?? rehearsal.Create(key, ValueKind.List, expiry)) is not { } list) return;
+        for (int items = dice.Next(Chance(3) ? 40 : 4); items > 0; items--) list.Put([(byte)dice.Next(100)], NextValue());
+        if (Chance(3)) list.RemoveRange(0, dice.NextInt64(list.Items + 1));
+        list.Count = list.Items;
+        if (Chance(3)) rehearsal.Copy(key, NextKey(Pick(Tags)), expiry, removesSource: Chance(2));
     }
 
     private byte[] NextOnKey(KeyValueStore store)
@@ -59,11 +99,11 @@ internal sealed class RandomCommands(Random dice)
 
     private byte[] NextTxn(KeyValueStore store)
     {
-        string tag = Pick(Tags);
-        TxnCompare[] compare = Several(2, () => NextCompare(store, NextKey(tag)));
-        TxnOperation[] then = Several(4, () => NextOperation(tag));
-        TxnOperation[] otherwise = Several(3, () => NextOperation(tag));
-        return new TxnCommand(compare, [NextOperation(tag), .. then], otherwise, NextIdempotencyKey()).Encode();
+        string[] tags = Chance(2) ? [Pick(Tags), Pick(Tags)] : [Pick(Tags)];
+        TxnCompare[] compare = Several(2, () => NextCompare(store, NextKey(Pick(tags))));
+        TxnOperation[] then = Several(4, () => NextOperation(Pick(tags)));
+        TxnOperation[] otherwise = Several(3, () => NextOperation(Pick(tags)));
+        return new TxnCommand(compare, [NextOperation(Pick(tags)), .. then], otherwise, NextIdempotencyKey()).Encode();
     }
 
     private TxnCompare NextCompare(KeyValueStore store, byte[] key) => Chance(2) ? new TxnCompare(key, RevisionOf(store, key)) : new TxnCompare(key, null, Chance(2));
@@ -82,7 +122,7 @@ internal sealed class RandomCommands(Random dice)
     {
         bool isOfAll = Chance(4);
         int slot = NextSlot();
-        string prefix = isOfAll ? "{" : Pick(Tags);
+        string prefix = isOfAll ? Pick(["{", "\0", ""]) : Pick(Tags);
         return new DeleteRangeCommand(
             Bytes(prefix), new ScanPosition(isOfAll ? 0 : slot, default), isOfAll ? Slot.Count - 1 : slot, dice.Next(1, 12), dice.Next(1, 4)).Encode();
     }

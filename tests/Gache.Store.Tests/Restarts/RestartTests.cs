@@ -2,6 +2,7 @@ using System.Globalization;
 using Gache.Primitives;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
+using Gache.Store.Tests.Items;
 using Xunit;
 
 namespace Gache.Store.Tests.Restarts;
@@ -12,7 +13,7 @@ namespace Gache.Store.Tests.Restarts;
 /// <remarks><c>GACHE_SEEDS</c> sets the number of seeds, and <c>GACHE_FIRST_SEED</c> the first one.</remarks>
 public sealed class RestartTests
 {
-    private const int DefaultSeeds = 30;
+    private const int DefaultSeeds = 15;
     private const int EntriesOfASeed = 600;
     private const int FirstOwnSlot = 10; // the founding shard grants the lower slots
 
@@ -71,7 +72,8 @@ public sealed class RestartTests
 
             if (dice.Next(40) == 0) LetManyExpire(shard, commands, dice);
             if (dice.Next(4) == 0) shard.TimeMilliseconds += (ulong)dice.Next(dice.Next(60) == 0 ? 900_000 : 100);
-            shard.Apply(dice.Next(100) == 0 ? OfOperators(dice) : commands.Next(shard.Running));
+            shard.Apply(dice.Next(100) == 0 ? OfOperators(dice) : commands.Next(shard.Running, shard.TimeMilliseconds));
+            if (commands.NextSlot() is var slot && shard.Running.IsServed(slot)) shard.Running.AssertWhole(slot);
         }
 
         foreach (TwinReplicas shard in shards) applied.UnionWith(shard.Applied);

@@ -112,10 +112,13 @@ internal sealed class TwinReplicas : IDisposable
     private void AssertAlike()
     {
         if (StateOf(running) != StateOf(restarted)) Assert.Fail($"the state is {StateOf(running)} and, after a restart, {StateOf(restarted)}");
+        if (!running.DatabaseSizes().SequenceEqual(restarted.DatabaseSizes())) Assert.Fail("a restart changes the sizes of the databases");
     }
 
-    private static (ulong Index, ulong Revision, ulong Time, ulong NextDue, long Keys, long Answers, UInt128 Checksum) StateOf(KeyValueStore store) =>
-        (store.AppliedIndex, store.Revision, store.StoreTimeMilliseconds, store.NextDueMilliseconds, store.KeyCount, store.IdempotencyCount, store.Checksum);
+    private static (ulong Index, ulong Revision, ulong Time, (ulong, ulong) NextDue, long Keys, long Answers, UInt128 Checksum) StateOf(
+        KeyValueStore store) =>
+        (store.AppliedIndex, store.Revision, store.StoreTimeMilliseconds, (store.NextDueMilliseconds, store.NextDate), store.KeyCount,
+            store.IdempotencyCount, store.Checksum);
 
     /// <summary>Records the changes of one entry that watches would get.</summary>
     private sealed class ToldChanges : IChangeObserver

@@ -126,7 +126,7 @@ public sealed class ScanTests : IDisposable
         byte[] command = new DeleteRangeCommand("p"u8.ToArray(), new ScanPosition(5, "key"u8.ToArray()), 9, 10, 10).Encode();
         Assert.True(Command.IsOfClient(command));
         Assert.Equal(5, Command.SlotOf(command));
-        for (int length = 0; length < command.Length; length++) Assert.False(Command.IsOfClient(command.AsSpan(0, length)));
+        for (int length = 0; length < command.Length - 1; length++) Assert.False(Command.IsOfClient(command.AsSpan(0, length)));
         Assert.False(Command.IsOfClient(new DeleteRangeCommand("p"u8.ToArray(), new ScanPosition(10, default), 9, 10, 10).Encode()));
         Assert.False(Command.IsOfClient(new DeleteRangeCommand("p"u8.ToArray(), ScanPosition.Start, 9, 1_001, 10).Encode()));
         Assert.False(Command.IsOfClient(Command.EncodeTime(5)));

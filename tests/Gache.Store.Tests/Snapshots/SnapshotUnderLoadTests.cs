@@ -2,20 +2,21 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using Gache.Store.Commands;
 using Gache.Store.Snapshots;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Store.Tests.Snapshots;
 
 public sealed class SnapshotUnderLoadTests
 {
-    private const int Keys = 1_000_000;
-    private const double LongestApplyMilliseconds = 5;
     private const int ChangesASlice = 1_500;
+    private static readonly int Keys = Math.Min(Repeats.Of(300_000), 1_000_000);
+    private static readonly double LongestApplyMilliseconds = 5 * (Keys / 1e6); // so that work for each key is noticed at every size
     private static readonly byte[] First = StoreDriver.Value(100, 1);
     private static readonly byte[] Longer = StoreDriver.Value(150, 2);
 
     [Fact]
-    public void A_snapshot_during_a_million_changes_has_the_state_at_its_beginning_and_delays_no_apply()
+    public void A_snapshot_during_changes_of_all_keys_has_the_state_at_its_beginning_and_delays_no_apply()
     {
         // The machine may delay any apply beyond the limit, but not the same one each time. So each apply counts with its shortest run.
         float[] shortest = new float[Keys];

@@ -47,18 +47,18 @@ public sealed class TxnTests : IDisposable
     public void A_transaction_is_read_back_and_refused_if_it_is_cut_off() => Transactions.Sample(txn =>
     {
         byte[] command = txn.Encode();
-        Assert.True(Command.IsOfClient(command));
-        Assert.Equal(Slot.Of("{t}a"u8), Command.SlotOf(command));
+        Assert.Equal(txn.Slot is not null, Command.IsOfClient(command));
+        Assert.Equal(txn.AllSlots.First(), Command.SlotOf(command));
         for (int length = 0; length < command.Length; length++) Assert.False(Command.IsOfClient(command.AsSpan(0, length)));
         Assert.False(Command.IsOfClient([.. command, 0]));
     });
 
     [Fact]
-    public void Keys_of_two_slots_or_too_many_operations_are_not_encoded()
+    public void Too_many_operations_or_none_are_not_encoded()
     {
         TxnOperation[] two = [Set("{a}1", "x"), Set("{b}1", "x")];
         Assert.Null(new TxnCommand([], two, []).Slot);
-        Assert.Throws<InvalidOperationException>(() => new TxnCommand([], two, []).Encode());
+        Assert.Throws<InvalidOperationException>(() => new TxnCommand([], [], []).Encode());
         TxnOperation[] many = [.. Enumerable.Repeat(Set("{t}a", "x"), TxnCommand.MaxOperations + 1)];
         Assert.Throws<InvalidOperationException>(() => new TxnCommand([], many, []).Encode());
         Assert.Throws<InvalidOperationException>(() => new TxnCommand([], many[1..], many[..1]).Encode());
@@ -233,7 +233,7 @@ public sealed class TxnTests : IDisposable
         return store.Apply(store.AppliedIndex + 1, command);
     }
 
-    private static readonly Gen<string> Keys = Gen.Int[0, 2].Select(i => $"{{t}}{(char)('a' + i)}");
+    private static readonly Gen<string> Keys = Gen.Int[0, 2].Select(i => i == 2 ? "c" : $"{{t}}{(char)('a' + i)}"); // two slots
 
     private static readonly Gen<TxnOperation> Operations = Gen.Select(Gen.Int[0, 4], Keys, Gen.Int[-3, 3]).Select((what, key, n) => what switch
     {

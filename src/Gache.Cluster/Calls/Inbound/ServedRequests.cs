@@ -8,6 +8,7 @@ internal sealed class ServedRequests(ByteBudget budget)
     private readonly Lock gate = new();
     private readonly Dictionary<ulong, ServedRequest> requests = [];
     private long bytes;
+    private int blocked; // the requests that are waits of blocking commands
     private bool isClosed;
     private TaskCompletionSource? waiting;
 
@@ -32,6 +33,7 @@ internal sealed class ServedRequests(ByteBudget budget)
 
             requests.Add(request.Id, request);
             bytes += request.HeldBytes;
+            if (request.Kind == CallKind.AwaitItems) blocked++;
             return HasRoom;
         }
     }
@@ -101,7 +103,8 @@ internal sealed class ServedRequests(ByteBudget budget)
         }
     }
 
-    private bool HasRoom => requests.Count < CallLimits.MaxServedRequests && bytes < CallLimits.MaxServedBytes;
+    private bool HasRoom => requests.Count - blocked < CallLimits.MaxServedRequests && blocked < 2 * CallLimits.MaxBlockedCalls
+        && bytes < CallLimits.MaxServedBytes;
 
     private void Release(ulong id)
     {
@@ -109,6 +112,7 @@ internal sealed class ServedRequests(ByteBudget budget)
         if (!request.HasAnswer) request.Abandon();
         budget.Return(request.HeldBytes);
         bytes -= request.HeldBytes;
+        if (request.Kind == CallKind.AwaitItems) blocked--;
         WakeIfRoom();
     }
 

@@ -82,7 +82,7 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
         bool isBehind;
         lock (gate)
         {
-            isBehind = cancelled.Count >= CallLimits.MaxPendingCalls;
+            isBehind = cancelled.Count >= (kind == LaneKind.Blocked ? CallLimits.MaxBlockedCalls : CallLimits.MaxPendingCalls);
             if (!isBehind) cancelled.Enqueue((on, call.Id));
             Ring();
             if (running.IsCompleted && !isClosed) running = Task.Run(RunAsync, CancellationToken.None); // the call may be on a retired connection, for which no runner waits
@@ -125,8 +125,14 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
 
     private string? OverBound(int bodyLength)
     {
-        long maxBytes = kind == LaneKind.Bulk ? CallLimits.MaxPendingBulkBytes : CallLimits.MaxPendingControlBytes;
-        if (pendingCalls >= (kind == LaneKind.Waiting ? CallLimits.MaxWaitingCalls : CallLimits.MaxPendingCalls)) return $"{pendingCalls} calls to {address} are already pending";
+        (int maxCalls, long maxBytes) = kind switch
+        {
+            LaneKind.Bulk => (CallLimits.MaxPendingCalls, CallLimits.MaxPendingBulkBytes),
+            LaneKind.Waiting => (CallLimits.MaxWaitingCalls, CallLimits.MaxPendingControlBytes),
+            LaneKind.Blocked => (CallLimits.MaxBlockedCalls, CallLimits.MaxPendingBlockedBytes),
+            _ => (CallLimits.MaxPendingCalls, CallLimits.MaxPendingControlBytes),
+        };
+        if (pendingCalls >= maxCalls) return $"{pendingCalls} calls to {address} are already pending";
         return pendingCalls > 0 && pendingBytes + bodyLength > maxBytes ? $"calls to {address} with {pendingBytes} bytes are already pending" : null;
     }
 
@@ -153,7 +159,8 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
 
             if (await SendWaitingAsync(connection, writer!).ConfigureAwait(false)) continue;
             bool isIdle = !await RungAsync(connection.IsOneOfMany ? CallTimes.IdleOfMany : CallTimes.Idle).ConfigureAwait(false);
-            if (isIdle && !(kind == LaneKind.Waiting && connection.HasCalls)) connection.Retire(); // else the connection may still have to say that a call was given up
+            // A connection with waiting calls may still have to say that one was given up.
+            if (isIdle && !(kind >= LaneKind.Waiting && connection.HasCalls)) connection.Retire();
         }
     }
 

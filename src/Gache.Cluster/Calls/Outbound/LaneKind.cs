@@ -11,4 +11,7 @@ internal enum LaneKind
 
     /// <summary>Calls that may wait minutes for their answer. They have a connection of their own, because they would take the places of other calls at the receiver.</summary>
     Waiting,
+
+    /// <summary>Waits of blocking commands. There may be one for each client, so they have limits of their own.</summary>
+    Blocked,
 }

@@ -54,6 +54,9 @@ public sealed record NodeRecord
     /// </summary>
     public ulong Revisions { get; init; }
 
+    /// <summary>The feature level that the node has applied. Its shard has at least this level. 0 from an earlier version.</summary>
+    public uint FeatureLevel { get; init; }
+
     /// <summary>Returns true if this record comes after another one of the same node.</summary>
     public bool IsNewerThan(NodeRecord other) => (Generation, Version).CompareTo((other.Generation, other.Version)) > 0;
 
@@ -76,7 +79,7 @@ public sealed record NodeRecord
         Cluster == other.Cluster && Shard == other.Shard && IsFoundingShard == other.IsFoundingShard
         && ApiAddress == other.ApiAddress && RaftAddress == other.RaftAddress && ClusterAddress == other.ClusterAddress
         && Role == other.Role && Term == other.Term && Slots.SequenceEqual(other.Slots) && Succeeds.SequenceEqual(other.Succeeds)
-        && Revisions == other.Revisions;
+        && Revisions == other.Revisions && FeatureLevel == other.FeatureLevel;
 
     private static bool AreSlotsValid(IReadOnlyList<SlotRange> slots)
     {

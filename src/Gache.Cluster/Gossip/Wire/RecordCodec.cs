@@ -28,6 +28,7 @@ internal static class RecordCodec
         writer.WriteByte((byte)record.Succeeds.Count);
         foreach (ShardId old in record.Succeeds) writer.WriteUInt128(old.Value);
         writer.WriteVarUInt64(record.Revisions);
+        writer.WriteVarUInt64(record.FeatureLevel);
         return writer.Written.ToArray();
     }
 
@@ -52,6 +53,7 @@ internal static class RecordCodec
             Slots = SlotRangesCodec.Read(ref reader),
             Succeeds = reader.Remaining > 0 ? ReadSucceeded(ref reader) : [], // an older version does not send this
             Revisions = reader.Remaining > 0 ? reader.ReadVarUInt64() : 0, // nor this
+            FeatureLevel = reader.Remaining > 0 ? (uint)reader.ReadVarUInt64() : 0, // nor this
         };
         return reader.IsValid && record.IsValid ? record : null;
     }

@@ -1,30 +1,24 @@
 using System.Globalization;
-using System.IO.Pipelines;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
+using Gache.Server.Backups;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
-using Gache.Store.Backups;
+using Gache.Store;
+using Gache.Store.Commands;
 
 namespace Gache.Server.Http.Backups;
 
-/// <summary><c>GET /backup</c>: sends the slots that this node's shard serves, each of them complete, while they are in use.</summary>
-/// <remarks>
-/// Nothing is written to the disk, and only one page is in memory. A member copies from its own state. The leader is asked only for the index that
-/// the others must have reached. If the node cannot continue, it cuts the answer off: a backup without its end does not count.
-/// </remarks>
-internal sealed class BackupEndpoint(BackupRelay relay)
+/// <summary><c>GET /backup</c>: sends the slots that this node's shard serves, all at one index, while they are in use.</summary>
+/// <remarks>A member copies from its own state. The leader is asked only for the index that the others must have reached.</remarks>
+internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Action<TimeSpan> holdMoves)
 {
     private const int MostAtOnce = 2;
 
-    /// <summary>The same speed as for a snapshot. At full speed a backup would keep one processor busy, which clients' requests need.</summary>
-    private const double BytesASecond = 25 << 20;
-
-    /// <summary>The pause after a page grows with each write that was applied since the last page, as if the page had this many bytes more. It doubles at most.</summary>
-    private const int BytesAWrite = 768;
-
-    private static readonly TimeSpan MostSavedUp = TimeSpan.FromMilliseconds(40);
     private static readonly TimeSpan LongestWaitForIndex = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(10);
 
@@ -56,7 +50,8 @@ internal sealed class BackupEndpoint(BackupRelay relay)
         ReplicaStatus own = shard.Status;
         if (query.Node is { } node && !own.Members.Any(member => member.Node == own.Node && member.ApiAddress == node))
         {
-            await RunAsync(context, permit, () => relay.SendAsync(context, permit, query)).ConfigureAwait(false);
+            Func<Task> pass = () => relay.SendAsync(context, permit, query);
+            await (context.Request.Method == HttpMethods.Head ? pass() : RunAsync(context, permit, pass)).ConfigureAwait(false);
             return;
         }
 
@@ -66,16 +61,18 @@ internal sealed class BackupEndpoint(BackupRelay relay)
             return;
         }
 
-        Inspected<ulong> reached = query.MinIndex is { } index
+        if (query.HoldSeconds is { } seconds) holdMoves(TimeSpan.FromSeconds(seconds));
+        Inspected<BackupPoint> reached = query.MinIndex is { } index
             ? await ReachAsync(permit, shard, index, context.RequestAborted).ConfigureAwait(false)
-            : await shard.InspectLatestAsync(permit, static store => store.AppliedIndex).ConfigureAwait(false);
+            : await shard.InspectLatestAsync(permit, PointOf).ConfigureAwait(false);
         if (reached.Refusal is { } refusal)
         {
             await RefusalAnswer.SendAsync(context, refusal).ConfigureAwait(false);
             return;
         }
 
-        context.Response.Headers[Headers.Index] = reached.Seen.ToString(CultureInfo.InvariantCulture);
+        context.Response.Headers[Headers.Index] = reached.Seen.Index.ToString(CultureInfo.InvariantCulture);
+        context.Response.Headers[Headers.Ownership] = reached.Seen.Ownership?.ToString(CultureInfo.InvariantCulture);
         context.Response.Headers.ContentType = Headers.OctetStream;
         if (context.Request.Method == HttpMethods.Head) return;
         await RunAsync(context, permit, () => SendAsync(context, permit, shard, query)).ConfigureAwait(false);
@@ -108,73 +105,31 @@ internal sealed class BackupEndpoint(BackupRelay relay)
         lock (running) return !isStopping && running.Count < MostAtOnce && running.Add(context);
     }
 
+    private static BackupPoint PointOf(KeyValueStore store) =>
+        new(store.AppliedIndex, store.FeatureLevel >= FeatureLevels.Third ? store.OwnershipVersion() : null);
+
     /// <summary>Waits until this member has applied an entry.</summary>
-    private static async Task<Inspected<ulong>> ReachAsync(Permit permit, IShard shard, ulong index, CancellationToken gone)
+    private static async Task<Inspected<BackupPoint>> ReachAsync(Permit permit, IShard shard, ulong index, CancellationToken gone)
     {
         for (TimeSpan waited = TimeSpan.Zero; ; waited += LookAgain)
         {
-            Inspected<ulong> applied = await shard.InspectOwnAsync(permit, static (store, _) => store.AppliedIndex).ConfigureAwait(false);
-            if (applied.Refusal is not null || applied.Seen >= index) return applied;
+            Inspected<BackupPoint> applied = await shard.InspectOwnAsync(permit, static (store, _) => PointOf(store)).ConfigureAwait(false);
+            if (applied.Refusal is not null || applied.Seen.Index >= index) return applied;
             if (waited >= LongestWaitForIndex)
-                return new Inspected<ulong>(0, new Refusal(RefusalCode.RevisionNotReached, $"this member has applied entry {applied.Seen} of the log, and did not reach {index} in time; ask another one", RetryAfter: TimeSpan.FromSeconds(1)));
+            {
+                string detail =
+                    $"this member has applied entry {applied.Seen.Index} of the log, and did not reach {index} in time; ask another one";
+                return new(default, new Refusal(RefusalCode.RevisionNotReached, detail, RetryAfter: TimeSpan.FromSeconds(1)));
+            }
+
             await Task.Delay(LookAgain, gone).ConfigureAwait(false);
         }
     }
 
-    private static async Task SendAsync(HttpContext context, Permit permit, IShard shard, BackupQuery query)
+    private async Task SendAsync(HttpContext context, Permit permit, IShard shard, BackupQuery query)
     {
-        ReplicaStatus status = shard.Status;
-        var copier = new SlotCopier(query.Slots, status.Shard);
-        var backup = new BackupWriter(status.Cluster, TimeProvider.System.GetUtcNow());
-        PipeWriter target = context.Response.BodyWriter;
-        long due = TimeProvider.System.GetTimestamp(); // when the next page may follow
-        ulong revision = 0; // of the last page
-        try
-        {
-            for (bool isMore = true; isMore;)
-            {
-                Inspected<(bool IsMore, ulong Revision)> page = await shard.InspectOwnAsync(permit, (store, now) => (copier.CopyNext(store, now, backup), store.Revision)).ConfigureAwait(false);
-                await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // the thread that ran the step has other work
-                if (!await permit.HoldsAsync().ConfigureAwait(false))
-                {
-                    context.Abort();
-                    return;
-                }
-
-                if (page.Refusal is { } refusal)
-                {
-                    if (context.Response.HasStarted) context.Abort();
-                    else await RefusalAnswer.SendAsync(context, refusal).ConfigureAwait(false);
-                    return;
-                }
-
-                isMore = page.Seen.IsMore;
-                double writes = revision == 0 ? 0 : page.Seen.Revision - revision;
-                revision = page.Seen.Revision;
-                if (!isMore) backup.WriteEnd();
-                FlushResult taken = await target.WriteAsync(backup.Pending, context.RequestAborted).ConfigureAwait(false);
-                if (taken.IsCompleted || taken.IsCanceled) return;
-                due = await PaceAsync(due, backup.Pending.Length + Math.Min(backup.Pending.Length, writes * BytesAWrite), context.RequestAborted).ConfigureAwait(false);
-                backup.Clear();
-            }
-        }
-        finally
-        {
-            _ = await shard.InspectOwnAsync(permit, (_, _) =>
-            {
-                copier.Abandon();
-                return true;
-            }).ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>Waits if pages come too fast. After a slow client the backup does not run faster than usual.</summary>
-    private static async ValueTask<long> PaceAsync(long due, double bytes, CancellationToken gone)
-    {
-        TimeProvider time = TimeProvider.System;
-        due = Math.Max(due, time.GetTimestamp() - (long)(MostSavedUp.TotalSeconds * time.TimestampFrequency)) + (long)(bytes / BytesASecond * time.TimestampFrequency);
-        TimeSpan early = time.GetElapsedTime(time.GetTimestamp(), due);
-        if (early > TimeSpan.FromMilliseconds(1)) await Task.Delay(early, gone).ConfigureAwait(false);
-        return due;
+        NodeId node = shard.Status.Node;
+        using var spool = new BackupSpool(settings.CreateSpoolFile is { } create ? () => create(node) : null, () => shard.Status);
+        await new BackupTransfer(context, permit, shard, query.Slots, spool).RunAsync().ConfigureAwait(false);
     }
 }

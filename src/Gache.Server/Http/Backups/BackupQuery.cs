@@ -1,6 +1,6 @@
+using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Server.Http.Parameters;
-using Gache.Server.Http.Problems;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Http.Backups;
@@ -14,6 +14,9 @@ internal readonly record struct BackupQuery(SlotSet Slots, ShardId Shard, ulong?
     /// <summary>The API address of the node that is meant; null for this one.</summary>
     public string? Node { get; init; }
 
+    /// <summary>For how many seconds the node hands no slot over; null to change nothing.</summary>
+    public int? HoldSeconds { get; init; }
+
     /// <summary>Reads a query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
     public static Problem? Parse(ReadOnlySpan<char> raw, out BackupQuery query, out string detail)
@@ -23,6 +26,7 @@ internal readonly record struct BackupQuery(SlotSet Slots, ShardId Shard, ulong?
         while (parameters.Read())
         {
             if (parameters.Parameter == QueryParameters.MinIndex) query = query with { MinIndex = (ulong)parameters.Number };
+            else if (parameters.Parameter == QueryParameters.HoldMoves) query = query with { HoldSeconds = (int)parameters.Number };
             else if (parameters.Parameter == QueryParameters.ShownBy) query = query with { Node = parameters.Text.ToString() };
             else if (parameters.Parameter == QueryParameters.BackedUpShard)
             {

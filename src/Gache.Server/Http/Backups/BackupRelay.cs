@@ -1,3 +1,4 @@
+using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Server.Http.Problems;
@@ -14,7 +15,7 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
     /// <summary>Asks the node that the query names, and answers as it does. That node does not check the client's rights again.</summary>
     public async Task SendAsync(HttpContext context, Permit permit, BackupQuery query)
     {
-        if (router.NodeAt(query.Node!) is not { ApiAddress: var node })
+        if (router.Leaders.NodeAt(query.Node!) is not { ApiAddress: var node })
         {
             await ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, "no known node has this API address; see GET /cluster")
                 .ConfigureAwait(false);
@@ -25,7 +26,8 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
         {
             string shard = query.Shard.IsNone ? "" : $"&shard={query.Shard}";
             string index = query.MinIndex is { } least ? FormattableString.Invariant($"&min-index={least}") : "";
-            var address = new Uri($"http://{node}/backup?slots={query.Slots}{shard}{index}");
+            string hold = query.HoldSeconds is { } seconds ? FormattableString.Invariant($"&hold-moves={seconds}") : "";
+            var address = new Uri($"http://{node}/backup?slots={query.Slots}{shard}{index}{hold}");
             using var request = new HttpRequestMessage(HttpMethod.Parse(context.Request.Method), address);
             using HttpResponseMessage answer = await peers
                 .SendAsync(request, HttpCompletionOption.ResponseHeadersRead, context.RequestAborted).ConfigureAwait(false);
@@ -51,6 +53,7 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
         context.Response.StatusCode = (int)answer.StatusCode;
         context.Response.Headers.ContentType = index is null ? ProblemAnswer.ContentType : Headers.OctetStream;
         context.Response.Headers[Headers.Index] = index;
+        if (answer.Headers.TryGetValues(Headers.Ownership, out values)) context.Response.Headers[Headers.Ownership] = values.First();
         Stream body = await answer.Content.ReadAsStreamAsync(context.RequestAborted).ConfigureAwait(false);
         byte[] piece = new byte[PieceBytes];
         for (int count; (count = await body.ReadAsync(piece, context.RequestAborted).ConfigureAwait(false)) > 0;)

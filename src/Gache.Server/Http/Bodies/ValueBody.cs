@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Gache.Primitives;
+using Gache.Server.Hosting.Clients;
 
 namespace Gache.Server.Http.Bodies;
 

@@ -2,8 +2,12 @@ using System.Buffers;
 using System.Text.Json;
 using Gache.Cluster;
 using Gache.Cluster.Calls;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Operate;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Replication.Node;
-using Gache.Server.Access;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
@@ -29,7 +33,7 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
 
     private static async Task AskAsync(HttpContext context, Permit permit, RequestRouter router, string node)
     {
-        if (router.Forwarding is not { } forwarding || router.NodeAt(node) is not { } peer)
+        if (router.Forwarding is not { } forwarding || router.Leaders.NodeAt(node) is not { } peer)
         {
             await ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, "no node with this API address is known; GET /cluster lists them").ConfigureAwait(false);
             return;
@@ -52,7 +56,7 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         using (var json = new Utf8JsonWriter(body))
         {
             json.WriteStartArray();
-            foreach (ShardPicture shard in ShardPicture.All(own?.Status, cluster, settings)) WriteShard(json, shard, own);
+            foreach (ShardView shard in ShardView.All(own?.Status, cluster, settings)) WriteShard(json, shard, own);
             json.WriteEndArray();
         }
 
@@ -60,7 +64,7 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         return Page.SendAsync(context, Headers.Json, body.WrittenMemory);
     }
 
-    private void WriteShard(Utf8JsonWriter json, ShardPicture shard, IShard? own)
+    private void WriteShard(Utf8JsonWriter json, ShardView shard, IShard? own)
     {
         json.WriteStartObject();
         json.WriteString("apiAddr", shard.ApiAddress);
@@ -76,7 +80,7 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         json.WritePropertyName("slots");
         WriteSlots(json, shard.Slots.Select(range => (range.First, range.Last)));
         json.WriteStartArray("members");
-        foreach (MemberPicture member in shard.Members) WriteMember(json, member, own);
+        foreach (MemberView member in shard.Members) WriteMember(json, member, own);
         json.WriteEndArray();
         json.WriteEndObject();
     }
@@ -98,7 +102,7 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         json.WriteEndArray();
     }
 
-    private void WriteMember(Utf8JsonWriter json, MemberPicture member, IShard? own)
+    private void WriteMember(Utf8JsonWriter json, MemberView member, IShard? own)
     {
         json.WriteStartObject();
         json.WriteString("id", member.Node.ToString());

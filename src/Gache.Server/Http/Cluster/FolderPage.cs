@@ -1,3 +1,4 @@
+using Gache.Node.Problems;
 using Gache.Replication.Node;
 using Gache.Replication.Node.Founding;
 using Gache.Server.Http.Problems;

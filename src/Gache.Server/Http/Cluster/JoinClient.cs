@@ -2,11 +2,11 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text.Json;
+using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Replication.Membership;
-using Gache.Replication.Node;
 using Gache.Replication.Node.Founding;
 using Gache.Store.Slots;
 

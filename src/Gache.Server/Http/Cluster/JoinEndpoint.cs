@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using Gache.Node.Problems;
 using Gache.Replication;
 using Gache.Replication.Membership;
 using Gache.Replication.Node;

@@ -1,4 +1,5 @@
 using System.Net.Http.Headers;
+using Gache.Node.Problems;
 using Gache.Replication.Membership;
 using Gache.Server.Http.Problems;
 

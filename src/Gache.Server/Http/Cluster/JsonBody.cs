@@ -1,6 +1,8 @@
+using Gache.Node.Access;
+using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication.Node;
-using Gache.Server.Access;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Problems;
 

@@ -1,6 +1,7 @@
-using Gache.Server.Access;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
 using Gache.Server.Http.Parameters;
-using Gache.Server.Http.Problems;
 
 namespace Gache.Server.Http.Docs;
 
@@ -45,4 +46,8 @@ internal sealed record ApiOperation(string Method, string Path, Rights Needs, st
 /// <param name="Words">When the server gives this answer.</param>
 /// <param name="Body">The body, or null.</param>
 /// <param name="Headers">The headers that tell the client something.</param>
-internal sealed record ApiAnswer(int Status, string Words, Content? Body = null, params IReadOnlyList<(string Name, string Words)> Headers);
+internal sealed record ApiAnswer(int Status, string Words, Content? Body = null, params IReadOnlyList<(string Name, string Words)> Headers)
+{
+    /// <summary>The body that a parameter chooses instead, or null.</summary>
+    public Content? OtherBody { get; init; }
+}

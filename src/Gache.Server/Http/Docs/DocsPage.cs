@@ -2,8 +2,9 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Encodings.Web;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
 using Gache.Server.Http.Parameters;
-using Gache.Server.Http.Problems;
 using Microsoft.Extensions.Primitives;
 
 namespace Gache.Server.Http.Docs;

@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
-using Gache.Server.Access;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
 
@@ -25,6 +27,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         new("retryable", "boolean", "whether it is safe to send the same request again, and it may then succeed") { IsRequired = true },
         new("cursor", "string", "for a scan that was stopped: where to continue"),
         new("skip", "string", "for a listing that was stopped: a cursor that leaves out the keys which no node serves now"),
+        new("collection", "object", "for key-is-collection: what the key holds") { Fields = CollectionFields.Size },
     ];
 
     /// <summary>Sends the document.</summary>
@@ -175,7 +178,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         json.WriteStartObject(status.ToString(CultureInfo.InvariantCulture));
         json.WriteString("description", string.Join("; ", ((string[])[answer?.Words ?? "", .. problems.Select(problem => $"{problem.Code}: {problem.Title}")]).Where(words => words.Length > 0)));
         WriteHeaders(json, answer, status, problems.Length > 0);
-        if (answer?.Body is { } body && problems.Length == 0) WriteContent(json, body);
+        if (answer?.Body is { } body && problems.Length == 0) WriteContent(json, body, answer.OtherBody);
         else if (problems.Length > 0 && operation.Method != "HEAD") WriteProblems(json, answer?.Body, problems);
         json.WriteEndObject();
     }
@@ -224,10 +227,11 @@ internal sealed class OpenApiPage(ApiSettings settings)
         json.WriteEndObject();
     }
 
-    private static void WriteContent(Utf8JsonWriter json, Content content)
+    private static void WriteContent(Utf8JsonWriter json, Content content, Content? other = null)
     {
         json.WriteStartObject("content");
         WriteMedia(json, content);
+        if (other is not null) WriteMedia(json, other);
         json.WriteEndObject();
     }
 

@@ -1,14 +1,16 @@
-using Gache.Server.Access;
+using Gache.Node.Access;
+using Gache.Node.Problems;
+using Gache.Node.Steps;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Cluster.Operate;
 using Gache.Server.Http.Keys;
 using Gache.Server.Http.Many;
 using Gache.Server.Http.Parameters;
-using Gache.Server.Http.Problems;
 using Gache.Server.Ui;
 using Gache.Store;
 using Gache.Store.Transactions;
 using Microsoft.Net.Http.Headers;
-using static Gache.Server.Http.Problems.ProblemTable;
+using static Gache.Node.Problems.ProblemTable;
 
 namespace Gache.Server.Http.Docs;
 
@@ -66,7 +68,11 @@ internal static class Operations
         NoLeader, NoQuorum, ShuttingDown, QueueTimeout, Overloaded, RoutingLoop,
     ];
 
-    private static readonly Problem[] OfReads = [.. OfKeys, RevisionNotReached, KeyNotFound, ConditionMalformed, PreconditionFailed];
+    private static readonly Problem[] OfReads =
+    [
+        .. OfKeys, RevisionNotReached, KeyNotFound, ConditionMalformed, PreconditionFailed, KeyIsCollection, HeaderUnsupported,
+        AnswerTooLarge,
+    ];
 
     private static readonly Problem[] OfWrites =
     [
@@ -116,6 +122,7 @@ internal static class Operations
     [
         new("status", "integer", "the status that a request with only this command would get") { IsRequired = true },
         new("revision", "integer", "the revision of the key"), new("value", JsonValue, $"the value of a get, or the sum of an add: {Base64}"),
+        .. CollectionFields.Size, Error,
     ];
 
     private static readonly Field TimeLeft = new("expiresInMs", "integer", "the milliseconds that are left to the key of a get; absent if it does not expire, or if a node of an earlier version read it");
@@ -186,7 +193,8 @@ internal static class Operations
             Parameters = [Key, .. QueryParameters.OfKey("GET"), QueryParameters.IfNoneMatch with { Words = "\"REVISION\" or a list: 304 if the key still has it" }, QueryParameters.IfMatch],
             Answers =
             [
-                new(200, "the value, byte for byte", new Content(Bytes, "the value"), Tag, Revision, ExpiresIn),
+                new(200, "the value, byte for byte; with format=json a page of its items, without these headers",
+                    new Content(Bytes, "the value"), Tag, Revision, ExpiresIn) { OtherBody = CollectionFields.Page },
                 new(304, "the key has a revision that the client named", null, Tag, Revision), Elsewhere,
             ],
             Problems = OfReads,
@@ -205,7 +213,7 @@ internal static class Operations
             Parameters = [Key, .. QueryParameters.OfKey("POST"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
             Body = new Content("*/*", "the value, whatever Content-Type says; none with add or touch") { IsRequired = false, Examples = ["some value"] },
             Answers = [new(200, "it is on the disks of a majority; with add the sum is the body", new Content(Bytes, "empty, the sum, or the value of the touched key"), Tag, Revision), Elsewhere],
-            Problems = [.. OfPuts, KeyNotFound, NotANumber, OutOfRange],
+            Problems = [.. OfPuts, KeyNotFound, NotANumber, OutOfRange, KeyIsCollection],
             Curl = "-L -d 'some value' ADDRESS/key/greeting",
         },
         new("PUT", "/key/{key}", Rights.Write, Keys, "Set a key, and learn whether it is new")
@@ -226,7 +234,9 @@ internal static class Operations
         },
         new("GET", "/watch", Rights.Read, Keys, "Watch one key, or all with a prefix")
         {
-            Words = "The answer is a stream of Server-Sent Events: first ready, then put, delete and expire in order for each key, and progress from time to time. close says why the stream ends.",
+            Words = "The answer is a stream of Server-Sent Events: first ready, then put, delete and expire in order for each key,"
+                + " and progress from time to time. close says why the stream ends."
+                + " The put of a collection has type and count. It has a value only for a hash or list that fits into one.",
             Parameters = [.. QueryParameters.OfWatch, LastEventId],
             Answers = [new(200, "the events; a later watch can continue from the id of each", new Content(Events, "events")), Elsewhere],
             Problems =
@@ -248,7 +258,8 @@ internal static class Operations
                             Fields =
                             [
                                 new("key", JsonValue, Base64) { IsRequired = true }, new("revision", "integer", "its revision") { IsRequired = true },
-                                new("value", JsonValue, $"with values=true: {Base64}"),
+                                new("value", JsonValue, $"with values=true, unless a GET would answer 409: {Base64}"),
+                                .. CollectionFields.Size,
                             ],
                         },
                     },
@@ -279,13 +290,22 @@ internal static class Operations
                     """{"op":"get","key":{"base64":"/w=="}}""", """{"op":"delete","key":"a","if_match":[17]}""", """{"op":"touch","key":"a","ttl":"30m"}""",
                 ],
             },
-            Answers = [new(200, "one result a line, in the order of the commands", new Content(Lines, "one such object a line", [.. Results, TimeLeft, Error]), FailedLines), Elsewhere],
+            Answers =
+            [
+                new(
+                    200, "one result a line, in the order of the commands",
+                    new Content(Lines, "one such object a line", [.. Results, TimeLeft]), FailedLines),
+                Elsewhere,
+            ],
             Problems = [ParameterUnknown, HeaderUnsupported, BodyMalformed, BodyIncomplete, BodyTooSlow, LengthRequired, BatchTooLarge, Overloaded, NotServing],
             Curl = "-L -d '{\"op\":\"add\",\"key\":\"visits\",\"value\":1}' ADDRESS/batch",
         },
-        new("POST", "/txn", Rights.Read | Rights.Write, Keys, "Compare keys of one slot and change them, all or nothing")
+        new("POST", "/txn", Rights.Read | Rights.Write, Keys, "Compare keys of one shard and change them, all or nothing")
         {
-            Words = $"All keys share a {{tag}}. If every comparison holds, the operations in 'then' are carried out, otherwise those in 'else'. If one operation cannot be done, none is. At most {TxnCommand.MaxOperations} operations, {TxnCommand.MaxBytes >> 20} MiB.",
+            Words = "All keys must be in one shard; keys with the same {tag} always are. "
+                + $"If every comparison holds, the operations in 'then' are carried out, otherwise those in 'else'. "
+                + $"If one operation cannot be done, none is. At most {TxnCommand.MaxOperations} operations, "
+                + $"{TxnCommand.MaxBytes >> 20} MiB.",
             Parameters = [IdempotencyKey],
             Body = new Content(Json, "what to compare and to do",
                 new("compare", "array", "the comparisons")
@@ -328,14 +348,20 @@ internal static class Operations
             [NodeUnknown, NodeSilent], "ADDRESS/cluster"),
         .. Read("/backup", AccessGate.ToBackUp, Cluster, "Copy the slots of this node's shard, for a backup",
             QueryParameters.OfBackup,
-            [new(200, "the slots that the shard serves, each of them complete; an answer without its end was cut off", new Content(Bytes, "what ./gache backup joins to one file, and ./gache restore reads"), (Headers.Index, "the entry of the log that it has at least")), Elsewhere],
+            [
+                new(200, "the slots that the shard serves, as they were at one moment; an answer without its end was cut off",
+                    new Content(Bytes, "what ./gache backup joins to one file, and ./gache restore reads"),
+                    (Headers.Index, "the entry of the log that it has at least"),
+                    (Headers.Ownership, "from feature level 3 on: a number that changes whenever the shard gains or loses a slot")),
+                Elsewhere,
+            ],
             [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, RevisionNotReached, NoLeader, NoQuorum,
                 ShuttingDown, QueueTimeout, Overloaded, NodeUnknown, NodeSilent], "-L -o part.gache ADDRESS/backup"),
         new("POST", "/cluster/move", Rights.Operate, Cluster, "Move slots to a shard, online")
         {
             Body = OperatorForms.ToMove,
             Answers = [new(202, "the moves have begun", new Content(Json, "how many", OperatorForms.Moving)), Elsewhere],
-            Problems = [.. OfOperators, ShardUnknown, SlotsUnassigned, SlotsThere, SlotsBusy, SlotMoving],
+            Problems = [.. OfOperators, ShardUnknown, SlotsUnassigned, SlotsThere, SlotsBusy, SlotMoving, MemberTooOld],
         },
         new("DELETE", "/cluster/move", Rights.Operate, Cluster, "Stop moving slots that have not changed their owner yet")
         {
@@ -345,7 +371,9 @@ internal static class Operations
         },
         .. Read("/cluster/moves", Rights.Observe, Cluster, "List the slots that are moving between shards",
             QueryParameters.OfMoves,
-            [new(200, "the moves, as the leader of each shard knows them", new Content(Json, "the moves", OperatorForms.Moves, OperatorForms.Importing, OperatorForms.Left, OperatorForms.Unreachable)), Elsewhere],
+            [new(200, "the moves, as the leader of each shard knows them", new Content(
+                Json, "the moves", OperatorForms.Moves, OperatorForms.Importing, OperatorForms.Left, OperatorForms.CommandsAcrossSlots,
+                OperatorForms.Unreachable)), Elsewhere],
             [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, NoLeader, NoQuorum, ShuttingDown, QueueTimeout, Overloaded, RoutingLoop], "ADDRESS/cluster/moves"),
         new("POST", "/cluster/members", Rights.Operate, Cluster, "Add a member to a shard, or remove one")
         {
@@ -368,7 +396,7 @@ internal static class Operations
             Words = "Send this after you have upgraded all nodes of the shard. From then on they cannot return to an earlier version.",
             Body = OperatorForms.ToUpgrade,
             Answers = [new(200, "the shard uses these commands", new Content(Json, "the shard and its feature level", OperatorForms.LedShard, OperatorForms.LevelBefore, OperatorForms.LevelAfter)), Elsewhere],
-            Problems = [.. OfOperators, ShardUnknown, MemberTooOld],
+            Problems = [.. OfOperators, ShardUnknown, MemberTooOld, SlotsBusy],
         },
         new("POST", "/cluster/adopt", Rights.Operate, Cluster, "Give the slots of a shard that is lost for good to other shards")
         {

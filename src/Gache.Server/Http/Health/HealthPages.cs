@@ -1,5 +1,6 @@
 using System.Text;
-using Gache.Server.Access;
+using Gache.Node.Access;
+using Gache.Node.Problems;
 using Gache.Server.Http.Problems;
 
 namespace Gache.Server.Http.Health;

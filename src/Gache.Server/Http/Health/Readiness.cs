@@ -46,7 +46,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons, IReadOnlyList<st
         else if (onlyRoutes && !cluster!.Map.HasLeader) reasons.Add("no live leader of any shard is known");
         if (!status.MayServe && !onlyRoutes)
         {
-            if (status.Alarms.Count > 0) reasons.AddRange(status.Alarms);
+            if (status.Alarms.Count > 0) reasons.AddRange(status.Alarms.Select(alarm => alarm.Text));
             else if (reasons.Count == 0) reasons.Add("in no shard yet");
         }
 
@@ -83,7 +83,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons, IReadOnlyList<st
 
     private static List<string> WarningsOf(ReplicaStatus status)
     {
-        List<string> warnings = status.MayServe ? [.. status.Alarms] : [];
+        List<string> warnings = status.MayServe ? [.. status.Alarms.Select(alarm => alarm.Text)] : [];
         if (status is { LeaderCondition: LeaderCondition.RefusesWrites, Role: not ReplicaRole.Leader })
             warnings.Add(DescribeLeader(status));
         if (status.MaxStoreBytes > 0 && status.StoreBytes >= status.MaxStoreBytes / 100 * WarnMemoryPercent)

@@ -1,3 +1,4 @@
+using Gache.Node.Problems;
 using Gache.Replication.Proposals;
 using Gache.Server.Http.Problems;
 using Gache.Store;
@@ -20,6 +21,8 @@ internal static class DeclinedAnswer
     public static (Problem Problem, string Detail) Of(WriteAnswer answer) => answer.Status switch
     {
         ApplyStatus.ConditionFailed => (ProblemTable.PreconditionFailed, WordsOfCondition(answer.Existed, answer.Revision)),
+        ApplyStatus.NotANumber when answer.Number != (long)ValueKind.String && answer.Revision != 0 => (
+            ProblemTable.NotANumber, "the key holds a collection, not a number"),
         ApplyStatus.NotANumber => (
             ProblemTable.NotANumber,
             "the key's value is not a decimal 64-bit number: an optional minus and digits, nothing else. Often there is a line end after the number (echo writes one, printf does not), or a byte order mark before it"),

@@ -1,9 +1,12 @@
 using System.Runtime.CompilerServices;
 using Gache.Cluster.Routing;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
-using Gache.Server.Access;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
@@ -13,15 +16,12 @@ using Gache.Store.Slots;
 namespace Gache.Server.Http.Keys;
 
 /// <summary>Answers <c>/key/{key}</c>. It checks the head of the request, then reads or writes the key.</summary>
-internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, RequestRouter router)
+internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, RequestRouter router, PackedAnswer packed, ReadItems items)
 {
-    /// <summary>Used on a node without a cluster, where the slot does not matter.</summary>
-    private const int NoSlot = -1;
-
     private const string Allowed = "GET, HEAD, POST, PUT, DELETE";
 
-    private readonly WriteKey writes = new(settings, bodies, router);
-    private readonly ReadKey reads = new(settings, router);
+    private readonly WriteKey writes = new(settings, bodies, router, packed);
+    private readonly ReadKey reads = new(settings, router, packed);
 
     /// <summary>Answers a request whose path begins with <c>/key/</c>; <paramref name="rawKey"/> is what follows.</summary>
     public Task AnswerAsync(HttpContext context, Grant grant, IShard shard, ReadOnlySpan<char> rawKey, ReadOnlySpan<char> rawQuery)
@@ -39,6 +39,7 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
             return ProblemAnswer.SendAsync(context, badQuery, detail);
         Rights rights = isRead ? Rights.Read : query.Counter is not null || query.ReadsValue ? Rights.Read | Rights.Write : Rights.Write;
         if (PermitOf(grant, rights, key) is not { } permit) return Refused.OfKeys(grant, rights).SendAsync(context);
+        if (query.Page is { } page) return items.AnswerAsync(context, permit, shard, key.ToArray(), page with { Level = query.Level });
         if (isRead && query is { Wait.Ticks: 0, MinRevision: 0 }) return Read(context, permit, shard, key.ToArray(), query.Level, null);
         if (isRead) return ReadWaiting(context, permit, shard, key.ToArray(), query);
         if (!ConditionHeaders.TryParse(context.Request.Headers, out Condition? condition))
@@ -60,7 +61,8 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
             IdempotencyKey = idempotencyKey,
         };
         if (query.ReadsValue) context.Features.Set(new ReadsValue());
-        return Write(context, shard, new KeyWrite(permit, kind, router.Cluster is null ? NoSlot : SlotOf(key), options, WaitOf(context, query), query.ReadsValue), key);
+        int slot = router.Cluster is null ? Router.NoSlot : SlotOf(key);
+        return Write(context, shard, new KeyWrite(permit, kind, slot, options, WaitOf(context, query), query.ReadsValue), key);
     }
 
     private const string WaitWords = "wait needs a condition: If-None-Match on a read, If-Match or If-None-Match on a write (some caches remove these headers)";
@@ -81,25 +83,19 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
         return Read(context, permit, shard, key, query.Level, new WaitingTerms(query.Level, query.MinRevision, condition, WaitOf(context, query)));
     }
 
-    /// <summary>Any member of the slot's shard can answer a read. If the level needs the leader, the replica says so.</summary>
     private Task Read(HttpContext context, Permit permit, IShard shard, byte[] key, ReadLevel level, WaitingTerms? terms)
     {
-        int slot = router.Cluster is null ? NoSlot : Slot.Of(key);
-        return router.Find(slot, level == ReadLevel.Stale).Kind == RouteKind.Here
-            ? reads.AnswerAsync(context, permit, shard, key, slot, level, terms)
-            : ReadElsewhere(context, permit, shard, key, slot, level, terms);
+        int slot = router.Cluster is null ? Router.NoSlot : Slot.Of(key);
+        return reads.AnswerAsync(context, new KeyRead(permit, shard, key, slot, level, terms));
     }
 
-    // A method of its own, because a closure's variables are allocated where the method begins. Reads that are answered here then do not pay for them.
-    private Task ReadElsewhere(HttpContext context, Permit permit, IShard shard, byte[] key, int slot, ReadLevel level, WaitingTerms? terms) =>
-        router.SendToOwnerAsync(context, permit, slot, ReadOnlyMemory<byte>.Empty, () => reads.AnswerAsync(context, permit, shard, key, slot, level, terms), isStaleRead: level == ReadLevel.Stale);
-
-    private Task Write(HttpContext context, IShard shard, KeyWrite write, KeyPath key) => router.Find(write.Slot).Kind == RouteKind.Here
-        ? WriteHere(context, shard, write, key)
-        : WriteElsewhere(context, shard, write);
+    private Task Write(HttpContext context, IShard shard, KeyWrite write, KeyPath key) =>
+        router.Leaders.RouteOf(write.Slot).Kind == RouteKind.Here
+            ? WriteHere(context, shard, write, key)
+            : WriteElsewhere(context, shard, write);
 
     /// <summary>Only the leader takes a write. It is asked before the body is read, because the client may have to send the body there anyway.</summary>
-    private Task WriteHere(HttpContext context, IShard shard, KeyWrite write, KeyPath key) => RequestRouter.OtherLeaderOf(shard) is { } leader
+    private Task WriteHere(HttpContext context, IShard shard, KeyWrite write, KeyPath key) => Router.OtherLeaderOf(shard) is { } leader
         ? router.SendToLeaderAsync(context, write.Permit, leader, body: null)
         : writes.AnswerAsync(context, shard, write, key);
 

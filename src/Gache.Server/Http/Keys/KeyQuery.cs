@@ -1,6 +1,7 @@
+using Gache.Node.Problems;
+using Gache.Node.Scans;
 using Gache.Replication.Reads;
 using Gache.Server.Http.Parameters;
-using Gache.Server.Http.Problems;
 using Gache.Store.Commands;
 
 namespace Gache.Server.Http.Keys;
@@ -16,6 +17,9 @@ namespace Gache.Server.Http.Keys;
 internal readonly record struct KeyQuery(
     ReadLevel Level, CounterTerms? Counter = null, Ttl Ttl = default, bool IsTouch = false, TimeSpan Wait = default, ulong MinRevision = 0, bool ReadsValue = false)
 {
+    /// <summary>The page that <c>format=json</c> asks for; null without that parameter.</summary>
+    public ItemQuery? Page { get; init; }
+
     /// <summary>The longest that a request may wait for its condition.</summary>
     public static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(5);
 
@@ -30,6 +34,7 @@ internal readonly record struct KeyQuery(
         if (raw.IsEmpty) return null;
 
         CounterTerms counter = new(0);
+        (int limit, ItemCursor? from) = (QueryParameters.DefaultLimit, null);
         var parameters = new QueryReader(raw, method, Path, QueryParameters.OfKey(method));
         while (parameters.Read())
         {
@@ -40,13 +45,23 @@ internal readonly record struct KeyQuery(
             else if (parameter == QueryParameters.Min) counter = counter with { Min = (long)parameters.Number };
             else if (parameter == QueryParameters.Max) counter = counter with { Max = (long)parameters.Number };
             else if (parameter == QueryParameters.Value) query = query with { ReadsValue = parameters.IsTrue };
-            else TakeTime(ref parameters, ref query);
+            else if (parameter == QueryParameters.ItemLimit) limit = (int)parameters.Number;
+            else if (parameter == QueryParameters.ItemCursor) from = TakeCursor(ref parameters);
+            else if (parameter != QueryParameters.Format) TakeTime(ref parameters, ref query);
         }
 
         if (parameters.Wrong is null) CheckTogether(ref parameters, query, counter);
         if (parameters.Has(QueryParameters.Add)) query = query with { Counter = counter };
+        if (parameters.Has(QueryParameters.Format)) query = query with { Page = new ItemQuery(limit, from) };
         detail = parameters.Detail;
         return parameters.Wrong;
+    }
+
+    private static ItemCursor? TakeCursor(ref QueryReader parameters)
+    {
+        ItemCursor? cursor = ItemCursor.Parse(parameters.Text.ToString());
+        if (cursor is null) parameters.RefuseValue("cursor must be the \"next\" of the previous page");
+        return cursor;
     }
 
     private static void TakeTime(ref QueryReader parameters, ref KeyQuery query)
@@ -72,7 +87,12 @@ internal readonly record struct KeyQuery(
     private static void CheckTogether(ref QueryReader parameters, in KeyQuery query, in CounterTerms counter)
     {
         bool isAddition = parameters.Has(QueryParameters.Add);
-        if (parameters.Has(QueryParameters.MinRevision) && query.Level != ReadLevel.Stale)
+        bool isPage = parameters.Has(QueryParameters.Format);
+        if (!isPage && (parameters.Has(QueryParameters.ItemLimit) || parameters.Has(QueryParameters.ItemCursor)))
+            parameters.Refuse(ProblemTable.ParameterMalformed, "limit and cursor need format=json");
+        else if (isPage && (parameters.Has(QueryParameters.MinRevision) || parameters.Has(QueryParameters.WaitForChange)))
+            parameters.Refuse(ProblemTable.ParameterMalformed, "format=json does not wait: leave out wait and min-revision");
+        else if (parameters.Has(QueryParameters.MinRevision) && query.Level != ReadLevel.Stale)
             parameters.Refuse(ProblemTable.ParameterMalformed, "min-revision needs level=stale; a linearizable read always sees every write that was acknowledged before it");
         else if ((parameters.Has(QueryParameters.Min) || parameters.Has(QueryParameters.Max)) && (!isAddition || counter.Min > counter.Max))
             parameters.Refuse(ProblemTable.ParameterMalformed, "min and max need add, and min must not be above max");

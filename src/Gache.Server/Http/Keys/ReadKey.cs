@@ -1,6 +1,10 @@
+using Gache.Cluster.Routing;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
+using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
-using Gache.Server.Access;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
@@ -10,48 +14,62 @@ using Microsoft.Extensions.Primitives;
 namespace Gache.Server.Http.Keys;
 
 /// <summary>Answers GET and HEAD on a key.</summary>
-internal sealed class ReadKey(ApiSettings settings, RequestRouter router)
+internal sealed class ReadKey(ApiSettings settings, RequestRouter router, PackedAnswer packed)
 {
-    /// <summary>Reads the key and answers. It does not await if the replica answers at once.</summary>
-    public Task AnswerAsync(HttpContext context, Permit permit, IShard shard, byte[] key, int slot, ReadLevel level, WaitingTerms? terms)
+    /// <summary>Reads the key and answers. Any member of its shard may try: if the level needs the leader, the replica says so.</summary>
+    public Task AnswerAsync(HttpContext context, in KeyRead read) =>
+        router.Leaders.RouteOf(read.Slot, read.Level == ReadLevel.Stale).Kind == RouteKind.Here
+            ? AnswerHere(context, read)
+            : AnswerElsewhere(context, read.Permit, ToForward(context, read));
+
+    private Task AnswerElsewhere(HttpContext context, Permit permit, ForwardedRead read) =>
+        router.SendToOwnerAsync(context, permit, read.Slot, ReadOnlyMemory<byte>.Empty, read.ServeHere, read: read);
+
+    // A method of its own, because a closure's variables are allocated where the method begins. Local reads do not pay for them.
+    private ForwardedRead ToForward(HttpContext context, KeyRead read) =>
+        new(read.Slot, () => AnswerHere(context, read with { IsPacking = false }), read.Level == ReadLevel.Stale);
+
+    /// <summary>Asks this node's replica. It does not await if the replica answers at once.</summary>
+    private Task AnswerHere(HttpContext context, in KeyRead read)
     {
-        if (terms is not null) return AnswerWaitingAsync(context, permit, shard, key, slot, terms);
-        ValueTask<ReadAnswer> read = shard.ReadAsync(permit, key, level);
-        return read.IsCompletedSuccessfully ? Send(context, permit, slot, read.Result) : AwaitAsync(context, permit, slot, read);
+        if (read.Terms is { } terms) return AnswerWaitingAsync(context, read, terms);
+        ValueTask<ReadAnswer> answer = read.Shard.ReadAsync(read.Permit, read.Key, read.Level);
+        return answer.IsCompletedSuccessfully ? Send(context, read, answer.Result) : AwaitAsync(context, read, answer);
     }
 
-    private async Task AnswerWaitingAsync(HttpContext context, Permit permit, IShard shard, byte[] key, int slot, WaitingTerms terms)
+    private async Task AnswerWaitingAsync(HttpContext context, KeyRead read, WaitingTerms terms)
     {
         long began = RequestTime.Now;
         CancellationToken gone = context.RequestAborted;
-        using CancellationTokenSource? link = permit.LinkTo(ref gone);
-        ReadAnswer answer = await shard.ReadAsync(permit, key, terms.Now, gone).ConfigureAwait(false);
+        using CancellationTokenSource? link = read.Permit.LinkTo(ref gone);
+        ReadAnswer answer = await read.Shard.ReadAsync(read.Permit, read.Key, terms.Now, gone).ConfigureAwait(false);
         if (terms.Wait is null) RequestTime.Note(context, RequestTime.Spent.ByClient, began); // the log subtracts the time of ?wait= itself
-        await Send(context, permit, slot, answer).ConfigureAwait(false);
+        await Send(context, read, answer).ConfigureAwait(false);
     }
 
-    private async Task AwaitAsync(HttpContext context, Permit permit, int slot, ValueTask<ReadAnswer> read) =>
-        await Send(context, permit, slot, await read.ConfigureAwait(false)).ConfigureAwait(false);
+    private async Task AwaitAsync(HttpContext context, KeyRead read, ValueTask<ReadAnswer> answer) =>
+        await Send(context, read, await answer.ConfigureAwait(false)).ConfigureAwait(false);
 
     /// <summary>Sends the answer if the client still has the right to it.</summary>
-    private Task Send(HttpContext context, Permit permit, int slot, ReadAnswer answer)
+    private Task Send(HttpContext context, in KeyRead read, ReadAnswer answer)
     {
-        ValueTask<bool> holds = permit.HoldsAsync();
-        return holds.IsCompletedSuccessfully ? Send(context, permit, slot, answer, holds.Result) : JudgeAsync(context, permit, slot, answer, holds);
+        ValueTask<bool> holds = read.Permit.HoldsAsync();
+        return holds.IsCompletedSuccessfully ? Send(context, read, answer, holds.Result) : JudgeAsync(context, read, answer, holds);
     }
 
-    private async Task JudgeAsync(HttpContext context, Permit permit, int slot, ReadAnswer answer, ValueTask<bool> holds) =>
-        await Send(context, permit, slot, answer, await holds.ConfigureAwait(false)).ConfigureAwait(false);
+    private async Task JudgeAsync(HttpContext context, KeyRead read, ReadAnswer answer, ValueTask<bool> holds) =>
+        await Send(context, read, answer, await holds.ConfigureAwait(false)).ConfigureAwait(false);
 
-    private Task Send(HttpContext context, Permit permit, int slot, ReadAnswer answer, bool isAllowed)
+    private Task Send(HttpContext context, in KeyRead read, ReadAnswer answer, bool isAllowed)
     {
         if (!isAllowed)
         {
             answer.Dispose();
-            return Refused.OfEnded(permit).SendAsync(context);
+            return Refused.OfEnded(read.Permit).SendAsync(context);
         }
 
-        if (answer.Refusal is { } refusal) return router.FollowAsync(context, permit, refusal, slot, ReadOnlyMemory<byte>.Empty);
+        if (answer.Refusal is { } refusal)
+            return router.FollowAsync(context, read.Permit, refusal, read.Slot, ReadOnlyMemory<byte>.Empty, read: ToForward(context, read));
         if (context.Request.Headers.IfMatch.Count > 0 && AnswerUnlessMatched(context, answer) is { } declined) return declined;
         if (!answer.IsFound)
         {
@@ -59,7 +77,8 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router)
             return ProblemAnswer.SendAsync(context, ProblemTable.KeyNotFound, "nothing is stored under this key");
         }
 
-        if (context.Request.Headers.IfNoneMatch is { Count: > 0 } known && EntityTags.Names(known, answer.Revision) is not false and var match)
+        if (context.Request.Headers.IfNoneMatch is { Count: > 0 } known
+            && EntityTags.Names(known, answer.Revision) is not false and var match)
         {
             ValueAnswer.Describe(context.Response.Headers, answer);
             answer.Dispose();
@@ -69,7 +88,17 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router)
             return Task.CompletedTask;
         }
 
-        return ValueAnswer.SendAsync(context, answer, settings.BufferBytes);
+        if (answer.Collection is not { } size) return ValueAnswer.SendAsync(context, answer, settings.BufferBytes);
+        if (read.IsPacking || !size.HasPackedForm) return packed.SendAsync(context, answer);
+        answer.Dispose();
+        return PackAsync(context, read with { IsPacking = true });
+    }
+
+    private async Task PackAsync(HttpContext context, KeyRead read)
+    {
+        using BudgetShare share = packed.NewShare();
+        ReadAnswer answer = await packed.ReadAsync(read.Permit, read.Shard, read.Key, share, context.RequestAborted).ConfigureAwait(false);
+        await Send(context, read, answer).ConfigureAwait(false);
     }
 
     /// <summary>Checks If-Match, which comes first (RFC 9110, 13.2.2), even before "not found".</summary>
@@ -88,6 +117,19 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router)
             ? ProblemAnswer.SendAsync(context, ProblemTable.ConditionMalformed, ConditionHeaders.Words)
             : DeclinedAnswer.ConditionFailedAsync(context, exists, revision);
     }
+}
+
+/// <summary>A GET or HEAD whose head was checked.</summary>
+/// <param name="Permit">The right to read the key.</param>
+/// <param name="Shard">This node's shard.</param>
+/// <param name="Key">The key.</param>
+/// <param name="Slot">The slot of the key.</param>
+/// <param name="Level">The consistency level of the read.</param>
+/// <param name="Terms">The wait or the minimum revision; null for a plain read.</param>
+internal readonly record struct KeyRead(Permit Permit, IShard Shard, byte[] Key, int Slot, ReadLevel Level, WaitingTerms? Terms)
+{
+    /// <summary>True for the second read of a large hash or list; see <see cref="PackedAnswer"/>.</summary>
+    public bool IsPacking { get; init; }
 }
 
 /// <summary>The options of a GET or HEAD with a wait or a minimum revision.</summary>

@@ -1,12 +1,15 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
-using Gache.Server.Access;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
@@ -17,7 +20,7 @@ using Gache.Store.Commands;
 namespace Gache.Server.Http.Keys;
 
 /// <summary>Answers POST, PUT and DELETE on a key.</summary>
-internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestRouter router)
+internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestRouter router, PackedAnswer packed)
 {
     /// <summary>Reads the body, proposes the command and answers. It does not await if body and answer are there at once.</summary>
     public Task AnswerAsync(HttpContext context, IShard shard, KeyWrite write, KeyPath key)
@@ -173,10 +176,19 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
     /// <remarks>The local state has the touch applied, and so everything that was acknowledged before the request came (P6). No quorum needs to be asked again.</remarks>
     private async Task SendValueAsync(HttpContext context, Permit permit, IShard shard, CommandDraft command)
     {
-        ReadAnswer answer = await shard.ReadAsync(permit, Command.KeyOf(command.Bytes), ReadLevel.Stale).ConfigureAwait(false);
+        ReadOnlyMemory<byte> key = Command.KeyOf(command.Bytes);
+        ReadAnswer answer = await shard.ReadAsync(permit, key, ReadLevel.Stale).ConfigureAwait(false);
+        using BudgetShare? share = answer.Collection is { HasPackedForm: true } ? packed.NewShare() : null;
+        if (share is not null)
+        {
+            answer.Dispose();
+            answer = await packed.ReadAsync(permit, shard, key, share, context.RequestAborted).ConfigureAwait(false);
+        }
+
         if (answer.IsFound && await permit.HoldsAsync().ConfigureAwait(false))
         {
-            await ValueAnswer.SendAsync(context, answer, settings.BufferBytes).ConfigureAwait(false);
+            if (answer.Collection is null) await ValueAnswer.SendAsync(context, answer, settings.BufferBytes).ConfigureAwait(false);
+            else await packed.SendAsync(context, answer, isAfterTouch: true).ConfigureAwait(false);
             return;
         }
 

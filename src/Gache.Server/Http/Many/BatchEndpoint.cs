@@ -1,9 +1,13 @@
 using System.Globalization;
 using System.Text.Json;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Json;
+using Gache.Node.Problems;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
-using Gache.Server.Access;
-using Gache.Server.Http.Bodies;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 

@@ -1,9 +1,10 @@
 using System.Text.Json;
+using Gache.Node.Access;
+using Gache.Node.Problems;
+using Gache.Node.Steps;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
-using Gache.Server.Access;
 using Gache.Server.Http.Keys;
-using Gache.Server.Http.Problems;
 using Gache.Store;
 using Gache.Store.Transactions;
 
@@ -12,6 +13,9 @@ namespace Gache.Server.Http.Many;
 /// <summary>One line of a batch, and its result.</summary>
 internal sealed class BatchLine : BatchStep
 {
+    /// <inheritdoc/>
+    protected override bool MayLeadToLaterSteps => true;
+
     private readonly OperationText? operation;
 
     private BatchLine(OperationText? operation, Permit? permit, Problem? problem, string detail)
@@ -20,12 +24,10 @@ internal sealed class BatchLine : BatchStep
         (this.operation, Problem, Detail, IsDone) = (operation, problem, detail, permit is null);
     }
 
-    /// <summary>True if the line only reads.</summary>
-    public bool IsRead => operation?.Kind == TxnOperationKind.Get;
-
-    /// <summary>True if the result is an error: the line was not carried out, is not known to be, or reads a key that does not exist. Read this only when the line
-    /// is done.</summary>
-    public bool HasError => Problem is not null || Result.Answer.Refusal is not null || Result.Answer.Status != ApplyStatus.Done || (Result.Kind == StepEndKind.Read && !Result.Answer.Existed);
+    /// <summary>True if the result is an error: the line was not carried out, is not known to be, or reads a key without a value.
+    /// Read this only when the line is done.</summary>
+    public bool HasError => Problem is not null || Result.Answer.Refusal is not null || Result.Answer.Status != ApplyStatus.Done
+        || (Result.Kind == StepEndKind.Read && !Result.Answer.Existed) || Result.IsUnpacked;
 
     /// <summary>Parses a line.</summary>
     /// <param name="grant">The rights of the client.</param>
@@ -56,7 +58,7 @@ internal sealed class BatchLine : BatchStep
         WriteAnswer answer = Result.Answer;
         if (Problem is null && answer.Refusal is { } refusal)
         {
-            Problem = RefusalAnswer.ProblemOf(refusal.Code);
+            Problem = ProblemTable.Of(refusal.Code);
             if (Problem.Outcome == Outcomes.Unknown) Problem = Problem with { IsRetryable = operation!.KeepsFromRepeating };
             Detail = refusal.Detail;
         }
@@ -78,7 +80,8 @@ internal sealed class BatchLine : BatchStep
         }
         else
         {
-            ResultText.Write(json, new TxnResult(operation!.Kind, answer.Existed, answer.Revision, answer.Number, Result.Value), Result.ExpiresInMilliseconds);
+            var result = new TxnResult(operation!.Kind, answer.Existed, answer.Revision, answer.Number, Result.Value);
+            ResultText.Write(json, result with { Collection = Result.Collection }, Result.ExpiresInMilliseconds);
         }
     }
 }

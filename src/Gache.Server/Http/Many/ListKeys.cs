@@ -1,13 +1,18 @@
 using System.Text.Json;
 using Gache.Cluster.Watches;
+using Gache.Node.Clients;
+using Gache.Node.Json;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
+using Gache.Node.Scans;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Replication.Node;
-using Gache.Server.Http.Bodies;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
-using Gache.Store;
 using Gache.Store.Scans;
 
 namespace Gache.Server.Http.Many;
@@ -17,7 +22,8 @@ namespace Gache.Server.Http.Many;
 /// The leader of the shard that owns a slot reads it, at a linearizable point of that shard. A key keeps its slot, and its place in the slot, when the slot moves.
 /// So a scan that continues after (slot, last key) returns each key that exists all the time exactly once.
 /// </remarks>
-internal sealed class ListKeys(ManyWork work, SlotLeaders places, RequestRouter router, ByteBudget answers, SlowClients clients, Func<NodeWatches?> watches)
+internal sealed class ListKeys(
+    ManyWork work, Router places, RequestRouter router, ByteBudget answers, SlowClients clients, Func<NodeWatches?> watches)
 {
     /// <summary>The longest wait for a watch position. A shard that has just gone silent would otherwise hold up every listing until that is noticed.</summary>
     private static readonly TimeSpan LongestWaitForPoint = TimeSpan.FromSeconds(1);
@@ -31,9 +37,10 @@ internal sealed class ListKeys(ManyWork work, SlotLeaders places, RequestRouter 
         // Take the watch position before reading anything. A watch from there misses no change during the scan. The server keeps nothing for it meanwhile.
         string? watch = query.From is null ? await PointAsync(permit, prefix, context.RequestAborted).ConfigureAwait(false) : null;
         var pages = new KeyPages(permit, work, places, shard, router.Cluster is not null);
-        var merge = new ScanMerge(span.Begin(query.From), span.Last, query.Limit, ScanQuery.MaxBytesOfPage);
+        ScanPosition from = HiddenKeys.Contains(prefix, permit, shard) ? ScanPosition.End : span.Begin(query.From);
+        var merge = new ScanMerge(from, span.Last, query.Limit, ScanQuery.MaxBytesOfPage);
         var bounds = new PageBounds(span.Last, query.Limit, ScanQuery.MaxBytesOfPage, query.WithValues);
-        var patience = new Patience(TimeProvider.System);
+        var patience = new Patience(places.Time);
         using var share = new BudgetShare(answers);
         WalkStop? stop;
         while (true)
@@ -55,7 +62,7 @@ internal sealed class ListKeys(ManyWork work, SlotLeaders places, RequestRouter 
             }
         }
 
-        ByteWriter body = Write(permit, merge.Keys, merge.IsComplete ? null : ScanCursor.Encode(merge.Position), watch);
+        ByteWriter body = Write(permit, shard, merge.Keys, merge.IsComplete ? null : ScanCursor.Encode(merge.Position), watch);
         if (Page.HasBody(context, Headers.Json, body.Length)) await clients.SendAsync(context, body.WrittenMemory, answers).ConfigureAwait(false);
     }
 
@@ -94,7 +101,7 @@ internal sealed class ListKeys(ManyWork work, SlotLeaders places, RequestRouter 
         }
     }
 
-    private static ByteWriter Write(Permit permit, IReadOnlyList<ScannedKey> keys, string? cursor, string? watch)
+    private static ByteWriter Write(Permit permit, IShard own, IReadOnlyList<ScannedKey> keys, string? cursor, string? watch)
     {
         var body = new ByteWriter(4_096);
         using (var json = new Utf8JsonWriter(body, JsonText.Options))
@@ -103,10 +110,11 @@ internal sealed class ListKeys(ManyWork work, SlotLeaders places, RequestRouter 
             json.WriteStartArray("keys"u8);
             foreach (ScannedKey key in keys)
             {
-                if (!permit.SeesReservedKeys && ReservedKeys.IsReserved(key.Key.Span)) continue;
+                if (HiddenKeys.Contains(key.Key.Span, permit, own)) continue;
                 json.WriteStartObject();
                 JsonBytes.Write(json, "key"u8, key.Key.Span);
                 json.WriteNumber("revision"u8, key.Revision);
+                if (key.Collection is { } size) JsonSize.Write(json, size);
                 if (key.Value is { } value) JsonBytes.Write(json, "value"u8, value.Span);
                 json.WriteEndObject();
             }

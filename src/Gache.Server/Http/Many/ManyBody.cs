@@ -1,4 +1,6 @@
+using Gache.Node.Problems;
 using Gache.Primitives;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Problems;
 

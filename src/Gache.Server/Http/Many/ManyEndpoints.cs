@@ -1,13 +1,14 @@
-using Gache.Cluster.Slots;
 using Gache.Cluster.Watches;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
+using Gache.Node.Steps;
 using Gache.Primitives;
-using Gache.Replication;
 using Gache.Replication.Node;
-using Gache.Server.Access;
-using Gache.Server.Http.Bodies;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
-using Gache.Store.Scans;
 using Microsoft.Net.Http.Headers;
 
 namespace Gache.Server.Http.Many;
@@ -28,14 +29,14 @@ internal sealed class ManyEndpoints
     public ManyEndpoints(ApiSettings settings, RequestRouter router, Func<NodeWatches?> watches)
     {
         this.router = router;
-        var places = new SlotLeaders(router);
-        var work = new ManyWork(settings, router);
+        Router places = router.Leaders;
+        var work = new ManyWork(router.Leaders, settings.ForwardTimeout);
         ByteBudget answers = settings.Memory.Part(ManyLimits.MaxAnswerBytes);
         SlowClients clients = router.Clients;
         list = new ListKeys(work, places, router, answers, clients, watches);
         deletions = new DeleteKeys(work, places, router);
         ByteBudget batches = settings.Memory.Part(settings.BatchBodiesBytes);
-        batch = new BatchEndpoint(settings, new BatchRun(work, places, router), batches, answers, clients);
+        batch = new BatchEndpoint(settings, new BatchRun(work.RunAsync, places), batches, answers, clients);
         // Transactions have their own budget: slow readers of batches hold that of batches.
         transactions = new TxnEndpoint(settings, router, settings.Memory.Part(settings.BatchBodiesBytes), clients);
     }
@@ -77,7 +78,7 @@ internal sealed class ManyEndpoints
     /// <summary>Returns the leader to redirect to, or null if this node carries out the request. A shard without a cluster port has one leader for all keys. It is
     /// named before a body is read that the client would have to send there anyway.</summary>
     private string? LeaderToAsk(HttpContext context, IShard shard) =>
-        router.Cluster is null && !router.MustPassOn(context) ? RequestRouter.OtherLeaderOf(shard) : null;
+        router.Cluster is null && !router.MustPassOn(context) ? Router.OtherLeaderOf(shard) : null;
 
     /// <summary>Returns a header that protects a write of one key and would be ignored here; null if there is none.</summary>
     private static string? HeaderOfOneKey(IHeaderDictionary headers, bool takesIdempotencyKey) =>
@@ -91,28 +92,4 @@ internal sealed class ManyEndpoints
         context.Response.Headers.Allow = allowed;
         return ProblemAnswer.SendAsync(context, ProblemTable.MethodNotAllowed, $"{path} takes {allowed}");
     }
-}
-
-/// <summary>Carries out pages and steps at the leader: on this node, or at a peer.</summary>
-internal sealed class ManyWork(ApiSettings settings, RequestRouter router)
-{
-    /// <summary>Reads the next keys.</summary>
-    /// <param name="permit">The right to read them.</param>
-    /// <param name="own">This node's shard.</param>
-    /// <param name="peer">The leader to ask; null for this node.</param>
-    /// <param name="query">The keys to read.</param>
-    /// <returns>The page, or a refusal if the asked shard does not serve the first slot.</returns>
-    public async Task<(ScanPage? Page, Refusal? Refusal)> ScanAsync(Permit permit, IShard own, ClusterPeer? peer, ScanQuery query)
-    {
-        (ScanPage? page, Refusal? refusal) = await (peer is null ? ShardWork.ScanAsync(permit, own, query, router.Cluster?.Outdated) : Calls.ScanAsync(peer, query)).ConfigureAwait(false);
-        bool isOthers = page is { End: ScanEnd.NotServed, Keys.Count: 0 } && page.Next.Slot == query.From.Slot; // skipped slots do not end a page
-        return isOthers ? (null, new Refusal(RefusalCode.NotServed, $"slot {query.From.Slot} is not served by the shard that was asked")) : (page, refusal);
-    }
-
-    /// <summary>Carries out steps. Begins none after the client has gone.</summary>
-    public Task<StepEnd[]> RunAsync(IShard own, ClusterPeer? peer, IReadOnlyList<Step> steps, CancellationToken gone) =>
-        peer is null ? ShardWork.RunAsync(own, steps, abandoned: gone) : Calls.RunAsync(peer, steps, gone);
-
-    // Only a node that is not alone has peers, and then Forwarding is set.
-    private ManyCalls Calls => new(router.Forwarding!.Calls, settings.ForwardTimeout);
 }

@@ -1,5 +1,6 @@
+using Gache.Node.Problems;
+using Gache.Node.Scans;
 using Gache.Server.Http.Parameters;
-using Gache.Server.Http.Problems;
 using Gache.Store;
 using Gache.Store.Scans;
 

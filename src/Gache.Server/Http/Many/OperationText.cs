@@ -1,10 +1,12 @@
 using System.Globalization;
 using System.Text.Json;
+using Gache.Node.Access;
+using Gache.Node.Json;
+using Gache.Node.Problems;
+using Gache.Node.Steps;
 using Gache.Replication.Node;
-using Gache.Server.Access;
 using Gache.Server.Http.Keys;
 using Gache.Server.Http.Parameters;
-using Gache.Server.Http.Problems;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Transactions;

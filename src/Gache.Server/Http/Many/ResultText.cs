@@ -1,6 +1,10 @@
 using System.Globalization;
 using System.Text.Json;
+using Gache.Node.Json;
+using Gache.Node.Problems;
+using Gache.Server.Http.Keys;
 using Gache.Server.Http.Problems;
+using Gache.Store.Items;
 using Gache.Store.Transactions;
 
 namespace Gache.Server.Http.Many;
@@ -14,9 +18,11 @@ internal static class ResultText
     /// <param name="expiresInMilliseconds">The time until a read key expires; null if that is not known, or if it does not expire.</param>
     public static void Write(Utf8JsonWriter json, in TxnResult result, ulong? expiresInMilliseconds = null)
     {
+        CollectionSize? unpacked = result.Value.IsEmpty ? result.Collection : null;
         json.WriteStartObject();
         json.WriteNumber("status"u8, result.Kind switch
         {
+            _ when unpacked is not null => ProblemTable.KeyIsCollection.Status,
             TxnOperationKind.Set => result.Existed ? StatusCodes.Status200OK : StatusCodes.Status201Created,
             TxnOperationKind.Delete => StatusCodes.Status204NoContent,
             TxnOperationKind.Get or TxnOperationKind.Touch when !result.Existed => StatusCodes.Status404NotFound,
@@ -24,7 +30,17 @@ internal static class ResultText
         });
         if (result.Kind != TxnOperationKind.Delete && result.Revision != 0) json.WriteNumber("revision"u8, result.Revision);
         if (result.Kind == TxnOperationKind.Add) json.WriteString("value"u8, result.Number.ToString(CultureInfo.InvariantCulture));
-        if (result.Kind == TxnOperationKind.Get && result.Existed) JsonBytes.Write(json, "value"u8, result.Value.Span);
+        JsonSize.Write(json, result.Collection, result.Value.Span);
+        if (unpacked is { } size)
+        {
+            json.WritePropertyName("error"u8);
+            ProblemAnswer.Write(json, ProblemTable.KeyIsCollection, PackedAnswer.WordsOf(size));
+        }
+        else if (result.Kind == TxnOperationKind.Get && result.Existed)
+        {
+            JsonBytes.Write(json, "value"u8, result.Value.Span);
+        }
+
         if (expiresInMilliseconds is { } left) json.WriteNumber("expiresInMs"u8, left);
         json.WriteEndObject();
     }

@@ -1,21 +1,31 @@
 using Gache.Cluster.Routing;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
+using Gache.Node.Steps;
 using Gache.Primitives;
+using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
-using Gache.Server.Access;
-using Gache.Server.Http.Bodies;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Keys;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Transactions;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Gache.Server.Http.Many;
 
-/// <summary><c>POST /txn</c>: compares and changes keys of one slot at one index of the log. The request goes to the slot's owner like a request on one key.</summary>
+/// <summary><c>POST /txn</c>: compares and changes keys of one shard at one index of the log. The first key chooses the shard.</summary>
 internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, ByteBudget bodies, SlowClients clients)
 {
+    private const string UseTags = "give the keys the same {tag}, as in {user7}balance and {user7}name";
+
+    private static readonly Declined NotUpgraded = new(
+        ProblemTable.TxnCrossSlot, $"all keys of a transaction must be in one slot until you type ./gache cluster upgrade. Or {UseTags}");
+
     private static readonly SemaphoreSlim LargeAnswers = new(ManyLimits.MaxLargeAnswers);
 
     private readonly ByteBudget reading = settings.Memory.Part((long)settings.ReadingTransactions * TxnCommand.MaxAnswerBytes);
@@ -82,13 +92,15 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
             return;
         }
 
-        int slot = txn.Slot!.Value;
+        int slot = txn.AllSlots.First();
         under.Reads = txn.Reads ? permit : null;
         under.MayChange = txn.Then.Concat(txn.Else).Any(static one => one.Kind != TxnOperationKind.Get);
         under.Passed = new PassedTxn(txn.Reads);
-        await (router.Find(slot).Kind == RouteKind.Here
-            ? ProposeAsync(context, permit, shard, txn, slot, body, under)
-            : router.SendToOwnerAsync(context, permit, slot, body, () => ProposeAsync(context, permit, shard, txn, slot, body, under), under.Passed)).ConfigureAwait(false);
+        Task ProposeHere() => ProposeAsync(context, permit, shard, txn, slot, body, under);
+        under.Read = under.MayChange ? null : new ForwardedRead(slot, ProposeHere);
+        await (router.Leaders.RouteOf(slot).Kind == RouteKind.Here
+            ? ProposeHere()
+            : router.SendToOwnerAsync(context, permit, slot, body, ProposeHere, under.Passed, under.Read)).ConfigureAwait(false);
     }
 
     /// <summary>Checks the rights for all that the transaction may do, in both branches.</summary>
@@ -119,10 +131,26 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
             return;
         }
 
-        WriteAnswer answer = await shard.WriteAsync(permit, txn.Encode()).ConfigureAwait(false);
+        (Declined? declined, Refusal? unseen) =
+            txn.Slot is null ? await CheckSlotsAsync(permit, shard, txn).ConfigureAwait(false) : default;
+        if (declined is not null)
+        {
+            await declined.SendAsync(context).ConfigureAwait(false);
+            return;
+        }
+
+        WriteAnswer answer = unseen is null ? await shard.WriteAsync(permit, txn.Encode()).ConfigureAwait(false) : new WriteAnswer(unseen);
         if (answer.Refusal is { } refusal)
         {
-            await router.FollowAsync(context, permit, refusal, slot, body, under.Passed).ConfigureAwait(false);
+            await router.FollowAsync(context, permit, refusal, slot, body, under.Passed, under.Read).ConfigureAwait(false);
+            return;
+        }
+
+        if (answer.Status is ApplyStatus.SlotElsewhere or ApplyStatus.SlotMoving)
+        {
+            int other = (int)answer.Number;
+            Declined parted = answer.Status == ApplyStatus.SlotMoving ? Moving(other) : OfTwoShards(slot, other);
+            await parted.SendAsync(context).ConfigureAwait(false);
             return;
         }
 
@@ -137,6 +165,31 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         under.Done = TxnAnswer.Parse(answer.Body) ?? throw new InvalidOperationException("the answer of a transaction is malformed");
         under.IsLarge = answer.Body?.Length > ManyLimits.LargeAnswerBytes;
     }
+
+    /// <summary>Checks what apply cannot check of a transaction on several slots: the feature level, and outdated slots (P9).</summary>
+    private async Task<(Declined?, Refusal?)> CheckSlotsAsync(Permit permit, IShard shard, TxnCommand txn)
+    {
+        if (shard.Status.FeatureLevel < FeatureLevels.Third)
+        {
+            // A new leader may not have applied the upgrade yet.
+            (uint level, Refusal? unseen) =
+                await shard.InspectLatestAsync(permit, static store => store.FeatureLevel).ConfigureAwait(false);
+            if (unseen is not null) return (null, unseen);
+            if (level < FeatureLevels.Third) return (NotUpgraded, null);
+        }
+
+        if (router.Cluster?.Outdated is not { } outdated || !txn.AllSlots.Any(outdated.Contains)) return default;
+        int slot = txn.AllSlots.First(outdated.Contains);
+
+        // A repeat may have been done before the slot left, so it must not get a final refusal.
+        return (txn.IdempotencyKey.IsEmpty ? OfTwoShards(txn.AllSlots.First(), slot) : Moving(slot), null);
+    }
+
+    private static Declined OfTwoShards(int first, int other) => new(
+        ProblemTable.TxnCrossSlot, $"all keys of a transaction must be in one shard, but slots {first} and {other} are not: {UseTags}");
+
+    private static Declined Moving(int slot) =>
+        new(ProblemTable.SlotMoving, $"slot {slot} is moving from one shard to another; try again", TimeSpan.FromMilliseconds(50));
 
     private async Task SendAsync(HttpContext context, TxnAnswer done, UnderWay under, object? held)
     {
@@ -174,6 +227,9 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         public bool MayChange { get; set; }
 
         public PassedTxn? Passed { get; set; }
+
+        /// <summary>Lets a transaction that only reads go to the next leader; null for one that may change keys.</summary>
+        public ForwardedRead? Read { get; set; }
 
         public TxnAnswer? Done { get; set; }
 

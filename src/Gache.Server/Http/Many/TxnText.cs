@@ -1,6 +1,7 @@
 using System.Text.Json;
+using Gache.Node.Json;
+using Gache.Node.Problems;
 using Gache.Primitives;
-using Gache.Server.Http.Problems;
 using Gache.Store;
 using Gache.Store.Transactions;
 
@@ -83,9 +84,7 @@ internal static class TxnText
         var txn = new TxnCommand(compare, branches.GetValueOrDefault("then", []), branches.GetValueOrDefault("else", []), idempotencyKey);
         if (txn.Then.Count + txn.Else.Count > TxnCommand.MaxOperations) return TooMany();
         if (txn.Compare.Count + txn.Then.Count + txn.Else.Count == 0) return Malformed("a transaction must name at least one key");
-        return txn.Slot is null
-            ? (null, ProblemTable.TxnCrossSlot, "all keys of a transaction must be in one slot: give them the same {tag}, as in {user7}balance and {user7}name")
-            : (txn, null, "");
+        return (txn, null, "");
     }
 
     private static (TxnCompare?, Problem?, string) ReadCompare(JsonElement one)

@@ -1,4 +1,4 @@
-using Gache.Server.Http.Problems;
+using Gache.Node.Problems;
 
 namespace Gache.Server.Http.Parameters;
 

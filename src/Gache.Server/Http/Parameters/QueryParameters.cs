@@ -1,4 +1,4 @@
-using Gache.Server.Http.Problems;
+using Gache.Node.Problems;
 using Gache.Store.Scans;
 
 namespace Gache.Server.Http.Parameters;
@@ -83,6 +83,23 @@ internal static class QueryParameters
         Minimum = 1, Maximum = ScanQuery.MaxKeysOfPage, Example = "10",
     };
 
+    public static readonly Parameter Format = new("format", Place.Query, "string", "json: answers with a page of the key's items")
+    {
+        Choices = ["json"], Example = "json",
+    };
+
+    public static readonly Parameter ItemLimit = Limit with
+    {
+        Words = $"with format=json: the largest number of items in a page; the default is {DefaultLimit}",
+        Needs = (Format, "json"),
+    };
+
+    public static readonly Parameter ItemCursor = Cursor with
+    {
+        Words = "with format=json: the \"next\" of the previous page",
+        Needs = (Format, "json"),
+    };
+
     public static readonly Parameter Values = new("values", Place.Query, "boolean", "also lists the values") { Example = True };
 
     public static readonly Parameter DryRun = new("dry-run", Place.Query, "boolean", "true: only counts the keys") { Example = True };
@@ -93,6 +110,11 @@ internal static class QueryParameters
 
     public static readonly Parameter From = new("from", Place.Query, "string", "the id of an event: continues after it") { Needs = (WatchedPrefix, "") };
 
+    public static readonly Parameter WatchedValues = new("values", Place.Query, "boolean", "false: the events have no values")
+    {
+        Example = "false", Needs = (WatchedPrefix, ""),
+    };
+
     public static readonly Parameter BackedUpSlots = new("slots", Place.Query, "string", "the slots to copy, as in 0-5000,7000; all if it is not given") { Pattern = @"^(none|\d+(-\d+)?(,\d+(-\d+)?)*)$", Example = "0-5000,7000" };
 
     public static readonly Parameter BackedUpShard = new("shard", Place.Query, "string", "the id of the shard that is meant; a node of another one refuses") { Pattern = IdPattern, Example = ExampleShard };
@@ -102,11 +124,17 @@ internal static class QueryParameters
         Minimum = 0, Maximum = ulong.MaxValue, Example = "1",
     };
 
+    public static readonly Parameter HoldMoves = new(
+        "hold-moves", Place.Query, "integer", "the node hands no slot to another shard for this many seconds; 0 ends that")
+    {
+        Minimum = 0, Maximum = 60, Example = "0",
+    };
+
     public static readonly Parameter MovesOf = new("shard", Place.Query, "string", "the id of a shard: lists what its own log says") { Pattern = IdPattern, Example = ExampleShard };
 
     public static readonly Parameter ShownBy = new("node", Place.Query, "string", "the API address of another node: answers what that node shows") { Example = "127.0.0.1:8002" };
 
-    private static readonly Parameter[] OfKeyRead = [Level, MinRevision, WaitForChange];
+    private static readonly Parameter[] OfKeyRead = [Level, MinRevision, WaitForChange, Format, ItemLimit, ItemCursor];
     private static readonly Parameter[] OfKeyPost = [Ttl, Add, Min, Max, Touch, Value, WaitForTurn];
     private static readonly Parameter[] OfKeyPut = [Ttl, WaitForTurn];
     private static readonly Parameter[] OfKeyDelete = [WaitForTurn];
@@ -118,10 +146,10 @@ internal static class QueryParameters
     public static IReadOnlyList<Parameter> OfDeletion { get; } = [RequiredPrefix, Cursor, DryRun];
 
     /// <summary>The parameters of <c>/watch</c>.</summary>
-    public static IReadOnlyList<Parameter> OfWatch { get; } = [WatchedKey, WatchedPrefix, From];
+    public static IReadOnlyList<Parameter> OfWatch { get; } = [WatchedKey, WatchedPrefix, From, WatchedValues];
 
     /// <summary>The parameters of <c>/backup</c>.</summary>
-    public static IReadOnlyList<Parameter> OfBackup { get; } = [BackedUpSlots, BackedUpShard, MinIndex, ShownBy];
+    public static IReadOnlyList<Parameter> OfBackup { get; } = [BackedUpSlots, BackedUpShard, MinIndex, HoldMoves, ShownBy];
 
     /// <summary>The parameters of <c>/cluster/moves</c>.</summary>
     public static IReadOnlyList<Parameter> OfMoves { get; } = [MovesOf];

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Gache.Server.Http.Problems;
+using Gache.Node.Problems;
 
 namespace Gache.Server.Http.Parameters;
 

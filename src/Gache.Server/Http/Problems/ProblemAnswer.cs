@@ -1,6 +1,9 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
+using Gache.Node.Json;
+using Gache.Node.Problems;
+using Gache.Store.Items;
 using Microsoft.Extensions.Primitives;
 
 namespace Gache.Server.Http.Problems;
@@ -24,7 +27,10 @@ internal static class ProblemAnswer
     /// <param name="retryAfter">When the client may try again, or null for the default.</param>
     /// <param name="cursor">Where a scan can continue, or null if it cannot.</param>
     /// <param name="skip">Where it can continue now if it leaves out what cannot be read, or null.</param>
-    public static Task SendAsync(HttpContext context, Problem problem, string detail, TimeSpan? retryAfter = null, string? cursor = null, string? skip = null)
+    /// <param name="collection">The size of the collection that the problem is about, or null.</param>
+    public static Task SendAsync(
+        HttpContext context, Problem problem, string detail, TimeSpan? retryAfter = null, string? cursor = null, string? skip = null,
+        CollectionSize? collection = null)
     {
         HttpResponse response = context.Response;
         response.StatusCode = problem.Status;
@@ -34,10 +40,13 @@ internal static class ProblemAnswer
 
         if (problem.Status == StatusCodes.Status401Unauthorized) response.Headers.WWWAuthenticate = Logins;
 
-        ArrayBufferWriter<byte> body = Write(problem, detail, cursor, skip);
+        ArrayBufferWriter<byte> body = Write(problem, detail, cursor, skip, collection);
         response.ContentLength = body.WrittenCount;
         return context.Request.Method == HttpMethods.Head ? Task.CompletedTask : response.Body.WriteAsync(body.WrittenMemory).AsTask();
     }
+
+    /// <summary>Sends the reason why a request was not carried out.</summary>
+    public static Task SendAsync(this Declined why, HttpContext context) => SendAsync(context, why.Problem, why.Detail, why.RetryAfter);
 
     /// <summary>
     /// Answers that the outcome is unknown: the request may have been carried out, or may still be. The answer says whether a repeat is safe, which
@@ -47,7 +56,8 @@ internal static class ProblemAnswer
         SendAsync(context, problem with { IsRetryable = IsSafeToRepeat(context.Request.Headers) }, detail);
 
     /// <summary>Writes a problem as a JSON object, which may be part of another answer.</summary>
-    public static void Write(Utf8JsonWriter json, Problem problem, string detail, string? cursor = null, string? skip = null)
+    public static void Write(
+        Utf8JsonWriter json, Problem problem, string detail, string? cursor = null, string? skip = null, CollectionSize? collection = null)
     {
         json.WriteStartObject();
         json.WriteString("type", problem.Type);
@@ -59,6 +69,13 @@ internal static class ProblemAnswer
         json.WriteBoolean("retryable", problem.IsRetryable);
         if (cursor is not null) json.WriteString("cursor", cursor);
         if (skip is not null) json.WriteString("skip", skip);
+        if (collection is { } size)
+        {
+            json.WriteStartObject("collection"); // the problem has a "type" of its own
+            JsonSize.Write(json, size);
+            json.WriteEndObject();
+        }
+
         json.WriteEndObject();
     }
 
@@ -76,10 +93,11 @@ internal static class ProblemAnswer
     private static void SetRetryAfter(IHeaderDictionary headers, TimeSpan after) => (headers.RetryAfter, headers[Headers.RetryAfterMs]) = Written(after);
 
     /// <summary>Returns the whole body of the answer.</summary>
-    internal static ArrayBufferWriter<byte> Write(Problem problem, string detail, string? cursor, string? skip = null)
+    internal static ArrayBufferWriter<byte> Write(
+        Problem problem, string detail, string? cursor, string? skip = null, CollectionSize? collection = null)
     {
         var body = new ArrayBufferWriter<byte>(512);
-        using (var json = new Utf8JsonWriter(body, JsonText.Options)) Write(json, problem, detail, cursor, skip);
+        using (var json = new Utf8JsonWriter(body, JsonText.Options)) Write(json, problem, detail, cursor, skip, collection);
 
         body.Write("\n"u8); // so that a terminal's prompt starts on a new line
         return body;

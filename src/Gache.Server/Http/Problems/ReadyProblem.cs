@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using Gache.Node.Problems;
 using Microsoft.Extensions.Primitives;
 
 namespace Gache.Server.Http.Problems;

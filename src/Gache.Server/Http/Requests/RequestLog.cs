@@ -1,134 +1,91 @@
-using System.Security.Cryptography;
-using System.Text;
+using Gache.Node.Access;
+using Gache.Node.Clients;
 using Gache.Replication.Node;
-using Gache.Server.Access;
+using Gache.Server.Http.Access;
 using Gache.Server.Metrics;
 
 namespace Gache.Server.Http.Requests;
 
 /// <summary>Counts answers, and writes log lines about requests: about all of them if that is configured, and about slow ones.</summary>
 /// <remarks>For a request that is not logged this costs only two readings of a coarse clock.</remarks>
-internal sealed partial class RequestLog
+/// <param name="timer">Decides which requests are logged.</param>
+/// <param name="counters">Counts the answers.</param>
+/// <param name="shard">Returns the shard, or null while there is none.</param>
+/// <param name="log">Takes the lines.</param>
+/// <param name="access">Counts and logs refusals and changes of rights; null on a node without the cluster's key.</param>
+internal sealed partial class RequestLog(
+    RequestTimer timer, HttpCounters counters, Func<IShard?> shard, ILogger log, AccessLog? access = null)
 {
-    /// <summary>The most lines about slow requests in one second. The others are only counted (P10).</summary>
-    public const int MaxSlowLinesASecond = 5;
-
-    private const long Second = 1_000_000; // microseconds
-
-    private readonly HttpCounters counters;
-    private readonly Func<IShard?> shard;
-    private readonly Func<long> microseconds;
-    private readonly ILogger log;
-    private readonly LoggedKeys keys;
-    private readonly AccessLog? access;
-    private readonly bool isAccessLogged;
-    private readonly long slowMicroseconds;
-    private readonly Lock gate = new(); // taken for slow requests only
-    private long secondOfLines;
-    private int lines;
-    private long unsaid;
-
-    /// <summary>Creates the log.</summary>
-    /// <param name="settings">The options, which say what is logged.</param>
-    /// <param name="counters">Counts the answers.</param>
-    /// <param name="shard">Returns the shard, or null while there is none.</param>
-    /// <param name="log">Takes the lines.</param>
-    /// <param name="access">Counts and logs refusals and changes of rights; null on a node without the cluster's key.</param>
-    /// <param name="microseconds">A clock, or null for the machine's. That one is coarse (some milliseconds) unless every request is logged.</param>
-    public RequestLog(ApiSettings settings, HttpCounters counters, Func<IShard?> shard, ILogger log, Func<long>? microseconds = null, AccessLog? access = null)
-    {
-        (this.counters, this.shard, this.log, this.access, keys, isAccessLogged) = (counters, shard, log, access, settings.LoggedKeys, settings.IsAccessLogged);
-        slowMicroseconds = settings.SlowRequest == TimeSpan.Zero ? long.MaxValue : (long)settings.SlowRequest.TotalMicroseconds;
-        this.microseconds = microseconds ?? (isAccessLogged
-            ? static () => (long)(TimeProvider.System.GetTimestamp() * (1e6 / TimeProvider.System.TimestampFrequency))
-            : static () => Environment.TickCount64 * 1_000);
-    }
-
-    /// <summary>Starts to measure a request.</summary>
-    /// <returns>The start time, for <see cref="Ended"/>.</returns>
-    public long Begin() => microseconds();
-
     /// <summary>Counts an answered request, and logs it if that is due.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="began">The value of <see cref="RequestTimer.Now"/> when it arrived.</param>
     public void Ended(HttpContext context, long began)
     {
-        if (access is not null && AccessKeeper.IsItsOwn(context)) return;
+        bool isOfKeeper = access is not null && RawTarget.Of(context).StartsWith(AccessKeeper.Target, StringComparison.Ordinal);
+        if (isOfKeeper && ForwardedHop.CountOf(context) > 0) return; // other nodes' keepers ask several times a second
         counters.Count(context.Request.Method, context.Response.StatusCode);
-        long took = microseconds() - began;
-        access?.Ended(context);
-        if (isAccessLogged) LogAccess(context, took);
-        if (took >= slowMicroseconds) LookAtSlow(context, took);
+        long took = timer.Now - began;
+        if (access is not null) Audit(context, access);
+        if (timer.LogsAll) LogAccess(context, took);
+        if (timer.IsSlow(took)) LogIfSlow(context, took);
     }
 
-    /// <summary>Returns true if a command that began at a time must be logged now, because every request is, or because it was slow.</summary>
-    public bool IsDue(long began) => isAccessLogged || microseconds() - began >= slowMicroseconds;
-
-    /// <summary>Logs a command of the Redis protocol. Call it if <see cref="IsDue"/> says so.</summary>
-    /// <param name="command">The name of the command.</param>
-    /// <param name="key">Its first key; empty if it has none.</param>
-    /// <param name="error">The error that was the reply; null if it was none.</param>
-    /// <param name="began">When it began.</param>
-    /// <param name="user">The user who sent it; null on a node without the cluster's key.</param>
-    public void CommandEnded(string command, ReadOnlySpan<byte> key, string? error, long began, string? user)
+    /// <summary>Finds the stage that a slow request most likely waited for.</summary>
+    /// <param name="context">The answered request.</param>
+    /// <param name="shard">The shard of this node, or null.</param>
+    /// <param name="elapsed">How long the request took.</param>
+    /// <param name="time">The clock of the stages' timestamps.</param>
+    public static SlowStage StageOf(HttpContext context, IShard? shard, TimeSpan elapsed, TimeProvider time)
     {
-        long took = microseconds() - began;
-        string name = key.IsEmpty ? "-" : RequestName.OfKey(key, keys);
-        string result = error is null ? "ok" : error.Split(' ', 2)[0];
-        if (isAccessLogged && log.IsEnabled(LogLevel.Information))
-        {
-            if (user is null) LogCommand(log, command, name, result, took / 1_000.0);
-            else LogCommandOf(log, command, name, result, took / 1_000.0, user);
-        }
+        TimeSpan forwarded = TimeSpan.FromMilliseconds(RequestTime.Of(context, RequestTime.Spent.Forwarded));
+        TimeSpan finding = TimeSpan.FromMilliseconds(RequestTime.Of(context, RequestTime.Spent.FindingOwner));
+        if (forwarded >= elapsed / 2) return new("forward", forwarded);
+        if (finding >= elapsed / 2) return new("owner", finding);
+        if (!IsOfReplica(Target.Parse(RawTarget.Of(context)).Path)) return new("other", elapsed);
+        if (SlowStage.InReplica(shard, elapsed, time) is { } stage) return stage;
 
-        if (took < slowMicroseconds) return;
-        counters.CountSlow();
-        if (!log.IsEnabled(LogLevel.Warning) || !MayWrite(out long more)) return;
-        SlowStage stage = SlowStage.OfKeys(shard(), TimeSpan.FromMicroseconds(took), TimeProvider.System);
-        LogSlowCommand(log, command, name, took / 1_000, result, stage.Name, (long)stage.Took.TotalMilliseconds, more == 0 ? "" : $"; {more} other slow requests are not shown");
+        bool isRead = context.Request.Method == HttpMethods.Get || context.Request.Method == HttpMethods.Head;
+        return new(
+            context.Response.StatusCode == StatusCodes.Status503ServiceUnavailable ? "leader" : isRead ? "confirm" : "other", elapsed);
+    }
+
+    private static bool IsOfReplica(ReadOnlySpan<char> path) =>
+        path.StartsWith("/key", StringComparison.Ordinal) || path is "/batch" or "/txn";
+
+    /// <summary>Records refusals and audited requests. Only the node that the client asked does this.</summary>
+    private void Audit(HttpContext context, AccessLog lines)
+    {
+        if (ForwardedHop.CountOf(context) > 0) return;
+        int status = context.Response.StatusCode;
+        bool isRefused = status is StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden;
+        ConnectionLogin login = ConnectionLogin.Of(context);
+        if (!(isRefused ? lines.CountRefusal(status) : login.IsAudited)) return;
+        string address = context.Connection.RemoteIpAddress?.ToString() ?? "unknown";
+        lines.Write(login.Grant, address, context.Request.Method, RequestName.Of(RawTarget.Of(context), timer.Keys), status, isRefused);
     }
 
     private void LogAccess(HttpContext context, long took)
     {
         if (!log.IsEnabled(LogLevel.Information)) return;
-        string name = RequestName.Of(RawTarget.Of(context), keys);
+        string name = RequestName.Of(RawTarget.Of(context), timer.Keys);
         if (access is null) LogRequest(log, context.Request.Method, name, context.Response.StatusCode, took / 1_000.0);
         else
         {
-            string user = AccessLog.UserOf(context);
+            string user = ConnectionLogin.UserOf(context);
             LogRequestOf(log, context.Request.Method, name, context.Response.StatusCode, took / 1_000.0, user);
         }
     }
 
-    private void LookAtSlow(HttpContext context, long took)
+    private void LogIfSlow(HttpContext context, long took)
     {
         took -= RequestTime.Of(context, RequestTime.Spent.ByClient) * 1_000; // the client spent this time itself
         if (context.Features.Get<WaitTime>() is { } wait) took -= (long)wait.Asked.TotalMicroseconds;
-        if (took < slowMicroseconds) return;
-        counters.CountSlow();
-        if (!log.IsEnabled(LogLevel.Warning) || !MayWrite(out long more)) return;
+        if (!timer.IsSlow(took) || !timer.CountSlow(out string others) || !log.IsEnabled(LogLevel.Warning)) return;
 
-        SlowStage stage = SlowStage.Of(context, shard(), TimeSpan.FromMicroseconds(took), TimeProvider.System);
-        string name = RequestName.Of(RawTarget.Of(context), keys);
-        string others = more == 0 ? "" : $"; {more} other slow requests are not shown";
-        LogSlow(
-            log, context.Request.Method, name, took / 1_000, context.Response.StatusCode, stage.Name, (long)stage.Took.TotalMilliseconds, others);
-    }
-
-    private bool MayWrite(out long others)
-    {
-        lock (gate)
-        {
-            long second = microseconds() / Second;
-            if (second != secondOfLines) (secondOfLines, lines) = (second, 0);
-            others = unsaid;
-            if (++lines > MaxSlowLinesASecond)
-            {
-                unsaid++;
-                return false;
-            }
-
-            unsaid = 0;
-            return true;
-        }
+        SlowStage stage = StageOf(context, shard(), TimeSpan.FromMicroseconds(took), TimeProvider.System);
+        string name = RequestName.Of(RawTarget.Of(context), timer.Keys);
+        long stageTook = (long)stage.Took.TotalMilliseconds;
+        LogSlow(log, context.Request.Method, name, took / 1_000, context.Response.StatusCode, stage.Name, stageTook, others);
     }
 
     [LoggerMessage(EventId = 403, Level = LogLevel.Information, Message = "{Method} {Target} {Status} {Milliseconds:0.###} ms")]
@@ -137,64 +94,33 @@ internal sealed partial class RequestLog
     [LoggerMessage(EventId = 407, Level = LogLevel.Information, Message = "{Method} {Target} {Status} {Milliseconds:0.###} ms, for {User}")]
     private static partial void LogRequestOf(ILogger log, string method, string target, int status, double milliseconds, string user);
 
-    [LoggerMessage(EventId = 408, Level = LogLevel.Information, Message = "redis {Command} {Key} {Result} {Milliseconds:0.###} ms")]
-    private static partial void LogCommand(ILogger log, string command, string key, string result, double milliseconds);
-
-    [LoggerMessage(EventId = 409, Level = LogLevel.Information, Message = "redis {Command} {Key} {Result} {Milliseconds:0.###} ms, for {User}")]
-    private static partial void LogCommandOf(ILogger log, string command, string key, string result, double milliseconds, string user);
-
-    [LoggerMessage(EventId = 416, Level = LogLevel.Warning, Message = "slow: redis {Command} {Key} took {Milliseconds} ms and was answered {Result}; slowest stage: {Stage}, {StageMilliseconds} ms{Others}")]
-    private static partial void LogSlowCommand(ILogger log, string command, string key, long milliseconds, string result, string stage, long stageMilliseconds, string others);
-
-    [LoggerMessage(EventId = 404, Level = LogLevel.Warning, Message = "slow: {Method} {Target} took {Milliseconds} ms and was answered {Status}; slowest stage: {Stage}, {StageMilliseconds} ms{Others}")]
-    private static partial void LogSlow(ILogger log, string method, string target, long milliseconds, int status, string stage, long stageMilliseconds, string others);
+    [LoggerMessage(EventId = 404, Level = LogLevel.Warning,
+        Message = "slow: {Method} {Target} took {Milliseconds} ms and was answered {Status}; slowest stage: {Stage}, "
+            + "{StageMilliseconds} ms{Others}")]
+    private static partial void LogSlow(
+        ILogger log, string method, string target, long milliseconds, int status, string stage, long stageMilliseconds, string others);
 }
 
-/// <summary>Names a request in log lines. The name is the path, short and printable, without the query. It shows only as much of a key as is allowed.</summary>
+/// <summary>
+/// Names a request in log lines. The name is the path, short and printable, without the query. It shows only as much of a key as is
+/// allowed.
+/// </summary>
 internal static class RequestName
 {
-    /// <summary>The most characters of a path, or of a key whose beginning is shown.</summary>
-    public const int MaxCharacters = 32;
-
-    private const int HashBytes = 8;
-
     /// <summary>Returns the name for a raw target.</summary>
     public static string Of(string rawTarget, LoggedKeys keys)
     {
         ReadOnlySpan<char> path = Target.Parse(rawTarget).Path;
-        if (!path.StartsWith(Dispatcher.KeyPrefix, StringComparison.Ordinal)) return Printable(path);
+        if (!path.StartsWith(Dispatcher.KeyPrefix, StringComparison.Ordinal)) return KeyNames.Printable(path);
         ReadOnlySpan<char> key = path[Dispatcher.KeyPrefix.Length..];
         return string.Concat(Dispatcher.KeyPrefix, keys switch
         {
-            LoggedKeys.Prefix => Printable(key),
+            LoggedKeys.Prefix => KeyNames.Printable(key),
             LoggedKeys.Hash => HashOf(key),
             _ => "*",
         });
     }
 
-    /// <summary>Returns what log lines show of a key that is given as bytes.</summary>
-    public static string OfKey(ReadOnlySpan<byte> key, LoggedKeys keys) => keys switch
-    {
-        LoggedKeys.Prefix => Printable(Encoding.Latin1.GetString(key)),
-        LoggedKeys.Hash => HashOf(key),
-        _ => "*",
-    };
-
-    private static string HashOf(ReadOnlySpan<char> rawKey) => KeyPath.Check(rawKey, out KeyPath key) is null ? HashOf(key.ToArray()) : "malformed";
-
-    private static string HashOf(ReadOnlySpan<byte> key)
-    {
-        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(key, hash);
-        return string.Concat("sha256:", Convert.ToHexStringLower(hash[..HashBytes]));
-    }
-
-    private static string Printable(ReadOnlySpan<char> text)
-    {
-        bool isCut = text.Length > MaxCharacters;
-        Span<char> shown = stackalloc char[MaxCharacters];
-        ReadOnlySpan<char> taken = isCut ? text[..MaxCharacters] : text;
-        for (int i = 0; i < taken.Length; i++) shown[i] = taken[i] is > ' ' and < '\x7f' ? taken[i] : '?';
-        return string.Concat(shown[..taken.Length], isCut ? "..." : "");
-    }
+    private static string HashOf(ReadOnlySpan<char> rawKey) =>
+        KeyPath.Check(rawKey, out KeyPath key) is null ? KeyNames.Of(key.ToArray(), LoggedKeys.Hash) : "malformed";
 }

@@ -2,10 +2,15 @@ using System.Diagnostics;
 using System.Globalization;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
-using Gache.Server.Access;
+using Gache.Server.Hosting.Clients;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
@@ -14,47 +19,65 @@ using Gache.Server.Tracing;
 namespace Gache.Server.Http.Routing;
 
 /// <summary>Passes a client's request on to another node, and returns that node's answer.</summary>
-/// <remarks>It uses no HTTP client, because that may send again by itself. A request that was sent and not answered gets 504. Only one that surely did not arrive
-/// gets 503 (P11).</remarks>
-internal sealed class ForwardClient(ICalls calls, ApiSettings settings, SlowClients clients)
+/// <remarks>
+/// It uses no HTTP client, because that may send a write again by itself. A write that was sent and not answered gets 504. Only one that
+/// surely did not arrive gets 503 (P11).
+/// </remarks>
+internal sealed class ForwardClient(Router router, ApiSettings settings, SlowClients clients)
 {
-    private static readonly string[] Passed = ["If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", "If-Range", "Idempotency-Key", "Content-Type", "tracestate"];
+    private static readonly string[] Passed =
+    [
+        "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", "If-Range", "Idempotency-Key", "Content-Type",
+        "tracestate",
+    ];
 
-    /// <summary>How long the answer to a waiting request is awaited after its right has ended. Two nodes hear of that at nearly the same time.</summary>
+    private static readonly Problem[] OfLostLeader =
+        [ProblemTable.NoLeader, ProblemTable.NoQuorum, ProblemTable.NotServing, ProblemTable.ShuttingDown, ProblemTable.RoutingLoop];
+
+    /// <summary>
+    /// How long the answer to a waiting request is awaited after its right has ended. Two nodes hear of that at nearly the same time.
+    /// </summary>
     private static readonly TimeSpan PatienceAfterEnd = TimeSpan.FromMilliseconds(500);
 
     private readonly ByteBudget bodies = settings.Memory.Part(BodyLimits.MaxBytesOfAll);
     private readonly ByteBudget answers = settings.Memory.Part(BodyLimits.MaxBytesOfAll);
-
-    /// <summary>Calls other nodes.</summary>
-    public ICalls Calls => calls;
 
     /// <summary>Forwards the request to a peer, and answers as the peer did.</summary>
     /// <param name="context">The client's request.</param>
     /// <param name="permit">The permit for the request. The peer does not check the rights again.</param>
     /// <param name="peer">The peer to ask.</param>
     /// <param name="taken">The body if it was read already, else null.</param>
-    /// <param name="txn">Keeps the answer for <see cref="PassBackAsync(HttpContext, PassedTxn, object)"/>. If it is null, the answer is sent at once.</param>
-    public async Task SendAsync(HttpContext context, Permit permit, ClusterPeer peer, ReadOnlyMemory<byte>? taken, PassedTxn? txn = null)
+    /// <param name="txn">Keeps the answer for <see cref="PassBackAsync(HttpContext, PassedTxn, object)"/>. If it is null, the answer is
+    /// sent at once.</param>
+    /// <param name="read">Lets a read go to the next leader if this one fails; null for a request that must not be repeated.</param>
+    public async Task SendAsync(
+        HttpContext context, Permit permit, ClusterPeer peer, ReadOnlyMemory<byte>? taken, PassedTxn? txn = null,
+        ForwardedRead? read = null)
     {
         int hops = ForwardedHop.CountOf(context) + 1;
         if (hops > ForwardedHop.Most)
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.RoutingLoop, "the nodes that forwarded this request do not agree yet who owns the key's slot; try again").ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(
+                context, ProblemTable.RoutingLoop,
+                "the nodes that forwarded this request do not agree yet who owns the key's slot; try again").ConfigureAwait(false);
             return;
         }
 
         HttpRequest request = context.Request;
-        bool isRead = request.Method == HttpMethods.Get || request.Method == HttpMethods.Head;
+        bool isRead = read is not null || request.Method == HttpMethods.Get || request.Method == HttpMethods.Head;
         using var share = new BudgetShare(bodies);
         if ((taken ?? await TakeBodyAsync(context, share).ConfigureAwait(false)) is not { } body) return;
         if (txn is not null)
         {
-            // Take room for the answer before forwarding the request. If a transaction was carried out and its answer found no room, its outcome would be unknown (P10, P11).
+            // Take room for the answer before forwarding the request. If a transaction was carried out and its answer found no room, its
+            // outcome would be unknown (P10, P11).
+            txn.Share?.Dispose(); // a read may have been forwarded before
             txn.Share = new BudgetShare(answers);
-            if (txn.Reads && !await clients.WaitForRoomAsync(txn.Share, BodyLimits.AnswerShareBytes, context.RequestAborted).ConfigureAwait(false))
+            if (txn.Reads
+                && !await clients.WaitForRoomAsync(txn.Share, BodyLimits.AnswerShareBytes, context.RequestAborted).ConfigureAwait(false))
             {
-                await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is sending too many large answers at once").ConfigureAwait(false);
+                await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is sending too many large answers at once")
+                    .ConfigureAwait(false);
                 return;
             }
         }
@@ -68,9 +91,29 @@ internal sealed class ForwardClient(ICalls calls, ApiSettings settings, SlowClie
         WaitTime? wait = context.Features.Get<WaitTime>();
         using Activity? span = RequestTracing.Source.StartActivity("forward", ActivityKind.Client);
         span?.SetTag("server.address", peer.ApiAddress);
-        var passed = new ForwardedRequest(hops, request.Method, Target.OriginForm(RawTarget.Of(context)).ToString(), HeadersOf(context, wait), body);
+        string target = Target.OriginForm(RawTarget.Of(context)).ToString();
         long asked = RequestTime.Now;
-        (ForwardedAnswer? answer, CallResult result) = await AskAsync(permit, peer, passed, wait, context.RequestAborted).ConfigureAwait(false);
+        Patience? patience = read is null ? null : new Patience(router.Time);
+        ForwardedAnswer? answer;
+        CallResult result;
+        while (true)
+        {
+            var passed = new ForwardedRequest(hops, request.Method, target, HeadersOf(context, wait), body);
+            TimeSpan left = wait?.Left ?? default;
+            (answer, result) = await AskAsync(permit, peer, passed, wait, read, context.RequestAborted).ConfigureAwait(false);
+            if (read is null || !HasLostLeader(answer, result)) break;
+            if (left - wait?.Left > router.LeaderTimeout) patience!.Renew(); // it has waited for its condition, not for a leader
+            if (await FindNextAsync(context, permit, read.Slot, peer, patience!).ConfigureAwait(false) is not { } next) break;
+            if (next.Peer is null)
+            {
+                await read.ServeHere().ConfigureAwait(false);
+                return;
+            }
+
+            peer = next.Peer;
+            span?.SetTag("server.address", peer.ApiAddress);
+        }
+
         if (wait is null) RequestTime.Note(context, RequestTime.Spent.Forwarded, asked);
         if (isRead && !await permit.HoldsAsync().ConfigureAwait(false))
         {
@@ -78,7 +121,8 @@ internal sealed class ForwardClient(ICalls calls, ApiSettings settings, SlowClie
             return;
         }
 
-        if (answer?.Status == StatusCodes.Status200OK && context.Features.Get<ReadsValue>() is not null && !await permit.HoldsAsync().ConfigureAwait(false))
+        if (answer?.Status == StatusCodes.Status200OK && context.Features.Get<ReadsValue>() is not null
+            && !await permit.HoldsAsync().ConfigureAwait(false))
         {
             await ProblemAnswer.SendUnknownAsync(context, ProblemTable.Timeout, ReadsValue.RightEnded).ConfigureAwait(false);
             return;
@@ -105,8 +149,13 @@ internal sealed class ForwardClient(ICalls calls, ApiSettings settings, SlowClie
         }
 
         await (mayHaveArrived && !isRead
-            ? ProblemAnswer.SendUnknownAsync(context, ProblemTable.Timeout, $"the request was forwarded to {peer.ApiAddress}, which did not answer ({(hasEnded ? "the right to it has ended" : result.Detail)}). {Refusal.AdviceIfUnknown}")
-            : ProblemAnswer.SendAsync(context, result.IsOverBound ? ProblemTable.Overloaded : ProblemTable.NoLeader, $"could not ask {peer.ApiAddress}, which owns the key's slot: {result.Detail}")).ConfigureAwait(false);
+            ? ProblemAnswer.SendUnknownAsync(
+                context, ProblemTable.Timeout,
+                $"the request was forwarded to {peer.ApiAddress}, "
+                + $"which did not answer ({(hasEnded ? "the right to it has ended" : result.Detail)}). {Refusal.AdviceIfUnknown}")
+            : ProblemAnswer.SendAsync(
+                context, result.IsOverBound ? ProblemTable.Overloaded : ProblemTable.NoLeader,
+                $"could not ask {peer.ApiAddress}, which owns the key's slot: {result.Detail}")).ConfigureAwait(false);
     }
 
     /// <summary>Asks the peer.</summary>
@@ -114,17 +163,23 @@ internal sealed class ForwardClient(ICalls calls, ApiSettings settings, SlowClie
     /// <param name="peer">The peer.</param>
     /// <param name="request">The request to forward.</param>
     /// <param name="wait">How long the request may wait there for its condition; null if it does not wait.</param>
+    /// <param name="read">Gives the call up when another node leads; null for a request that must not be repeated.</param>
     /// <param name="gone">Cancelled when the client of a waiting request is gone. The peer is told.</param>
     /// <returns>The answer, or null if there is none; and how the call ended.</returns>
-    public async Task<(ForwardedAnswer? Answer, CallResult Result)> AskAsync(Permit permit, ClusterPeer peer, ForwardedRequest request, WaitTime? wait = null, CancellationToken gone = default)
+    public async Task<(ForwardedAnswer? Answer, CallResult Result)> AskAsync(
+        Permit permit, ClusterPeer peer, ForwardedRequest request, WaitTime? wait = null, ForwardedRead? read = null,
+        CancellationToken gone = default)
     {
         (CallKind kind, TimeSpan waited) = wait is null ? (CallKind.Forward, TimeSpan.Zero) : (CallKind.ForwardWait, wait.Left);
 
         // The peer ends a waiting request by itself when the right ends, and then says whether it was carried out. Earlier versions do not.
         using CancellationTokenSource? givingUp = wait is null ? null : CancellationTokenSource.CreateLinkedTokenSource(gone);
-        using CancellationTokenRegistration ending = givingUp is null ? default : permit.Ended.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelAfter(PatienceAfterEnd), givingUp);
-        CallResult result = await calls.CallAsync(
-            peer.ClusterAddress, peer.Node, kind, request.Encode(), waited + settings.ForwardTimeout, continuesOnPool: true, givingUp?.Token ?? CancellationToken.None).ConfigureAwait(false);
+        using CancellationTokenRegistration ending = givingUp is null
+            ? default
+            : permit.Ended.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelAfter(PatienceAfterEnd), givingUp);
+        CallResult result = await router.CallAsync(
+            peer, read?.Slot ?? Router.NoSlot, kind, request.Encode(), isRead: read is not null, givingUp?.Token ?? CancellationToken.None,
+            waited + router.CallTimeout).ConfigureAwait(false);
         return (result.Outcome == CallOutcome.Answered ? ForwardedAnswer.Parse(result.Body) : null, result);
     }
 
@@ -136,7 +191,8 @@ internal sealed class ForwardClient(ICalls calls, ApiSettings settings, SlowClie
         if (!hasRoom && context.Request.Method == HttpMethods.Get) // other requests were carried out, and their answers are small
         {
             clients.MakeRoom(answers);
-            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is forwarding too many large values at once").ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is forwarding too many large values at once")
+                .ConfigureAwait(false);
             return;
         }
 
@@ -148,6 +204,28 @@ internal sealed class ForwardClient(ICalls calls, ApiSettings settings, SlowClie
     /// <param name="txn">The transaction, with its answer.</param>
     /// <param name="held">A second budget of which the request holds a part meanwhile; null for none.</param>
     public Task PassBackAsync(HttpContext context, PassedTxn txn, object? held) => PassBackAsync(context, txn.Answer!, answers, held);
+
+    /// <summary>Returns true if a read failed because the peer is gone or does not lead. Another leader may answer it.</summary>
+    private static bool HasLostLeader(ForwardedAnswer? answer, CallResult result)
+    {
+        if (answer is null) return !result.IsOverBound;
+        if (answer.Status is not (StatusCodes.Status503ServiceUnavailable or StatusCodes.Status508LoopDetected)) return false;
+        return answer.Body.IsEmpty // the answer to HEAD has no code
+            || Array.IndexOf(OfLostLeader, Declined.Read(answer.Status, answer.Body).Problem) >= 0;
+    }
+
+    /// <summary>Waits for the leader that gets a read next. Returns null if the read's time is over, or if nobody needs it.</summary>
+    private async Task<SlotLeader?> FindNextAsync(HttpContext context, Permit permit, int slot, ClusterPeer failed, Patience patience)
+    {
+        while (await router.WaitAsync(patience).ConfigureAwait(false))
+        {
+            if (context.RequestAborted.IsCancellationRequested || !await permit.HoldsAsync().ConfigureAwait(false)) break;
+            SlotLeader next = router.FindAgain(slot);
+            if (next.Nowhere is null && !(patience.IsOver && next.Peer?.Node == failed.Node)) return next;
+        }
+
+        return null;
+    }
 
     private async Task PassBackAsync(HttpContext context, ForwardedAnswer answer, object? held, object? alsoHeld)
     {
@@ -168,7 +246,9 @@ internal sealed class ForwardClient(ICalls calls, ApiSettings settings, SlowClie
         HttpRequest request = context.Request;
         if (request.ContentLength > settings.MaxValueBytes)
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.ValueTooLarge, $"a value has at most {settings.MaxValueBytes} bytes here (--max-value)").ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(
+                context, ProblemTable.ValueTooLarge,
+                $"a value has at most {settings.MaxValueBytes} bytes here (--max-value)").ConfigureAwait(false);
             return null;
         }
 
@@ -188,8 +268,10 @@ internal sealed class ForwardClient(ICalls calls, ApiSettings settings, SlowClie
         if (end == ValueBody.End.OverBudget) clients.MakeRoom(bodies);
         context.Response.Headers.Connection = "close"; // do not wait for the rest
         await (end == ValueBody.End.TooLarge
-            ? ProblemAnswer.SendAsync(context, ProblemTable.ValueTooLarge, $"a value has at most {settings.MaxValueBytes} bytes here (--max-value)")
-            : ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is receiving too many large values at once")).ConfigureAwait(false);
+            ? ProblemAnswer.SendAsync(
+                context, ProblemTable.ValueTooLarge, $"a value has at most {settings.MaxValueBytes} bytes here (--max-value)")
+            : ProblemAnswer.SendAsync(
+                context, ProblemTable.Overloaded, "this node is receiving too many large values at once")).ConfigureAwait(false);
         return null;
     }
 
@@ -201,13 +283,14 @@ internal sealed class ForwardClient(ICalls calls, ApiSettings settings, SlowClie
         if (trace is not null) headers.Add(new("traceparent", trace));
         foreach (string name in Passed)
         {
-            if (request.Headers.TryGetValue(name, out Microsoft.Extensions.Primitives.StringValues values)) headers.Add(new(name, values.ToString()));
+            if (request.Headers.TryGetValue(name, out Microsoft.Extensions.Primitives.StringValues values))
+                headers.Add(new(name, values.ToString()));
         }
 
-        if (settings.Access is not null) headers.Add(new(Headers.Caller, AccessLog.UserOf(context)));
+        if (settings.Access is not null) headers.Add(new(Headers.Caller, ConnectionLogin.UserOf(context)));
         if (wait is null) return headers;
         headers.Add(new(Headers.WaitLeft, ((long)wait.Left.TotalMilliseconds).ToString(CultureInfo.InvariantCulture)));
-        if (settings.Access is not null && ForwardedLogin.HeaderOf(context) is { } login) headers.Add(new(Headers.Login, login));
+        if (settings.Access is not null && LoginHeader.Of(context) is { } login) headers.Add(new(Headers.Login, login));
         return headers;
     }
 }

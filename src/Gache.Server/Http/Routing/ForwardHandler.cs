@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
 using Gache.Cluster.Calls;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Primitives;
 using Gache.Server.Http.Problems;
 using Microsoft.AspNetCore.Http.Features;
@@ -19,7 +21,8 @@ internal sealed class ForwardHandler(RequestDelegate dispatch, ByteBudget budget
     }
 
     /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
+    public void Handle(
+        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
         if (ForwardedRequest.Parse(body) is not { } request) return; // from a later version; its caller runs into its timeout
         ThreadPool.UnsafeQueueUserWorkItem(
@@ -37,22 +40,6 @@ internal sealed class ForwardHandler(RequestDelegate dispatch, ByteBudget budget
         if (reply.IsAborted) return; // the outcome is unknown, and the caller says so after its timeout (P11)
         if (reply.IsRefused) await RefuseAsync(context, reply).ConfigureAwait(false);
         answer(reply.Encode());
-    }
-
-    /// <summary>Carries out a request of this node's own, as if another node had forwarded it.</summary>
-    /// <returns>Null if there is no answer, or if it came too late.</returns>
-    public async Task<ForwardedAnswer?> AskAsync(ForwardedRequest request, CancellationToken late)
-    {
-        var answer = new TaskCompletionSource<ForwardedAnswer?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _ = AnswerAsync(request, bytes => answer.TrySetResult(ForwardedAnswer.Parse(bytes)), late);
-        try
-        {
-            return await answer.Task.WaitAsync(late).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            return null;
-        }
     }
 
     private static FeatureCollection FeaturesOf(ForwardedRequest request, ForwardedReply reply)
@@ -87,6 +74,7 @@ internal sealed class ForwardHandler(RequestDelegate dispatch, ByteBudget budget
         reply.Headers.CacheControl = caching;
         reply.Headers.XContentTypeOptions = Headers.NoSniff;
         reply.BeginAnew();
-        return ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is sending too many large values to other nodes at once");
+        return ProblemAnswer.SendAsync(
+            context, ProblemTable.Overloaded, "this node is sending too many large values to other nodes at once");
     }
 }

@@ -1,11 +1,16 @@
+using Gache.Node.Routing;
 using Gache.Primitives;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Primitives;
 
 namespace Gache.Server.Http.Routing;
 
-/// <summary>The answer to a forwarded request. The dispatcher writes it directly into the bytes that are sent back, if there is room for them (P10).</summary>
+/// <summary>
+/// The answer to a forwarded request. The dispatcher writes it directly into the bytes that are sent back, if there is room for them (P10).
+/// </summary>
 /// <param name="budget">The budget from which room is taken before a body is copied.</param>
-/// <param name="mayBeRefused">True if the request changes nothing, so that "no room" is a true answer. Other answers are small, or their room was reserved before.</param>
+/// <param name="mayBeRefused">True if the request changes nothing, so that "no room" is a true answer. Other answers are small, or their
+/// room was reserved before.</param>
 internal sealed class ForwardedReply(ByteBudget budget, bool mayBeRefused) : HttpResponseFeature, IHttpRequestLifetimeFeature, IDisposable
 {
     private readonly BudgetShare share = new(budget);
@@ -19,8 +24,8 @@ internal sealed class ForwardedReply(ByteBudget budget, bool mayBeRefused) : Htt
     public bool IsAborted { get; private set; }
 
     /// <summary>
-    /// True if there was no room for the body. The <see cref="HttpResponseFeature.StatusCode"/> says so, and the rest of the answer must be written
-    /// again.
+    /// True if there was no room for the body. The <see cref="HttpResponseFeature.StatusCode"/> says so, and the rest of the answer must be
+    /// written again.
     /// </summary>
     public bool IsRefused { get; private set; }
 
@@ -33,8 +38,10 @@ internal sealed class ForwardedReply(ByteBudget budget, bool mayBeRefused) : Htt
     /// <inheritdoc/>
     public void Abort() => IsAborted = true;
 
-    /// <summary>Reserves room for an answer before its request is carried out. Afterwards "no room" would not be a true answer. If the answer needs more, it takes
-    /// more anyway.</summary>
+    /// <summary>
+    /// Reserves room for an answer before its request is carried out. Afterwards "no room" would not be a true answer. If the answer needs
+    /// more, it takes more anyway.
+    /// </summary>
     /// <param name="bytes">The number of bytes.</param>
     /// <returns>False if there is no room.</returns>
     public bool TryReserve(int bytes) => share.TryGrow(bytes);
@@ -77,7 +84,9 @@ internal sealed class ForwardedReply(ByteBudget budget, bool mayBeRefused) : Htt
     {
         if (bytes is { } begun) return begun;
         bytes = new ByteWriter(bodyLength + 1024);
-        lengthAt = ForwardedAnswer.WriteHead(bytes, StatusCode, Headers);
+        var pairs = new List<KeyValuePair<string, string>>(Headers.Count);
+        foreach ((string name, StringValues values) in Headers) pairs.Add(new(name, values.ToString()));
+        lengthAt = ForwardedAnswer.WriteHead(bytes, StatusCode, pairs);
         return bytes;
     }
 

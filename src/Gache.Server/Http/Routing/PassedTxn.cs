@@ -1,9 +1,12 @@
+using Gache.Node.Routing;
 using Gache.Primitives;
 
 namespace Gache.Server.Http.Routing;
 
-/// <summary>A transaction that may be forwarded. Its answer is kept here instead of being sent at once. So its body is released before the client, which may be
-/// slow, reads the answer.</summary>
+/// <summary>
+/// A transaction that may be forwarded. Its answer is kept here instead of being sent at once. So its body is released before the client,
+/// which may be slow, reads the answer.
+/// </summary>
 /// <param name="reads">True if the answer may be large.</param>
 internal sealed class PassedTxn(bool reads) : IDisposable
 {

@@ -4,11 +4,11 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Gache.Cluster.Watches;
+using Gache.Node.Json;
 using Gache.Replication.History;
-using Gache.Server.Http.Many;
 using Gache.Server.Metrics;
-using Gache.Store;
 using Gache.Store.Changes;
+using Gache.Store.Items;
 
 namespace Gache.Server.Http.Watch;
 
@@ -16,9 +16,13 @@ namespace Gache.Server.Http.Watch;
 /// <remarks>It holds no buffer of its own between two events, because ten thousand watches may be waiting at once.</remarks>
 /// <param name="context">The request.</param>
 /// <param name="counters">Counts the events.</param>
-/// <param name="seesReservedKeys">True if the client may see gache's own keys.</param>
+/// <param name="read">Reads a large hash or list for the event with a revision; see <see cref="WatchedValues.TakeAsync"/>.</param>
+/// <param name="isHidden">Returns true for a key whose changes are left out; null if there is none.</param>
 /// <param name="holds">Returns true if the client still has the right to the keys; null if rights never end.</param>
-internal sealed class EventSink(HttpContext context, WatchCounters counters, bool seesReservedKeys = true, Func<ValueTask<bool>>? holds = null) : IWatchSink
+internal sealed class EventSink(
+    HttpContext context, WatchCounters counters, Func<byte[], ulong, Task<WatchedValues.Content?>> read,
+    Predicate<ReadOnlySpan<byte>>? isHidden = null, Func<ValueTask<bool>>? holds = null)
+    : IWatchSink
 {
     private static readonly JsonWriterOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
     private static readonly JsonEncodedText KeyName = JsonEncodedText.Encode("key");
@@ -35,6 +39,9 @@ internal sealed class EventSink(HttpContext context, WatchCounters counters, boo
 
     private readonly PipeWriter writer = context.Response.BodyWriter;
 
+    /// <summary>False if events have no values.</summary>
+    public bool WithValues { get; init; } = true;
+
     /// <inheritdoc/>
     public ValueTask<bool> ReadyAsync(string cursor)
     {
@@ -50,10 +57,11 @@ internal sealed class EventSink(HttpContext context, WatchCounters counters, boo
         using var json = new Utf8JsonWriter(writer, Json);
         int told = 0;
         bool isTaken = true;
-        while (isTaken && Append(batch, json, out (ulong Revision, int Slot)? large))
+        while (isTaken && Append(batch, json, out (ulong Revision, int Slot)? large, out UnreadChange? unread))
         {
             told++;
-            if (large is { } open) isTaken = await AppendPiecesAsync(batch, json, open.Revision, open.Slot).ConfigureAwait(false);
+            if (large is { } open) isTaken = await AppendPiecesAsync(batch, json, batch.Value, open).ConfigureAwait(false);
+            if (unread is not null) isTaken = await ReadAndAppendAsync(batch, json, unread).ConfigureAwait(false);
 
             // Flush between small changes, too: their ids are long if a cluster's slots are scattered.
             if (isTaken) isTaken = await FlushIfEnoughAsync(batch).ConfigureAwait(false);
@@ -63,25 +71,27 @@ internal sealed class EventSink(HttpContext context, WatchCounters counters, boo
         return isTaken && await FlushAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Writes a change. If its value is large, writes only what comes before the value.</summary>
-    private bool Append(WatchBatch batch, Utf8JsonWriter json, out (ulong Revision, int Slot)? large)
+    /// <summary>Writes a change. If its value is large, writes only what comes before it. If it must be read, writes nothing.</summary>
+    private bool Append(WatchBatch batch, Utf8JsonWriter json, out (ulong Revision, int Slot)? large, out UnreadChange? unread)
     {
-        large = null;
+        (large, unread) = (null, null);
         WatchedChange change;
         string? cursor;
         do
         {
             if (!batch.TryTake(out change, out cursor)) return false;
         }
-        while (!seesReservedKeys && ReservedKeys.IsReserved(change.Key));
+        while (isHidden?.Invoke(change.Key) is true);
 
-        Head(cursor, change.Kind switch { KeyChangeKind.Put => "put"u8, KeyChangeKind.Delete => "delete"u8, _ => "expire"u8 });
-        Write("data: "u8);
-        json.Reset();
-        json.WriteStartObject();
-        json.WritePropertyName(KeyName);
-        JsonBytes.Write(json, change.Key);
-        if (change.Kind == KeyChangeKind.Put)
+        if (WithValues && change.Collection is { HasPackedForm: true } size)
+        {
+            unread = new UnreadChange(cursor, change.Key.ToArray(), size, change.Revision, change.Slot);
+            return true;
+        }
+
+        AppendBeginning(json, cursor, change.Kind, change.Key);
+        JsonSize.Write(json, change.Collection, change.Value);
+        if (WithValues && change is { Kind: KeyChangeKind.Put, Collection: null })
         {
             json.WritePropertyName(ValueName);
             if (change.Value.Length > PieceBytes)
@@ -97,10 +107,44 @@ internal sealed class EventSink(HttpContext context, WatchCounters counters, boo
         return true;
     }
 
-    /// <summary>Writes a large value and the rest of its event, as fast as the client takes it. The whole text is never in memory at once.</summary>
-    private async ValueTask<bool> AppendPiecesAsync(WatchBatch batch, Utf8JsonWriter json, ulong revision, int slot)
+    /// <summary>Writes the change of a large hash or list. If its value cannot be read now, the watch ends before this change.</summary>
+    private async ValueTask<bool> ReadAndAppendAsync(WatchBatch batch, Utf8JsonWriter json, UnreadChange change)
     {
-        ReadOnlyMemory<byte> left = batch.Value;
+        using WatchedValues.Content? content = await read(change.Key, change.Revision).ConfigureAwait(false);
+        batch.NoteTaken(); // the client was not the slow one
+        bool isAllowed = holds is null || await holds().ConfigureAwait(false);
+        if (content is null || !isAllowed)
+        {
+            await CloseAsync(isAllowed ? WatchEnd.Unheard : WatchEnd.AccessChanged, cursor: "").ConfigureAwait(false);
+            return false;
+        }
+
+        AppendBeginning(json, change.Cursor, KeyChangeKind.Put, change.Key);
+        JsonSize.Write(json, change.Size);
+        if (content.ValueOf(change.Size.Kind) is { IsEmpty: false } value)
+        {
+            json.WritePropertyName(ValueName);
+            return await AppendPiecesAsync(batch, json, value, (change.Revision, change.Slot)).ConfigureAwait(false);
+        }
+
+        AppendEnd(json, change.Revision, change.Slot);
+        return true;
+    }
+
+    private void AppendBeginning(Utf8JsonWriter json, string cursor, KeyChangeKind kind, ReadOnlySpan<byte> key)
+    {
+        Head(cursor, kind switch { KeyChangeKind.Put => "put"u8, KeyChangeKind.Delete => "delete"u8, _ => "expire"u8 });
+        Write("data: "u8);
+        json.Reset();
+        json.WriteStartObject();
+        json.WritePropertyName(KeyName);
+        JsonBytes.Write(json, key);
+    }
+
+    /// <summary>Writes a large value and the rest of its event, as fast as the client takes it. The whole text is never in memory at once.</summary>
+    private async ValueTask<bool> AppendPiecesAsync(
+        WatchBatch batch, Utf8JsonWriter json, ReadOnlyMemory<byte> left, (ulong Revision, int Slot) end)
+    {
         bool isText = Utf8.IsValid(left.Span);
         if (!isText)
         {
@@ -120,7 +164,7 @@ internal sealed class EventSink(HttpContext context, WatchCounters counters, boo
         }
 
         if (!isText) json.WriteEndObject();
-        AppendEnd(json, revision, slot);
+        AppendEnd(json, end.Revision, end.Slot);
         return true;
     }
 
@@ -217,4 +261,6 @@ internal sealed class EventSink(HttpContext context, WatchCounters counters, boo
             return false; // the client left meanwhile
         }
     }
+
+    private sealed record UnreadChange(string Cursor, byte[] Key, CollectionSize Size, ulong Revision, int Slot);
 }

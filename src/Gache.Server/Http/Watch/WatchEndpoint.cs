@@ -1,10 +1,12 @@
 using System.Globalization;
 using System.Text;
 using Gache.Cluster.Watches;
+using Gache.Node.Access;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Replication.Node;
-using Gache.Server.Access;
 using Gache.Server.Hosting;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
@@ -16,7 +18,7 @@ using Gache.Store;
 namespace Gache.Server.Http.Watch;
 
 /// <summary><c>GET /watch</c>: sends changes of keys as they happen, from all shards over one connection.</summary>
-internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters)
+internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters, WatchedValues values)
 {
     /// <summary>Sends events until the client leaves, or refuses the watch.</summary>
     public async Task AnswerAsync(HttpContext context, Grant grant, IShard? shard, Func<NodeWatches>? source, string query)
@@ -29,15 +31,15 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
             return;
         }
 
-        if (shard is null || source is null)
-        {
-            await RetryStream.RefuseAsync(context, ProblemTable.NotServing, "the node is starting").ConfigureAwait(false);
-            return;
-        }
-
         if (WatchQuery.Parse(query, out WatchQuery asked, out string detail) is { } problem)
         {
             await ProblemAnswer.SendAsync(context, problem, detail).ConfigureAwait(false);
+            return;
+        }
+
+        if (shard is null || source is null)
+        {
+            await RetryStream.RefuseAsync(context, ProblemTable.NotServing, "the node is starting").ConfigureAwait(false);
             return;
         }
 
@@ -77,7 +79,14 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
             counters.Opened();
             try
             {
-                await watcher.RunAsync(new EventSink(context, counters, permit.SeesReservedKeys, permit.Ended.CanBeCanceled ? permit.HoldsAsync : null)).ConfigureAwait(false);
+                Predicate<ReadOnlySpan<byte>>? isHidden = asked.Filter.IsPrefix ? key => HiddenKeys.Contains(key, permit, shard) : null;
+                var sink = new EventSink(
+                    context, counters, (key, revision) => values.TakeAsync(shard, key, revision), isHidden,
+                    permit.Ended.CanBeCanceled ? permit.HoldsAsync : null)
+                {
+                    WithValues = asked.WithValues,
+                };
+                await watcher.RunAsync(sink).ConfigureAwait(false);
             }
             finally
             {
@@ -90,7 +99,7 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
 
     /// <summary>Returns the leader to redirect the client to, or null. Without a cluster port only the leader reports changes.</summary>
     private string? LeaderToAsk(HttpContext context, IShard shard) =>
-        router.Cluster is null && MayBeSentOn(context) ? RequestRouter.OtherLeaderOf(shard) : null;
+        router.Cluster is null && MayBeSentOn(context) ? Router.OtherLeaderOf(shard) : null;
 
     /// <summary>Returns true if the client can be redirected. A browser cannot: another node may not know its page, and the browser would give up there.</summary>
     private bool MayBeSentOn(HttpContext context) => !router.MustPassOn(context) && !RetryStream.IsAskedFor(context);
@@ -107,7 +116,8 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
         WatchRefusal.HistoryUnreachable => RetryStream.RefuseAsync(
             context, ProblemTable.HistoryUnreachable, "a member that may have the changes after this id does not answer, and the others do not have them: ask again, preferably at another node"),
         WatchRefusal.Refused when start.Refusal is { Code: RefusalCode.NotLeader, LeaderApi: { } leader } && MayBeSentOn(context) => Redirect.SendAsync(context, leader),
-        WatchRefusal.Refused => RetryStream.RefuseAsync(context, RefusalAnswer.ProblemOf(start.Refusal!.Code), start.Refusal.Detail, start.Refusal.RetryAfter),
+        WatchRefusal.Refused =>
+            RetryStream.RefuseAsync(context, ProblemTable.Of(start.Refusal!.Code), start.Refusal.Detail, start.Refusal.RetryAfter),
         WatchRefusal.ShuttingDown => RetryStream.RefuseAsync(context, ProblemTable.ShuttingDown, "this node is stopping: ask another node"),
         _ => RetryStream.RefuseAsync(context, ProblemTable.NoLeader, "some slot of these keys has no owner at the moment, or the leader of its shard does not answer"),
     };
@@ -116,7 +126,8 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
 /// <summary>The parameters of a watch, from the raw query.</summary>
 /// <param name="Filter">The keys to watch.</param>
 /// <param name="From">The id after which to continue; null starts now.</param>
-internal readonly record struct WatchQuery(WatchFilter Filter, string? From)
+/// <param name="WithValues">False if events have no values.</param>
+internal readonly record struct WatchQuery(WatchFilter Filter, string? From, bool WithValues)
 {
     /// <summary>Reads a query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
@@ -125,16 +136,19 @@ internal readonly record struct WatchQuery(WatchFilter Filter, string? From)
         byte[]? key = null;
         byte[]? prefix = null;
         string? from = null;
+        bool withValues = true;
         var parameters = new QueryReader(raw, HttpMethods.Get, "/watch", QueryParameters.OfWatch);
         while (parameters.Read())
         {
             if (parameters.Parameter == QueryParameters.WatchedKey) key = parameters.Bytes;
             else if (parameters.Parameter == QueryParameters.WatchedPrefix) prefix = parameters.Bytes;
+            else if (parameters.Parameter == QueryParameters.WatchedValues) withValues = parameters.IsTrue;
             else from = parameters.Text.ToString();
         }
 
         if (parameters.Wrong is null) Check(ref parameters, key, prefix);
-        query = parameters.Wrong is null ? new WatchQuery(key is not null ? WatchFilter.OfKey(key) : WatchFilter.OfPrefix(prefix), from) : default;
+        query = parameters.Wrong is not null ? default
+            : new WatchQuery(key is not null ? WatchFilter.OfKey(key) : WatchFilter.OfPrefix(prefix), from, withValues);
         detail = parameters.Detail;
         return parameters.Wrong;
     }

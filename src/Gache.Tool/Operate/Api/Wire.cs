@@ -92,7 +92,8 @@ internal sealed record MemberJson
 /// <summary>The answer to <c>GET /cluster/moves</c>.</summary>
 /// <param name="Moves">The current moves. The list may be incomplete.</param>
 /// <param name="Left">The number of all current moves.</param>
-internal sealed record MovesJson([property: JsonRequired] MoveJson[] Moves, [property: JsonRequired] int Left);
+/// <param name="CommandsAcrossSlots">For one shard: the commands on several slots that its leader has carried out.</param>
+internal sealed record MovesJson([property: JsonRequired] MoveJson[] Moves, [property: JsonRequired] int Left, long? CommandsAcrossSlots);
 
 /// <summary>A slot that is moving.</summary>
 internal sealed record MoveJson(int Slot, string From, string To, string State);

@@ -20,9 +20,9 @@ internal static class MoveWord
         var dropCopy = new Option<string?>("--drop-copy") { HelpName = "SHARD", Description = "Deletes the copies of these slots that this shard kept because their new owner was recovered from an older folder; /readyz says so if there are any" };
         Command word = common.Acting(
             "move", "Moves slots to another shard. Clients can use the slots meanwhile",
-            (parse, _, view) => parse.GetValue(abort) ? Abort(parse.GetRequiredValue(slots))
+            async (parse, client, view) => parse.GetValue(abort) ? Abort(parse.GetRequiredValue(slots))
                 : parse.GetValue(dropCopy) is { } keeper ? DropCopies(view, parse.GetRequiredValue(slots), keeper)
-                : Move(view, parse.GetRequiredValue(slots), parse.GetValue(to)!),
+                : await WarnAsync(client, view, Move(view, parse.GetRequiredValue(slots), parse.GetValue(to)!)).ConfigureAwait(false),
             slots, to, abort, dropCopy);
         word.Validators.Add(result =>
         {
@@ -69,6 +69,24 @@ internal static class MoveWord
         Requests = [.. transfers.Select(transfer => Request.Post(Path, new MoveRequest(SlotRanges.Pairs(transfer.Slots), transfer.To), Wire.Default.MoveRequest))],
         Goal = transfers.SelectMany(transfer => transfer.Slots.Select(slot => (slot, transfer.To))).ToDictionary(pair => pair.slot, pair => pair.To),
     };
+
+    /// <summary>Adds a warning for each shard whose clients use several slots in one command, if the plan moves its slots.</summary>
+    public static async Task<Plan> WarnAsync(ClusterClient client, ClusterView view, Plan plan)
+    {
+        if (plan.Intention is not { } intention) return plan;
+        IEnumerable<ShardJson> givers = view.Shards.Where(
+            shard => shard.Leader.Length > 0 && ClusterView.SlotsOf(shard).Any(intention.Goal.ContainsKey));
+        string?[] warnings = await Task.WhenAll(givers.Select(shard => WarningAsync(client, shard))).ConfigureAwait(false);
+        return intention with { Does = [.. intention.Does, .. warnings.OfType<string>()] };
+    }
+
+    private static async Task<string?> WarningAsync(ClusterClient client, ShardJson giver)
+    {
+        Reply reply = await client.GetAsync($"/cluster/moves?shard={giver.Shard}", CancellationToken.None).ConfigureAwait(false);
+        if (!reply.IsSuccess || reply.Read(Wire.Default.MovesJson)?.CommandsAcrossSlots is not (> 0 and var count)) return null;
+        return $"WARNING: clients of shard {ClusterView.Short(giver.Shard)} use keys of several slots in one command ({count} so far). "
+            + "Such commands FAIL while their keys are in different shards. Keys with the same {tag} always stay together";
+    }
 
     private static Plan Abort(IReadOnlyList<int> slots) => new Intention
     {

@@ -30,8 +30,12 @@ internal static class RebalanceWord
         var tidy = new Option<bool>("--tidy") { Description = "Gives each shard its share in one range of slots, even if that takes many moves" };
         return common.Acting(
             "rebalance", "Spreads the slots evenly over the shards, with as few moves as possible. The cluster does not remember weights",
-            async (parse, client, view) => Rebalance(
-                view, (await ClusterWord.MovesAsync(client).ConfigureAwait(false))?.Left ?? 0, parse.GetValue(drain) ?? [], parse.GetValue(weight) ?? [], parse.GetValue(tidy)),
+            async (parse, client, view) =>
+            {
+                int moving = (await ClusterWord.MovesAsync(client).ConfigureAwait(false))?.Left ?? 0;
+                Plan plan = Rebalance(view, moving, parse.GetValue(drain) ?? [], parse.GetValue(weight) ?? [], parse.GetValue(tidy));
+                return await MoveWord.WarnAsync(client, view, plan).ConfigureAwait(false);
+            },
             drain, weight, tidy);
     }
 

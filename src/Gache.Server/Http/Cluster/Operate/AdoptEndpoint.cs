@@ -1,266 +1,91 @@
 using System.Globalization;
-using Gache.Cluster;
-using Gache.Cluster.Slots;
+using Gache.Node.Operate;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Primitives;
 using Gache.Replication.Node;
-using Gache.Replication.Node.Recovery;
-using Gache.Server.Access;
 using Gache.Server.Http.Problems;
-using Gache.Server.Http.Routing;
-using Gache.Store.Slots;
 
 namespace Gache.Server.Http.Cluster.Operate;
 
-/// <summary><c>POST /cluster/adopt</c>: lets other shards continue with the slots of shards that are lost for good, with all their folders.</summary>
-/// <remarks>
-/// A slot that a living shard has must never begin empty. So every other shard is first asked which slots it has. Gossip cannot name them all, because it forgets nodes
-/// that were away for long. The log of the founding shard has every shard that was ever given slots. Each of these must answer, or be lost as well.
-/// Two operators may adopt the same slots at once, with different heirs. Each adoption has an epoch of its own. All other shards first note it in their logs, and
-/// take no slot at a lower one after that. So only the adoption with the higher epoch takes a slot. If that one is refused after it was noted for some slots,
-/// the other one continues with these.
-/// </remarks>
-internal sealed class AdoptEndpoint(ShardLeaders leaders, RequestRouter router)
+/// <summary>
+/// <c>POST /cluster/adopt</c>: lets other shards continue with the slots of shards that are lost for good, with all their folders.
+/// </summary>
+internal sealed class AdoptEndpoint(OperatorForwarding forwarding, Router router)
 {
     private const string Path = "/cluster/adopt";
-    private const int MostRounds = 3;
+    private const string BodyForm = """the body must be {"lost":"SHARD","to":"SHARD"}. """
+        + "Each id has 32 hexadecimal digits; several lost shards are separated by commas";
 
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Permit permit, IShard shard)
     {
         // Only another node may ask for a part. The slots in a client's part could belong to a living shard.
         bool isPart = ForwardedHop.CountOf(context) > 0;
-        if (await OperatorBody.TakeAsync(context, isPart ? OperatorForms.ToAdoptPart : OperatorForms.ToAdopt).ConfigureAwait(false) is not { } body) return;
-        if (!body.Fields.TryShards(OperatorForms.Lost, out ShardId[] lost) || !body.Fields.TryShard(OperatorForms.To, out ShardId to) || to.IsNone)
-            await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, """the body must be {"lost":"SHARD","to":"SHARD"}. Each id has 32 hexadecimal digits; several lost shards are separated by commas""").ConfigureAwait(false);
+        var form = isPart ? OperatorForms.ToAdoptPart : OperatorForms.ToAdopt;
+        if (await OperatorBody.TakeAsync(context, form).ConfigureAwait(false) is not { } body) return;
+        if (!body.Fields.TryShards(OperatorForms.Lost, out ShardId[] lost) || !body.Fields.TryShard(OperatorForms.To, out ShardId to)
+            || to.IsNone)
+            await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, BodyForm).ConfigureAwait(false);
         else if (router.Cluster is not { } cluster)
-            await ProblemAnswer.SendAsync(context, ProblemTable.ShardUnknown, "this node has no cluster port, so it knows only its own shard").ConfigureAwait(false);
-        else if (WhyNot(cluster, lost, to) is { } declined)
+            await ProblemAnswer.SendAsync(
+                context, ProblemTable.ShardUnknown, "this node has no cluster port, so it knows only its own shard").ConfigureAwait(false);
+        else if (Adoption.WhyNot(cluster, lost, to) is { } declined)
             await declined.SendAsync(context).ConfigureAwait(false);
         else if (isPart)
             await OfOneAsync(context, permit, shard, lost, to, body).ConfigureAwait(false);
         else
-            await OfAllAsync(context, permit, shard, cluster, lost, to).ConfigureAwait(false);
+            await OfAllAsync(context, permit, shard, lost, to).ConfigureAwait(false);
     }
 
-    private static Declined? WhyNot(ClusterNode cluster, ShardId[] lost, ShardId to)
+    private Adoption AdoptionOf(HttpContext context, Permit permit, IShard own, ShardId[] lost) =>
+        new(router, permit, own, lost, (place, part) => AskAsync(context, permit, place, part), context.RequestAborted);
+
+    private async Task OfAllAsync(HttpContext context, Permit permit, IShard own, ShardId[] lost, ShardId to)
     {
-        if (lost.Contains(to)) return new Declined(ProblemTable.BodyMalformed, "a lost shard cannot take over its own slots");
-        if (!cluster.Knows(to)) return new Declined(ProblemTable.ShardUnknown, $"this node knows no shard {to}; GET /cluster lists the shards");
-        return cluster.View.Nodes.FirstOrDefault(node => node.IsAlive && lost.Contains(node.Record.Shard)) is { } alive
-            ? new Declined(ProblemTable.NodeAlive, $"node {alive.Record.Node} at {alive.Record.ApiAddress} belongs to shard {alive.Record.Shard} and is alive, or was alive some seconds ago (then ask again). Only a shard whose nodes are all gone for good can be given up. If one data folder is left, recover the shard from it (./gache cluster recover)")
-            : null;
+        (int restored, int begun, Declined? declined) = await AdoptionOf(context, permit, own, lost).RunAsync(to).ConfigureAwait(false);
+        await (declined?.SendAsync(context) ?? Page.SendAsync(context, Headers.Json, OperatorText.Adopted(restored, begun)))
+            .ConfigureAwait(false);
     }
 
-    private async Task OfAllAsync(HttpContext context, Permit permit, IShard own, ClusterNode cluster, ShardId[] lost, ShardId to)
+    private async Task<PartResult> AskAsync(HttpContext context, Permit permit, LeaderPlace place, AdoptionPart part)
     {
-        int begun = 0, restored = 0;
-        Declined? declined = null;
-        SlotSet free = new();
-        for (int round = 1, missed = 1; declined is null && missed > 0; round++)
+        (ForwardedAnswer? answer, Declined? declined) = await forwarding
+            .AskAsync(context, permit, place, part.Of, HttpMethods.Post, Path, AdoptText.Write(part)).ConfigureAwait(false);
+        if (answer is null) return new PartResult(0, null, declined);
+        if (answer.Status == StatusCodes.Status200OK)
         {
-            (int taken, int back, missed, declined) = await OnceAsync(context, permit, own, cluster, lost, to, free).ConfigureAwait(false);
-            begun += taken;
-            restored += back;
-            if (missed > 0 && round == MostRounds) declined ??= new Declined(ProblemTable.SlotMoving, $"somebody else is giving {missed} of the slots to another shard");
+            if (part.Kind == PartKind.Look && AdoptText.ReadClaims(answer.Body) is { } claims) return new PartResult(0, claims, null);
+            if (part.Kind != PartKind.Look && MoveText.ReadCount(answer.Body, OperatorForms.Begun.Name) is { } taken)
+                return new PartResult(taken, null, null);
         }
 
-        if (declined is not null && begun + restored > 0)
-            declined = new Declined(ProblemTable.PartlyDone, $"{begun + restored} slots have a new owner, but then this happened: {declined.Detail}. Ask again: it continues with the rest");
-        await (declined is null ? Page.SendAsync(context, Headers.Json, OperatorText.Adopted(restored, begun)) : declined.SendAsync(context)).ConfigureAwait(false);
+        return new PartResult(0, null, Declined.Read(answer.Status, answer.Body));
     }
-
-    /// <summary>Gives away the slots that are free now.</summary>
-    /// <param name="context">The request.</param>
-    /// <param name="permit">The right to operate the cluster.</param>
-    /// <param name="own">This node's shard.</param>
-    /// <param name="cluster">This node's part in the cluster.</param>
-    /// <param name="lost">The lost shards.</param>
-    /// <param name="to">The shard that replaces them.</param>
-    /// <param name="free">The slots that were free in an earlier round. After that round, nothing may say any more that the lost shards had them.</param>
-    /// <returns>The slots that were taken over, those that their source serves again, those that the shard could not take although they were free, and why it ended early.</returns>
-    private async Task<(int Begun, int Restored, int Missed, Declined? Declined)> OnceAsync(HttpContext context, Permit permit, IShard own, ClusterNode cluster, ShardId[] lost, ShardId to, SlotSet free)
-    {
-        // Ask twice. If a slot moved from one shard to another during the first round, neither may have reported it. Its new owner reports it in the second round.
-        SlotSet? rest = null;
-        Declined? declined = null;
-        Dictionary<ShardId, ShardClaims> claims = [];
-        for (int round = 0; round < 2 && declined is null; round++)
-        {
-            (claims, declined) = await AskOthersAsync(context, permit, own, cluster, lost).ConfigureAwait(false);
-            if (declined is null) (rest, declined) = FindFree(cluster, lost, claims, rest, free);
-        }
-
-        if (declined is null) free.Add(rest!);
-
-        int begun = 0, restored = 0;
-        ulong epoch = declined is null ? ShardAdoption.EpochAbove(claims.Values.Select(one => one.Epoch), cluster.Map, rest!) : 0;
-        foreach (ShardId other in rest is { Count: > 0 } ? claims.Keys.Where(shard => shard != to) : [])
-        {
-            if (declined is null) (_, declined) = await AskAsync(context, permit, own, new AdoptionPart(lost, other, PartKind.Leave, rest, epoch)).ConfigureAwait(false);
-        }
-
-        // Send this even without slots: one shard must replace the lost ones.
-        if (declined is null) (begun, declined) = await AskAsync(context, permit, own, new AdoptionPart(WithPredecessors(lost, cluster.Map, claims), to, PartKind.Take, rest, epoch)).ConfigureAwait(false);
-        foreach (ShardId shard in claims.Keys)
-        {
-            if (declined is not null || Restorable(shard, claims) is not { Count: > 0 } slots) continue;
-            (int taken, declined) = await AskAsync(context, permit, own, new AdoptionPart(lost, shard, PartKind.Restore, slots)).ConfigureAwait(false);
-            restored += taken;
-        }
-
-        return (begun, restored, declined is null ? rest!.Count - begun : 0, declined);
-    }
-
-    private async Task<(Dictionary<ShardId, ShardClaims> Claims, Declined? Declined)> AskOthersAsync(HttpContext context, Permit permit, IShard own, ClusterNode cluster, ShardId[] lost)
-    {
-        (ShardId Shard, ShardClaims? Claims, Declined? Declined)[] told = await Task.WhenAll(cluster.Map.Shards.Except(lost).Select(async shard =>
-        {
-            (ShardClaims? claims, Declined? declined) = await LookAsync(context, permit, own, new AdoptionPart(lost, shard, PartKind.Look, null)).ConfigureAwait(false);
-            return (shard, claims, declined);
-        })).ConfigureAwait(false);
-        return told.Select(one => one.Declined).FirstOrDefault(one => one is not null) is { } missing
-            ? ([], missing) : (told.ToDictionary(one => one.Shard, one => one.Claims!), null);
-    }
-
-    /// <summary>Returns true if the shard, or the one that has replaced it, has answered or is lost.</summary>
-    private static bool IsAccountedFor(ShardId shard, SlotMap map, ShardId[] lost, Dictionary<ShardId, ShardClaims> claims) =>
-        new[] { shard, map.SuccessorOf(shard) }.Any(one => lost.Contains(one) || claims.ContainsKey(one));
-
-    /// <summary>Returns the lost shards, and the shards that these had replaced. The shard that takes over then replaces all of them.</summary>
-    private static ShardId[] WithPredecessors(ShardId[] lost, SlotMap map, Dictionary<ShardId, ShardClaims> claims) =>
-        [.. lost.Union(claims.Values.SelectMany(one => one.Granted ?? []).Where(shard => !claims.ContainsKey(shard) && lost.Contains(map.SuccessorOf(shard)))).Take(SucceededShard.Most)];
-
-    /// <summary>Returns the slots that a shard handed over to a lost one. Leaves out those that the lost shard passed on: another shard has them, or handed them
-    /// over later.</summary>
-    private static SlotSet Restorable(ShardId shard, Dictionary<ShardId, ShardClaims> claims)
-    {
-        var slots = new SlotSet();
-        foreach ((int slot, ulong epoch) in claims[shard].Handed)
-        {
-            if (!claims.Any(other => other.Key != shard && (other.Value.Slots.Contains(slot) || other.Value.Handed.GetValueOrDefault(slot) > epoch))) slots.Add(slot);
-        }
-
-        return slots;
-    }
-
-    /// <summary>Returns the slots that no living shard has: those of the lost shards, and slots that these were given so recently that no other node has heard of it.</summary>
-    private static (SlotSet? Free, Declined? Declined) FindFree(ClusterNode cluster, ShardId[] lost, Dictionary<ShardId, ShardClaims> claims, SlotSet? before, SlotSet earlier)
-    {
-        IReadOnlyList<ShardId>? granted = claims.Values.Select(one => one.Granted).FirstOrDefault(one => one is not null);
-        SlotMap map = cluster.Map;
-        IReadOnlySet<ShardId> founders = cluster.View.Founders;
-        bool isFounderLost = founders.Count > 0 && founders.All(shard => IsAccountedFor(shard, map, lost, claims));
-        if (!isFounderLost && !claims.Values.Any(one => one.IsFounding))
-        {
-            string name = founders.Count == 0 ? "" : $" ({string.Join(", ", founders)})";
-            return (null, new Declined(ProblemTable.NoLeader, $"the shard that founded the cluster{name} does not answer, and only it knows which other shards were granted slots. Start its nodes first. If it is lost for good too, name both shards, separated by a comma"));
-        }
-
-        foreach (ShardId shard in granted ?? [])
-        {
-            if (IsAccountedFor(shard, map, lost, claims)) continue;
-            return (null, new Declined(ProblemTable.NoLeader, $"shard {shard} was granted slots, and it does not answer. Start its nodes first, or those of the shard that was recovered from it. If it is lost for good too, name both shards, separated by a comma"));
-        }
-
-        var rest = new SlotSet();
-        for (int slot = 0; slot < Slot.Count; slot++)
-        {
-            // Without the founding shard's list there may be a shard that no node here knows. Then take only the slots that the lost shards themselves claimed.
-            ShardId owner = map.OwnerOf(slot).Shard;
-            bool isFree = lost.Contains(owner) || (owner.IsNone && (granted is not null || earlier.Contains(slot)));
-            if (isFree && before?.Contains(slot) != false && !claims.Values.Any(one => one.Slots.Contains(slot) || one.Handed.ContainsKey(slot))) rest.Add(slot);
-        }
-
-        // Without that list only this node's memory says which slots the lost shards had. Nobody could give the others away after this.
-        bool isUnsure = granted is null && (!cluster.TellsLost || (rest.Count == 0 && map.Unassigned().Count > 0));
-        return isUnsure
-            ? (null, new Declined(ProblemTable.NoLeader, "this node does not know which slots the lost shard had, because it has just started or joined later. Ask again in half a minute, or ask another node"))
-            : (rest, null);
-    }
-
-    private async Task<(ShardClaims? Claims, Declined? Declined)> LookHereAsync(Permit permit, IShard own, ShardId[] lost) =>
-        Array.Find(lost, router.Cluster!.WasRecoveredFrom) is { IsNone: false } recovered
-            ? (null, new Declined(ProblemTable.NodeAlive, $"shard {recovered} was recovered and continues as shard {own.Status.Shard}, which has its slots or is receiving them. Nothing was changed"))
-            : await ShardAdoption.LookAsync(permit, own, router.Cluster.Map, lost).ConfigureAwait(false);
-
-    private async Task<(ShardClaims? Claims, Declined? Declined)> LookAsync(HttpContext context, Permit permit, IShard own, AdoptionPart part)
-    {
-        LeaderPlace place = await leaders.FindSoonAsync(own, part.Of, context.RequestAborted).ConfigureAwait(false);
-        if (place.IsHere) return await LookHereAsync(permit, own, part.Lost).ConfigureAwait(false);
-        (ForwardedAnswer? answer, Declined? declined) = await leaders.AskAsync(context, permit, place, part.Of, HttpMethods.Post, Path, AdoptText.Write(part)).ConfigureAwait(false);
-        if (answer is null) return (null, declined);
-        return answer.Status == StatusCodes.Status200OK && AdoptText.ReadClaims(answer.Body) is { } claims ? (claims, null) : (null, Declined.Read(answer.Status, answer.Body));
-    }
-
-    private async Task<(int Taken, Declined? Declined)> AskAsync(HttpContext context, Permit permit, IShard own, AdoptionPart part)
-    {
-        if (!await permit.HoldsAsync().ConfigureAwait(false)) return (0, Refused.OfEnded(permit));
-        LeaderPlace place = await leaders.FindSoonAsync(own, part.Of, context.RequestAborted).ConfigureAwait(false);
-        if (place.IsHere) return await CarryOutAsync(permit, own, part).ConfigureAwait(false);
-        (ForwardedAnswer? answer, Declined? declined) = await leaders.AskAsync(context, permit, place, part.Of, HttpMethods.Post, Path, AdoptText.Write(part)).ConfigureAwait(false);
-        if (answer is null) return (0, declined);
-        return answer.Status == StatusCodes.Status200OK && MoveText.ReadCount(answer.Body, OperatorForms.Begun.Name) is { } taken ? (taken, null) : (0, Declined.Read(answer.Status, answer.Body));
-    }
-
-    private Task<(int Taken, Declined? Declined)> CarryOutAsync(Permit permit, IShard own, AdoptionPart part) => part.Kind switch
-    {
-        PartKind.Take => ShardAdoption.TakeAsync(permit, own, router.Cluster!.Map, part.Lost, part.Slots!, part.Epoch),
-        PartKind.Leave => ShardAdoption.LeaveAsync(permit, own, part.Slots!, part.Epoch),
-        _ => ShardAdoption.RestoreAsync(permit, own, router.Cluster!.Map, part.Lost, part.Slots!),
-    };
 
     /// <summary>Answers another node that asks for this shard's part.</summary>
     private async Task OfOneAsync(HttpContext context, Permit permit, IShard own, ShardId[] lost, ShardId shard, OperatorBody body)
     {
-        LeaderPlace place = await leaders.FindSoonAsync(own, shard, context.RequestAborted).ConfigureAwait(false);
+        LeaderPlace place = await router.AwaitLeaderAsync(own, shard, context.RequestAborted).ConfigureAwait(false);
         if (!place.IsHere)
         {
-            await leaders.PassOnAsync(context, permit, place, shard, body.Bytes).ConfigureAwait(false);
+            await forwarding.PassOnAsync(context, permit, place, shard, body.Bytes).ConfigureAwait(false);
             return;
         }
 
-        Declined? declined;
-        byte[] answer = [];
         bool hasEpoch = ulong.TryParse(body.Fields.Text(OperatorForms.Epoch), CultureInfo.InvariantCulture, out ulong epoch);
-        if (!Enum.TryParse(body.Fields.Text(OperatorForms.PartKind), ignoreCase: true, out PartKind kind) || (kind != PartKind.Look && body.Fields.Slots is null) || (kind is PartKind.Leave or PartKind.Take && !hasEpoch))
+        if (!Enum.TryParse(body.Fields.Text(OperatorForms.PartKind), ignoreCase: true, out PartKind kind)
+            || (kind != PartKind.Look && body.Fields.Slots is null)
+            || (kind is PartKind.Leave or PartKind.Take && !hasEpoch))
         {
-            declined = new Declined(ProblemTable.BodyMalformed, "'part' must be look, leave, take or restore; all but look need 'slots', and leave and take an 'epoch'");
-        }
-        else if (kind == PartKind.Look)
-        {
-            (ShardClaims? claims, declined) = await LookHereAsync(permit, own, lost).ConfigureAwait(false);
-            if (claims is not null) answer = AdoptText.Write(claims);
-        }
-        else
-        {
-            (int taken, declined) = await CarryOutAsync(permit, own, new AdoptionPart(lost, shard, kind, body.Fields.Slots, epoch)).ConfigureAwait(false);
-            answer = MoveText.Count(OperatorForms.Begun.Name, taken);
+            const string Form = "'part' must be look, leave, take or restore; all but look need 'slots', and leave and take an 'epoch'";
+            await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, Form).ConfigureAwait(false);
+            return;
         }
 
-        await (declined is null ? Page.SendAsync(context, Headers.Json, answer) : declined.SendAsync(context)).ConfigureAwait(false);
+        var part = new AdoptionPart(lost, shard, kind, body.Fields.Slots, epoch);
+        PartResult result = await AdoptionOf(context, permit, own, lost).ExecuteAsync(part).ConfigureAwait(false);
+        byte[] answer = result.Claims is { } claims ? AdoptText.Write(claims) : MoveText.Count(OperatorForms.Begun.Name, result.Slots);
+        await (result.Declined?.SendAsync(context) ?? Page.SendAsync(context, Headers.Json, answer)).ConfigureAwait(false);
     }
 }
-
-/// <summary>The requests to a shard in an adoption.</summary>
-internal enum PartKind
-{
-    /// <summary>Report its slots.</summary>
-    Look,
-
-    /// <summary>Serve slots again that it had handed over to a lost shard.</summary>
-    Restore,
-
-    /// <summary>Leave slots to another shard: take none of them at a lower epoch from now on.</summary>
-    Leave,
-
-    /// <summary>Replace the lost shards, and take over slots that begin empty.</summary>
-    Take,
-}
-
-/// <summary>One shard's part in an adoption.</summary>
-/// <param name="Lost">The shards that are lost.</param>
-/// <param name="Of">The shard that is asked.</param>
-/// <param name="Kind">The request to the shard.</param>
-/// <param name="Slots">The slots; null for <see cref="PartKind.Look"/>.</param>
-/// <param name="Epoch">The epoch at which the slots have their new owner; only for <see cref="PartKind.Leave"/> and <see cref="PartKind.Take"/>.</param>
-internal sealed record AdoptionPart(ShardId[] Lost, ShardId Of, PartKind Kind, SlotSet? Slots, ulong Epoch = 0);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Gache.Node.Operate;
 using Gache.Primitives;
 using Gache.Store.Slots;
 

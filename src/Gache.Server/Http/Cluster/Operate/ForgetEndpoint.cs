@@ -1,12 +1,13 @@
 using Gache.Cluster.Gossip;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Primitives;
 using Gache.Server.Http.Problems;
-using Gache.Server.Http.Routing;
 
 namespace Gache.Server.Http.Cluster.Operate;
 
 /// <summary><c>POST /cluster/forget</c>: makes every node forget a node that is gone for good.</summary>
-internal sealed class ForgetEndpoint(RequestRouter router)
+internal sealed class ForgetEndpoint(Router router)
 {
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context)

@@ -1,3 +1,6 @@
+using Gache.Node.Operate;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Primitives;
 using Gache.Replication.Membership;
 using Gache.Replication.Node;
@@ -7,7 +10,7 @@ namespace Gache.Server.Http.Cluster.Operate;
 
 /// <summary><c>POST /cluster/members</c>: adds a member to a shard, as <c>/join</c> does, or removes one.</summary>
 /// <remarks>To replace a member, add another, wait until it votes, and then remove the first. So there is never one voter less.</remarks>
-internal sealed class MembersEndpoint(ShardLeaders leaders)
+internal sealed class MembersEndpoint(OperatorForwarding forwarding, Router router)
 {
     private const string Form = """the body must be {"add":"HOST:RAFTPORT"} or {"remove":"NODE"}, optionally with "shard":"SHARD"; ids have 32 hexadecimal digits""";
 
@@ -29,7 +32,7 @@ internal sealed class MembersEndpoint(ShardLeaders leaders)
             return;
         }
 
-        ShardId concerned = !named.IsNone ? named : add is not null ? shard.Status.Shard : leaders.ShardOf(shard, node);
+        ShardId concerned = !named.IsNone ? named : add is not null ? shard.Status.Shard : router.ShardOf(shard, node);
         if (concerned.IsNone)
         {
             await (add is not null
@@ -38,8 +41,8 @@ internal sealed class MembersEndpoint(ShardLeaders leaders)
             return;
         }
 
-        LeaderPlace place = await leaders.FindSoonAsync(shard, concerned, context.RequestAborted).ConfigureAwait(false);
-        if (!place.IsHere) await leaders.PassOnAsync(context, permit, place, concerned, body.Bytes).ConfigureAwait(false);
+        LeaderPlace place = await router.AwaitLeaderAsync(shard, concerned, context.RequestAborted).ConfigureAwait(false);
+        if (!place.IsHere) await forwarding.PassOnAsync(context, permit, place, concerned, body.Bytes).ConfigureAwait(false);
         else if (add is not null) await JoinEndpoint.SendAsync(context, await shard.JoinAsync(join).ConfigureAwait(false)).ConfigureAwait(false);
         else await RemoveAsync(context, permit, shard, concerned, node, body.Bytes).ConfigureAwait(false);
     }
@@ -50,10 +53,10 @@ internal sealed class MembersEndpoint(ShardLeaders leaders)
         // the leader removes itself (thesis §4.2.2), or says why it cannot.
         if (node == shard.Status.Node && (await shard.TransferLeadershipAsync(default).ConfigureAwait(false)).IsDone)
         {
-            LeaderPlace place = await leaders.FindSoonAsync(shard, concerned, context.RequestAborted).ConfigureAwait(false);
+            LeaderPlace place = await router.AwaitLeaderAsync(shard, concerned, context.RequestAborted).ConfigureAwait(false);
             if (!place.IsHere)
             {
-                await leaders.PassOnAsync(context, permit, place, concerned, body).ConfigureAwait(false);
+                await forwarding.PassOnAsync(context, permit, place, concerned, body).ConfigureAwait(false);
                 return;
             }
         }

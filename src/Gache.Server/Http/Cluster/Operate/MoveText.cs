@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Gache.Node.Operate;
 using Gache.Primitives;
 using Gache.Store.Slots;
 
@@ -50,6 +51,7 @@ internal static class MoveText
         WriteMoves(json, OperatorForms.Moves.Name, list.Leaving);
         WriteMoves(json, OperatorForms.Importing.Name, list.Importing);
         json.WriteNumber(OperatorForms.Left.Name, list.Left);
+        json.WriteNumber(OperatorForms.CommandsAcrossSlots.Name, list.CommandsAcrossSlots);
     });
 
     /// <summary>Reads what <see cref="OfShard"/> wrote. Returns null for anything else.</summary>

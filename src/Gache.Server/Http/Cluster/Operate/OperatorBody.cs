@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication.Node.Recovery;
 using Gache.Server.Http.Parameters;

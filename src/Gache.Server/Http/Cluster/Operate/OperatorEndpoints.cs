@@ -1,3 +1,5 @@
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Replication.Node;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
@@ -16,16 +18,17 @@ internal sealed class OperatorEndpoints
     private readonly UpgradeEndpoint upgrade;
 
     /// <summary>Creates the endpoints.</summary>
-    public OperatorEndpoints(RequestRouter router)
+    public OperatorEndpoints(RequestRouter requests)
     {
-        var leaders = new ShardLeaders(router);
-        move = new MoveEndpoint(leaders, router);
-        moves = new MovesPage(leaders, router);
-        adopt = new AdoptEndpoint(leaders, router);
+        var forwarding = new OperatorForwarding(requests);
+        Router router = requests.Leaders;
+        move = new MoveEndpoint(forwarding, router);
+        moves = new MovesPage(forwarding, router);
+        adopt = new AdoptEndpoint(forwarding, router);
         forget = new ForgetEndpoint(router);
-        members = new MembersEndpoint(leaders);
-        transfer = new TransferEndpoint(leaders);
-        upgrade = new UpgradeEndpoint(leaders);
+        members = new MembersEndpoint(forwarding, router);
+        transfer = new TransferEndpoint(forwarding, router);
+        upgrade = new UpgradeEndpoint(forwarding, router);
     }
 
     /// <summary>Answers the request.</summary>

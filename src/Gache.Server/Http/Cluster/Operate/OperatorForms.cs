@@ -1,3 +1,4 @@
+using Gache.Node.Operate;
 using Gache.Server.Http.Parameters;
 using Gache.Store.Slots;
 
@@ -48,6 +49,8 @@ internal static class OperatorForms
     public static readonly Field Moves = new("moves", "array", "the moves of single slots") { IsRequired = true, Item = Move };
     public static readonly Field Importing = new("importing", "array", "with shard=: the slots that the shard receives") { Item = Move };
     public static readonly Field Left = new("left", "integer", "the number of moves; at most 1,000 are listed") { IsRequired = true };
+    public static readonly Field CommandsAcrossSlots = new(
+        "commandsAcrossSlots", "integer", "with shard=: the commands on several slots that its leader has carried out since it started");
     public static readonly Field Unreachable = new("unreachable", "array", "the ids of the shards that did not answer") { Item = new Field("", "string", "a shard's id") };
 
     /// <summary><c>POST /cluster/move</c>.</summary>

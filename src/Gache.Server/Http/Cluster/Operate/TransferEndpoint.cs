@@ -1,3 +1,6 @@
+using Gache.Node.Operate;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Primitives;
 using Gache.Replication.Membership;
 using Gache.Replication.Node;
@@ -6,7 +9,7 @@ using Gache.Server.Http.Problems;
 namespace Gache.Server.Http.Cluster.Operate;
 
 /// <summary><c>POST /cluster/transfer</c>: transfers the leadership of a shard to another voter.</summary>
-internal sealed class TransferEndpoint(ShardLeaders leaders)
+internal sealed class TransferEndpoint(OperatorForwarding forwarding, Router router)
 {
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Permit permit, IShard shard)
@@ -18,7 +21,7 @@ internal sealed class TransferEndpoint(ShardLeaders leaders)
             return;
         }
 
-        ShardId concerned = !named.IsNone ? named : to.IsNone ? shard.Status.Shard : leaders.ShardOf(shard, to);
+        ShardId concerned = !named.IsNone ? named : to.IsNone ? shard.Status.Shard : router.ShardOf(shard, to);
         if (concerned.IsNone)
         {
             await (to.IsNone
@@ -27,10 +30,10 @@ internal sealed class TransferEndpoint(ShardLeaders leaders)
             return;
         }
 
-        LeaderPlace place = await leaders.FindSoonAsync(shard, concerned, context.RequestAborted).ConfigureAwait(false);
+        LeaderPlace place = await router.AwaitLeaderAsync(shard, concerned, context.RequestAborted).ConfigureAwait(false);
         if (!place.IsHere)
         {
-            await leaders.PassOnAsync(context, permit, place, concerned, body.Bytes).ConfigureAwait(false);
+            await forwarding.PassOnAsync(context, permit, place, concerned, body.Bytes).ConfigureAwait(false);
             return;
         }
 

@@ -1,3 +1,6 @@
+using Gache.Node.Operate;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -10,7 +13,7 @@ namespace Gache.Server.Http.Cluster.Operate;
 /// <summary>
 /// <c>POST /cluster/upgrade</c>: lets a shard use all commands that all its members know. There is no way back to an earlier version afterwards.
 /// </summary>
-internal sealed class UpgradeEndpoint(ShardLeaders leaders)
+internal sealed class UpgradeEndpoint(OperatorForwarding forwarding, Router router)
 {
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Permit permit, IShard shard)
@@ -30,13 +33,13 @@ internal sealed class UpgradeEndpoint(ShardLeaders leaders)
             return;
         }
 
-        LeaderPlace place = await leaders.FindSoonAsync(shard, concerned, context.RequestAborted).ConfigureAwait(false);
+        LeaderPlace place = await router.AwaitLeaderAsync(shard, concerned, context.RequestAborted).ConfigureAwait(false);
         if (!place.IsHere)
         {
             // A leader of an earlier version does not know this request, so do not send it there.
             await (concerned == status.Shard && status.Members.FirstOrDefault(member => member.Node == status.Leader) is { FeatureLevel: < FeatureLevels.Latest } old
                 ? ProblemAnswer.SendAsync(context, ProblemTable.MemberTooOld, $"node {old.Node} at {old.ApiAddress}, which leads this shard, runs an earlier version. Upgrade it first, then type ./gache cluster upgrade")
-                : leaders.PassOnAsync(context, permit, place, concerned, body.Bytes)).ConfigureAwait(false);
+                : forwarding.PassOnAsync(context, permit, place, concerned, body.Bytes)).ConfigureAwait(false);
             return;
         }
 

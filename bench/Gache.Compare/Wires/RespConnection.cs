@@ -1,0 +1,48 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+
+namespace Gache.Compare.Wires;
+
+/// <summary>A connection to a Redis server that waits for each reply. An error ends the comparison.</summary>
+internal sealed class RespConnection(Socket socket) : IDisposable
+{
+    private readonly byte[] buffer = new byte[4_096];
+
+    public static string Encode(params IReadOnlyCollection<string> args) =>
+        $"*{args.Count}\r\n{string.Concat(args.Select(static arg => $"${arg.Length}\r\n{arg}\r\n"))}";
+
+    public static async Task<RespConnection> OpenAsync(string address, CancellationToken stop)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        await socket.ConnectAsync(IPEndPoint.Parse(address), stop).ConfigureAwait(false);
+        return new RespConnection(socket);
+    }
+
+    public ValueTask<int> SendAsync(byte[] command, CancellationToken stop) => socket.SendAsync(command, stop);
+
+    /// <summary>Waits for a reply that comes in one piece, as a short one does.</summary>
+    public async ValueTask<ReadOnlyMemory<byte>> ReceiveAsync(CancellationToken stop)
+    {
+        int length = await socket.ReceiveAsync(buffer, stop).ConfigureAwait(false);
+        if (length > 0 && buffer[0] != '-' && buffer[length - 1] == '\n') return buffer.AsMemory(0, length);
+        throw new CompareException($"{socket.RemoteEndPoint} answers: {Encoding.UTF8.GetString(buffer, 0, length)}");
+    }
+
+    public async Task<string> AskAsync(IReadOnlyCollection<string> args, CancellationToken stop)
+    {
+        await SendAsync(Encoding.ASCII.GetBytes(Encode(args)), stop).ConfigureAwait(false);
+        return Encoding.UTF8.GetString((await ReceiveAsync(stop).ConfigureAwait(false)).Span);
+    }
+
+    /// <summary>Returns a number from a section of <c>INFO</c>.</summary>
+    public async Task<long> ReadInfoAsync(string section, string name, CancellationToken stop)
+    {
+        string[] lines = (await AskAsync(["INFO", section], stop).ConfigureAwait(false)).Split("\r\n");
+        string found = lines.Single(line => line.StartsWith($"{name}:", StringComparison.Ordinal));
+        return long.Parse(found[(name.Length + 1)..], CultureInfo.InvariantCulture);
+    }
+
+    public void Dispose() => socket.Dispose();
+}

@@ -1,0 +1,62 @@
+using Gache.Replication;
+using Gache.Replication.History;
+using Gache.Replication.Reads;
+using Gache.Store;
+using Gache.Store.Items;
+
+namespace Gache.Cluster.Watches;
+
+/// <summary>Reads changes for a node of an earlier version, which knows a collection only as a packed value.</summary>
+/// <remarks>See DESIGN.md, "Collections".</remarks>
+internal static class ReleasedChanges
+{
+    private static readonly ReadTerms Packed = new() { Level = ReadLevel.Stale, MaxPackedBytes = StoreLimits.MaxValueBytes };
+
+    /// <summary>Reads the changes before the next one of a collection, or that one alone.</summary>
+    /// <param name="options">Has the replica.</param>
+    /// <param name="read">Reads the history, up to a number of bytes but at least one change.</param>
+    /// <param name="maxBytes">The bytes that the node asks for.</param>
+    /// <returns>Null if there is no answer now.</returns>
+    public static async Task<HistoryAnswer?> ReadAsync(WatchesOptions options, Func<int, HistoryAnswer?> read, int maxBytes)
+    {
+        HistoryAnswer? answer = read(maxBytes);
+        if (answer is null || BytesBeforeCollection(answer.Changes) is not { } before) return answer;
+        answer = read(Math.Max(1, before));
+        if (answer is null || BytesBeforeCollection(answer.Changes) is not { } again) return answer;
+        if (again > 0 || options.Replica() is not { } replica) return null; // the history has changed between the reads
+
+        ReadOnlyMemory<byte> key = First(answer).Key.ToArray();
+        CollectionSize size = First(answer).Collection!.Value;
+        if (!size.HasPackedForm) return Lost(answer);
+        using ReadAnswer now = await replica.ReadAsync(key, Packed, CancellationToken.None).ConfigureAwait(false);
+        await options.ElsewhereAsync().ConfigureAwait(false);
+        if (now.Refusal is { } refusal) return refusal.Code == RefusalCode.NotServed ? Lost(answer) : null;
+        if (now.Collection?.Kind != size.Kind) return answer with { Changes = default }; // a later change tells what became of the key
+        return now.Value.IsEmpty ? Lost(answer) : answer with { Changes = First(answer).EncodeWith(now.Value.Span) };
+    }
+
+    private static int? BytesBeforeCollection(ReadOnlyMemory<byte> changes)
+    {
+        ReadOnlyMemory<byte> rest = changes;
+        for (int at = 0; WatchedChange.TryTake(ref rest, out WatchedChange change); at = changes.Length - rest.Length)
+            if (change.Collection is not null) return at;
+
+        return null;
+    }
+
+    private static WatchedChange First(HistoryAnswer answer)
+    {
+        ReadOnlyMemory<byte> changes = answer.Changes;
+        _ = WatchedChange.TryTake(ref changes, out WatchedChange change);
+        return change;
+    }
+
+    /// <summary>Says that the next changes are gone. It is the only error that ends a watch at such a node.</summary>
+    private static HistoryAnswer Lost(HistoryAnswer answer) => answer with
+    {
+        Changes = default,
+        Pieces = [.. answer.Pieces.Select(static piece => piece.IsRead
+            ? piece with { Fate = PieceFate.Compacted, EpochAfter = piece.Epoch, RevisionAfter = piece.Revision }
+            : piece)],
+    };
+}

@@ -1,0 +1,51 @@
+using Gache.Lua;
+
+namespace Gache.Commands;
+
+/// <summary>Returns how many waiting commands like this one a key could serve now. It only reads, and writes no reply.</summary>
+/// <param name="context">The applied state.</param>
+/// <param name="args">The command. A try has found nothing wrong with it.</param>
+/// <param name="keyIndex">The index of one of the keys that the command waits for.</param>
+/// <returns>0 if a try would find nothing there; <see cref="long.MaxValue"/> if a try would take nothing away, or would fail.</returns>
+public delegate long Availability(CommandContext context, in RespArgs args, int keyIndex);
+
+/// <summary>How a command waits. Its function is one try: it never waits, and replies with a null if it finds nothing.</summary>
+/// <remarks>The client's node owns the loop of tries and waits. In <c>MULTI</c> and in scripts there is one try, as in Redis.</remarks>
+/// <param name="TimeoutOf">Returns the milliseconds that a command waits, 0 for no limit; null if it does not wait or is wrong.</param>
+/// <param name="Available">Tells the leader when another try is worth it.</param>
+/// <param name="QuestionOf">
+/// Returns bytes that are equal for commands that wait for the same items of a key, given the key's index. They begin with the type.
+/// </param>
+public sealed record Blocking(Func<RespArgs, long?> TimeoutOf, Availability Available, Func<RespArgs, int, byte[]> QuestionOf)
+{
+    /// <summary>True if the command waits only for its first key, because the other one is a target.</summary>
+    public bool IsForFirstKey { get; init; }
+
+    /// <summary>
+    /// For a command with arguments that mean "from now on", returns a command that reads their present values; else null. That command
+    /// replies with an error, or with an array: the name and the arguments of the command for all tries.
+    /// </summary>
+    public Func<RespArgs, RespArgs?>? PinnedBy { get; init; }
+
+    /// <summary>Returns the blocking of a command that takes elements from a key of one type, and has its timeout in seconds.</summary>
+    /// <param name="kind">The type.</param>
+    /// <param name="timeoutAt">The index of the timeout; -1 for the last argument.</param>
+    public static Blocking Popping(Store.ValueKind kind, int timeoutAt) => new(
+        args => ReadSeconds(args.Span(timeoutAt < 0 ? args.Count - 1 : timeoutAt), out long milliseconds) is null ? milliseconds : null,
+        (context, in args, at) => context.SizeOf(context.Keys.Find(args[at])) is var size && size.Kind == kind ? size.Count : 0,
+        (_, _) => [(byte)kind]);
+
+    /// <summary>Reads a timeout in seconds, which may have a fraction.</summary>
+    /// <returns>The error, or null.</returns>
+    internal static string? ReadSeconds(ReadOnlySpan<byte> text, out long milliseconds)
+    {
+        const int MaxBytes = 128;
+        milliseconds = 0;
+        if (text.Length is 0 or > MaxBytes || LuaNumber.ParsePrefix(text, out double seconds) < text.Length || double.IsNaN(seconds))
+            return "ERR timeout is not a float or out of range";
+
+        if (seconds * 1_000 >= long.MaxValue / 2) return "ERR timeout is out of range";
+        milliseconds = (long)Math.Ceiling(seconds * 1_000);
+        return milliseconds < 0 ? "ERR timeout is negative" : null;
+    }
+}

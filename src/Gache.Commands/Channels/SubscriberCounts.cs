@@ -1,0 +1,67 @@
+using System.Runtime.InteropServices;
+using Gache.Primitives;
+using Gache.Store.Effects;
+
+namespace Gache.Commands.Channels;
+
+/// <summary>The number of subscribers of each topic, at all nodes together. It is no replicated state. Any thread may use it.</summary>
+public sealed class SubscriberCounts
+{
+    private const int WorkOfTopic = 128;
+
+    private readonly Lock gate = new();
+    private readonly Dictionary<byte[], long> channels = new(ByteKeys.Instance);
+    private readonly Dictionary<byte[], long> patterns = new(ByteKeys.Instance);
+
+    /// <summary>Counts that stay empty, for commands that run where no channel exists.</summary>
+    internal static SubscriberCounts None { get; } = new();
+
+    /// <summary>The number of different patterns.</summary>
+    internal int Patterns
+    {
+        get
+        {
+            lock (gate) return patterns.Count;
+        }
+    }
+
+    /// <summary>Adds subscribers to a topic, or removes some.</summary>
+    /// <param name="topic">The topic. Do not change it after this call.</param>
+    /// <param name="change">The number of subscribers; negative for those who have left.</param>
+    public void Add(byte[] topic, long change)
+    {
+        Dictionary<byte[], long> counts = Topics.KindOf(topic) == TopicKind.Pattern ? patterns : channels;
+        lock (gate)
+            if ((CollectionsMarshal.GetValueRefOrAddDefault(counts, topic, out _) += change) == 0) counts.Remove(topic);
+    }
+
+    /// <summary>Returns the number of subscribers of a channel, without those of patterns.</summary>
+    public long Of(byte[] topic)
+    {
+        lock (gate) return channels.GetValueOrDefault(topic);
+    }
+
+    /// <summary>Returns the number of subscriptions that get a message. The running command pays for the patterns.</summary>
+    internal long ReceiversOf(byte[] topic, Keyspace keys)
+    {
+        lock (gate)
+        {
+            long count = channels.GetValueOrDefault(topic);
+            if (Topics.KindOf(topic) == TopicKind.Shard) return count;
+            foreach ((byte[] pattern, long subscribers) in patterns)
+                if (Glob.IsMatch(Topics.NameOf(pattern), Topics.NameOf(topic), keys)) count += subscribers;
+
+            return count;
+        }
+    }
+
+    /// <summary>Returns the topics of all channels of a kind that have subscribers. The running command pays for them.</summary>
+    internal byte[][] List(TopicKind kind, Keyspace keys)
+    {
+        lock (gate)
+        {
+            keys.Spend((long)channels.Count * WorkOfTopic);
+            return keys.IsRefused ? [] : [.. channels.Keys.Where(topic => Topics.KindOf(topic) == kind)];
+        }
+    }
+}

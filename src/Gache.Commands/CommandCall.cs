@@ -1,0 +1,153 @@
+using Gache.Commands.Scripts;
+using Gache.Store;
+using Gache.Store.Effects;
+
+namespace Gache.Commands;
+
+/// <summary>A command with its arguments.</summary>
+/// <param name="Row">The command.</param>
+/// <param name="Args">Its arguments.</param>
+public readonly record struct Invocation(CommandRow Row, RespArgs Args)
+{
+    /// <summary>The database of its keys.</summary>
+    public int Database { get; init; }
+
+    /// <summary>The script that the client's node has found for the command; null if the command has none.</summary>
+    public Script? Script { get; init; }
+
+    /// <summary>Returns the stored key that an argument names.</summary>
+    public ReadOnlyMemory<byte> KeyAt(int index) => Databases.KeyOf(Database, Args[index]);
+}
+
+/// <summary>A key that a client watches.</summary>
+/// <param name="Key">The key, with the prefix of its database.</param>
+/// <param name="Version">Its version when the client began to watch it.</param>
+public readonly record struct WatchedKey(ReadOnlyMemory<byte> Key, KeyVersion Version);
+
+/// <summary>A single command, or the commands of a transaction. It takes effect as a whole and gets one reply.</summary>
+public sealed class CommandCall
+{
+    /// <summary>Creates the call.</summary>
+    /// <param name="commands">The commands. Each has a function, and its script if it needs one.</param>
+    /// <param name="watched">Watched keys; null for none.</param>
+    public CommandCall(Invocation[] commands, WatchedKey[]? watched = null)
+    {
+        int bytes = 0;
+        (Commands, Watched) = (commands, watched ?? []);
+        (Slot, IsOnOneSlot, IsReadOnly) = (-1, true, true);
+        foreach (Invocation command in commands)
+        {
+            (CommandRow row, RespArgs args) = command;
+            Reach reach = row.ReachWith(args);
+            NeedsLeader |= reach != Reach.NamedKeys || command.Database != 0
+                || row.Group is >= CommandGroup.Sets and <= CommandGroup.Streams;
+            Publishes |= row is { Group: CommandGroup.Channels, IsWrite: true };
+            IsOnOneSlot &= reach != Reach.Shard;
+            IsReadOnly &= !row.IsWrite || (row.AccessWith(args) & KeyAccess.Write) == 0;
+            for (int i = 0; i < args.Count; i++) bytes += sizeof(uint) + args.Span(i).Length;
+            foreach (int i in row.Keys.In(args)) Meet(command.KeyAt(i).Span);
+        }
+
+        foreach (WatchedKey one in Watched)
+        {
+            bytes += sizeof(uint) + one.Key.Length + (2 * sizeof(ulong));
+            NeedsLeader |= Databases.Of(one.Key.Span) > 0;
+            Meet(one.Key.Span);
+        }
+
+        Bytes = bytes;
+        if (Slot < 0 && commands is [var first, ..]) Slot = first.Row.SlotWithoutKeys?.Invoke(first.Args) ?? 0;
+    }
+
+    /// <summary>The commands.</summary>
+    public IReadOnlyList<Invocation> Commands { get; }
+
+    /// <summary>The watched keys. A transaction does nothing if one has changed; a single command only reports that.</summary>
+    public IReadOnlyList<WatchedKey> Watched { get; }
+
+    /// <summary>True if the reply is an array of the commands' replies, or null if a watched key has changed.</summary>
+    public bool IsTransaction { get; init; }
+
+    /// <summary>The options of the client's connection and node.</summary>
+    public required CallOptions Options { get; init; }
+
+    /// <summary>The slot of the first key. It chooses the shard.</summary>
+    public int Slot { get; private set; }
+
+    /// <summary>True if all keys of the call are surely in one slot.</summary>
+    public bool IsOnOneSlot { get; private set; }
+
+    /// <summary>True if no command changes keys.</summary>
+    public bool IsReadOnly { get; }
+
+    /// <summary>True if a command publishes a message. Scripts do not count.</summary>
+    public bool Publishes { get; }
+
+    /// <summary>True if only a leader of feature level 3 can execute the call.</summary>
+    public bool NeedsLeader { get; }
+
+    /// <summary>The size of the call in bytes.</summary>
+    public int Bytes { get => field + (Options.Rights?.Bytes ?? 0); private init; }
+
+    /// <summary>True if the call may be split if its keys belong to several shards.</summary>
+    public bool CanBeSplit => !IsTransaction && !IsOnOneSlot && Commands[0].Row.Merge != ReplyMerge.None;
+
+    /// <summary>Lists the stored keys that the call names. A key may come several times.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> Keys()
+    {
+        foreach (Invocation one in Commands)
+            foreach (int i in one.Row.Keys.In(one.Args)) yield return one.KeyAt(i);
+
+        foreach (WatchedKey one in Watched) yield return one.Key;
+    }
+
+    /// <summary>Executes the commands, and writes the reply. This is the only place that calls a command's function.</summary>
+    /// <returns>True if a watched key had changed, or if a single command has changed one.</returns>
+    public bool Execute(CommandContext context)
+    {
+        (context.MaxValueBytes, context.Reply.IsVersion3) = (Options.MaxValueBytes, Options.IsVersion3);
+        (context.MaxReplyBytes, context.Rights) = (Options.MaxReplyBytes, Options.Rights ?? KeyRights.None);
+        bool hasWatchedChanged = HasWatchedChanged(context.Stored);
+        if (IsTransaction && hasWatchedChanged)
+        {
+            context.Reply.NullArray();
+            return true;
+        }
+
+        if (IsTransaction) context.Reply.Array(Commands.Count);
+        for (int i = 0; i < Commands.Count && !context.Keys.IsRefused; i++)
+        {
+            Invocation command = Commands[i];
+            (context.Keys, context.Script) = (context.Keys.In(command.Database), command.Script);
+            command.Row.Run!(context, command.Args);
+        }
+
+        return hasWatchedChanged || (!IsTransaction && HasWatchedChanged(context.Stored));
+    }
+
+    private bool HasWatchedChanged(Keyspace keys)
+    {
+        bool hasChanged = false;
+        for (int i = 0; i < Watched.Count; i++) hasChanged |= !keys.Find(Watched[i].Key).Version.Matches(Watched[i].Version);
+        return hasChanged;
+    }
+
+    private void Meet(ReadOnlySpan<byte> key)
+    {
+        if (Slot < 0) Slot = Store.Slots.Slot.Of(key);
+        else if (IsOnOneSlot) IsOnOneSlot = Store.Slots.Slot.Of(key) == Slot;
+    }
+}
+
+/// <summary>The options that a command gets from the client's connection and node, wherever it runs.</summary>
+/// <param name="IsVersion3">True for replies in version 3 of the protocol.</param>
+/// <param name="MaxValueBytes">The largest value.</param>
+/// <param name="MaxReplyBytes">The largest reply.</param>
+public readonly record struct CallOptions(bool IsVersion3, int MaxValueBytes, int MaxReplyBytes)
+{
+    /// <summary>The caller's rights, for commands that reach more than their named keys. Null allows them nothing.</summary>
+    public KeyRights? Rights { get; init; }
+
+    /// <summary>For a blocking command that has waited: when it came to its node, in ticks of the date. Otherwise 0.</summary>
+    public long Arrival { get; init; }
+}

@@ -1,0 +1,158 @@
+using System.Diagnostics.CodeAnalysis;
+using Gache.Commands.Channels;
+using Gache.Commands.Scripts;
+using Gache.Primitives;
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Items;
+
+namespace Gache.Commands;
+
+/// <summary>Everything that a command's function works with.</summary>
+/// <param name="stored">The keys of all databases.</param>
+/// <param name="replies">Takes the replies.</param>
+public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
+{
+    private const int KeptDraftBytes = 16 * 1024;
+
+    /// <summary>The work of passing one item of a hash or a list (see <see cref="Keyspace.Spend"/>).</summary>
+    private const int WorkOfItem = 24;
+
+    private const int MaxSmallElements = 128;
+    private const int MaxSmallBytes = 4 * 1024;
+
+    [ThreadStatic]
+    private static ByteWriter? draft;
+
+    private readonly RespWriter reply = new(replies);
+
+    /// <summary>The keys of all databases, as the store names them.</summary>
+    public Keyspace Stored => stored;
+
+    /// <summary>The keys of the command's database.</summary>
+    public DatabaseKeys Keys { get; set; } = new(stored, 0);
+
+    /// <summary>Takes the reply.</summary>
+    public RespWriter Reply => reply;
+
+    /// <summary>The largest value that the command may store, in bytes.</summary>
+    public int MaxValueBytes { get; set; } = StoreLimits.MaxValueBytes;
+
+    /// <summary>The keys and channels that the caller may use. The client's node has checked the keys that the command names.</summary>
+    public KeyRights Rights { get; set; } = KeyRights.None;
+
+    /// <summary>The script of the command; null if it has none.</summary>
+    public Script? Script { get; set; }
+
+    /// <summary>The subscribers at all nodes, as far as this node knows them.</summary>
+    public SubscriberCounts Subscribers { get; init; } = SubscriberCounts.None;
+
+    /// <summary>Chooses members for commands such as <c>SPOP</c>.</summary>
+    public Random Random { get; init; } = Random.Shared;
+
+    /// <summary>The error with which a function has refused the present call; null if none has.</summary>
+    public string? Refusal { get; set; }
+
+    /// <summary>The largest reply, in bytes.</summary>
+    internal int MaxReplyBytes { get; set; }
+
+    /// <summary>The buffer behind <see cref="Reply"/>. A script reads the replies of its commands there.</summary>
+    internal ReplyBuffer Replies => replies;
+
+    /// <summary>Refuses the call with an error of gache. All its changes are taken back, and a script cannot catch that.</summary>
+    /// <returns>False, for functions that tell whether the command goes on.</returns>
+    internal bool Refuse(string error)
+    {
+        if (!stored.IsRefused) Refusal = error;
+        stored.Refuse(CommandEnd.Failed);
+        return false;
+    }
+
+    /// <summary>Returns true if the caller may use a key or a channel that the client's node has not checked (P13).</summary>
+    internal bool Allows(KeyAccess access, ReadOnlySpan<byte> name)
+    {
+        stored.Spend(2L * Rights.Bytes);
+        return Rights.Allows(access, name) && !ReservedKeys.IsReserved(name);
+    }
+
+    /// <summary>Writes an error as the reply.</summary>
+    /// <returns>False, for functions that tell whether the command goes on.</returns>
+    internal bool Fail(string error)
+    {
+        reply.Error(error);
+        return false;
+    }
+
+    /// <summary>Returns true if there is no error. Otherwise writes it.</summary>
+    internal bool Passes(string? error) => error is null || Fail(error);
+
+    /// <summary>Returns true if a hash or a list is small enough to stay one packed value.</summary>
+    /// <param name="elements">The number of its fields or elements.</param>
+    /// <param name="bytes">The length of its packed items.</param>
+    internal bool IsSmall(long elements, int bytes) =>
+        elements <= MaxSmallElements && PackedValue.HeadBytes + bytes <= Math.Min(MaxSmallBytes, MaxValueBytes);
+
+    /// <summary>Returns true if a value of this length may be stored. If not, writes the error.</summary>
+    internal bool Fits(int length) => length <= MaxValueBytes || Fail(CommandErrors.ValueTooLarge(MaxValueBytes));
+
+    /// <summary>Finds a key for a command on strings. If it holds another type, writes the error and returns false.</summary>
+    internal bool TryFindString(ReadOnlyMemory<byte> key, out StoredKey found)
+    {
+        found = Keys.Find(key);
+        return KindOf(found) == ValueKind.String || Fail(CommandErrors.WrongType);
+    }
+
+    /// <summary>Finds a hash or a list in either form. A missing key has an empty packed one. Returns false for another type.</summary>
+    internal bool TryFind(ReadOnlyMemory<byte> key, ValueKind kind, out PackedValue packed, out Collection? items)
+    {
+        Collection? opened = stored.HoldsItems ? Keys.Open(key, kind) : null;
+        StoredKey found = opened is null ? Keys.Find(key) : default;
+        packed = found.Exists ? Unpack(found) : default;
+        items = opened is { Exists: true } ? opened : null;
+        return !found.Exists || packed.Kind == kind;
+    }
+
+    /// <summary>Opens a collection that has no packed form. If the key holds another type, writes the error and returns false.</summary>
+    internal bool TryOpen(ReadOnlyMemory<byte> key, ValueKind kind, [NotNullWhen(true)] out Collection? collection) =>
+        (collection = Keys.Open(key, kind)) is not null || Fail(CommandErrors.WrongType);
+
+    /// <summary>Returns the type of a key's value. A missing key counts as a string.</summary>
+    internal ValueKind KindOf(StoredKey key) => SizeOf(key).Kind;
+
+    /// <summary>Returns the type of a key's value, and the number of its elements. A string has none.</summary>
+    internal CollectionSize SizeOf(StoredKey key)
+    {
+        if (key.Head is { } head) return head.Size;
+        PackedValue packed = Unpack(key);
+        return new CollectionSize(packed.Kind, packed.Kind == ValueKind.Hash ? packed.Count / 2 : packed.Count);
+    }
+
+    /// <summary>Opens the value of a key as a hash or a list.</summary>
+    internal PackedValue Unpack(StoredKey key)
+    {
+        var items = new PackedValue(key.Value);
+        Keys.Spend((long)items.CheckedItems * WorkOfItem);
+        return items;
+    }
+
+    /// <summary>Returns an empty buffer for a new value.</summary>
+    internal static ByteWriter BeginValue()
+    {
+        (draft ??= new ByteWriter()).Clear();
+        return draft;
+    }
+
+    /// <summary>Frees the buffer of <see cref="BeginValue"/> if it has become large.</summary>
+    internal static void EndValue() => draft?.ClearAndTrim(KeptDraftBytes);
+
+    /// <summary>Stores the buffer of <see cref="BeginValue"/>, and keeps the key's expiry.</summary>
+    /// <returns>False if the value is too large. The error is written then.</returns>
+    internal bool TryStore(ReadOnlyMemory<byte> key, ByteWriter value, bool isSmaller = false)
+    {
+        bool fits = isSmaller || value.Length <= MaxValueBytes;
+        if (fits) Keys.Put(key, value.Written, Expiry.Keep);
+        else Keys.Spend(2L * value.Length); // the value was copied all the same
+        EndValue();
+        return fits || Fail($"{CommandErrors.ValueTooLarge(MaxValueBytes)}; a hash or a list is one value");
+    }
+}

@@ -1,0 +1,61 @@
+using System.Buffers.Binary;
+using System.Text;
+using Gache.Commands.Channels;
+using Gache.Commands.Scripts;
+using Gache.Commands.Types;
+using Gache.Commands.Types.Hashes;
+using Gache.Commands.Types.HyperLogLogs;
+using Gache.Commands.Types.Lists;
+using Gache.Commands.Types.Sets;
+using Gache.Commands.Types.SortedSets;
+using Gache.Commands.Types.Sorting;
+using Gache.Commands.Types.Streams;
+
+namespace Gache.Commands;
+
+/// <summary>All commands on keys.</summary>
+public static class CommandTable
+{
+    /// <summary>The version of Redis that gache reports, because some clients need one. Its commands are those of this version.</summary>
+    public const string RedisVersion = "7.2.0";
+
+    /// <summary>The commands, in the order of the manual.</summary>
+    public static IReadOnlyList<CommandRow> All { get; } =
+    [
+        .. StringCommands.All, .. CounterCommands.All, .. RangeCommands.All, LcsCommand.Row, .. BitCommands.All, .. BitFieldCommands.All,
+        .. HyperLogLogCommands.All, .. HashCommands.All, .. ListCommands.All, .. SetCommands.All,
+        .. SortedSetCommands.All,
+        .. StreamCommands.All,
+        .. KeyCommands.All, .. CopyCommands.All, .. ObjectCommands.All, .. SortCommands.All,
+        .. ScriptCommands.All, .. ChannelCommands.All,
+    ];
+
+    private static readonly CommandIndex<CommandRow> Index =
+        new([.. All, WatchCommand.Row, ReadCommands.PinRow, .. StoredScripts.All]); // after All
+
+    /// <summary>Finds a command by its name, in upper or lower case.</summary>
+    public static CommandRow? Find(ReadOnlySpan<byte> name) => Index.Find(name);
+}
+
+/// <summary>Finds rows by their names.</summary>
+/// <typeparam name="TRow">The type of the rows.</typeparam>
+/// <param name="rows">The rows. Their names have at most 16 letters.</param>
+public sealed class CommandIndex<TRow>(IEnumerable<TRow> rows)
+    where TRow : CommandRow
+{
+    private const int MaxNameBytes = 16;
+
+    private readonly Dictionary<UInt128, TRow> byName = rows.ToDictionary(static row => KeyOf(Encoding.ASCII.GetBytes(row.Name)));
+
+    /// <summary>Finds a row by its name, in upper or lower case.</summary>
+    public TRow? Find(ReadOnlySpan<byte> name) =>
+        name.Length is > 0 and <= MaxNameBytes && name[^1] != 0 ? byName.GetValueOrDefault(KeyOf(name)) : null;
+
+    private static UInt128 KeyOf(ReadOnlySpan<byte> name)
+    {
+        Span<byte> upper = stackalloc byte[MaxNameBytes];
+        upper.Clear();
+        for (int i = 0; i < name.Length; i++) upper[i] = name[i] is >= (byte)'a' and <= (byte)'z' ? (byte)(name[i] - 32) : name[i];
+        return BinaryPrimitives.ReadUInt128LittleEndian(upper);
+    }
+}

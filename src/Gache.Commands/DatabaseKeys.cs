@@ -1,0 +1,47 @@
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Items;
+
+namespace Gache.Commands;
+
+/// <summary>The keys of one database, by the names that its clients use. The members are those of <see cref="Keyspace"/>.</summary>
+/// <param name="Stored">The keys of all databases.</param>
+/// <param name="Database">0 to 15.</param>
+public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
+{
+    /// <inheritdoc cref="Keyspace.Date"/>
+    public ulong Date => Stored.Date;
+
+    /// <inheritdoc cref="Keyspace.IsRefused"/>
+    public bool IsRefused => Stored.IsRefused;
+
+    /// <summary>Returns the keys of another database.</summary>
+    public DatabaseKeys In(int database) => new(Stored, database);
+
+    /// <inheritdoc cref="Keyspace.Find"/>
+    public StoredKey Find(ReadOnlyMemory<byte> key) => Stored.Find(Databases.KeyOf(Database, key));
+
+    /// <inheritdoc cref="Keyspace.Put"/>
+    public void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) =>
+        Stored.Put(Databases.KeyOf(Database, key), value, expiry);
+
+    /// <inheritdoc cref="Keyspace.SetExpiry"/>
+    public void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry) => Stored.SetExpiry(Databases.KeyOf(Database, key), expiry);
+
+    /// <inheritdoc cref="Keyspace.Remove"/>
+    public bool Remove(ReadOnlyMemory<byte> key) => Stored.Remove(Databases.KeyOf(Database, key));
+
+    /// <inheritdoc cref="Keyspace.Open"/>
+    public Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind) => Stored.Open(Databases.KeyOf(Database, key), kind);
+
+    /// <inheritdoc cref="Keyspace.Create"/>
+    public Collection? Create(ReadOnlyMemory<byte> key, ValueKind kind, Expiry expiry) =>
+        Stored.Create(Databases.KeyOf(Database, key), kind, expiry);
+
+    /// <summary>Gives the content of a key to a key of any database (see <see cref="Keyspace.Copy"/>).</summary>
+    public void Copy(ReadOnlyMemory<byte> source, DatabaseKeys targets, ReadOnlyMemory<byte> target, Expiry expiry, bool removesSource) =>
+        Stored.Copy(Databases.KeyOf(Database, source), Databases.KeyOf(targets.Database, target), expiry, removesSource);
+
+    /// <inheritdoc cref="Keyspace.Spend"/>
+    public void Spend(long bytes) => Stored.Spend(bytes);
+}

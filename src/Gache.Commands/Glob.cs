@@ -1,0 +1,124 @@
+using Gache.Store.Effects;
+
+namespace Gache.Commands;
+
+/// <summary>Patterns of keys and channels: <c>*</c>, <c>?</c>, <c>[a-c]</c>, <c>[^a]</c>, and a backslash to escape these.</summary>
+public static class Glob
+{
+    private const int WorkOfStep = 8;
+
+    /// <summary>Returns true if a text matches the pattern. The time is at most proportional to the product of both lengths.</summary>
+    public static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, bool ignoresCase = false) =>
+        IsMatch(pattern, text, ignoresCase, out _);
+
+    /// <summary>Returns true if a text matches the pattern, and counts the work for the running command.</summary>
+    public static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, Keyspace keys)
+    {
+        // One match cannot be stopped. So it begins only if the command could afford its worst case.
+        long worstWork = (long)pattern.Length * text.Length * WorkOfStep;
+        if (worstWork > keys.WorkLeft) keys.Spend(worstWork);
+        if (keys.IsRefused) return false;
+        bool isMatch = IsMatch(pattern, text, ignoresCase: false, out long steps);
+        keys.Spend((steps + 4) * WorkOfStep);
+        return isMatch;
+    }
+
+    private static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, bool ignoresCase, out long steps)
+    {
+        steps = pattern.Length;
+        int at = 0;
+        int next = 0;
+        int star = -1;
+        int starText = 0;
+        while (next < text.Length)
+        {
+            steps++;
+            if (at < pattern.Length && pattern[at] == '*')
+            {
+                star = at++;
+                starText = next;
+            }
+            else if (at < pattern.Length && MatchesOne(pattern, at, text[next], ignoresCase, out int end))
+            {
+                at = end;
+                next++;
+            }
+            else if (star >= 0)
+            {
+                steps += (at < pattern.Length && pattern[at] == '[' ? pattern.Length : at) - star;
+                at = star + 1;
+                next = ++starText;
+            }
+            else
+            {
+                return false;
+            }
+        }
+
+        while (at < pattern.Length && pattern[at] == '*') at++;
+        return at == pattern.Length;
+    }
+
+    /// <summary>Returns the prefix that all matches have.</summary>
+    public static byte[] BeginningOf(ReadOnlySpan<byte> pattern)
+    {
+        var beginning = new List<byte>();
+        for (int i = 0; i < pattern.Length && pattern[i] is not ((byte)'*' or (byte)'?' or (byte)'['); i++)
+        {
+            if (pattern[i] == '\\' && i + 1 < pattern.Length) i++;
+            beginning.Add(pattern[i]);
+        }
+
+        return [.. beginning];
+    }
+
+    private static bool MatchesOne(ReadOnlySpan<byte> pattern, int at, byte one, bool ignoresCase, out int end)
+    {
+        end = at + 1;
+        switch (pattern[at])
+        {
+            case (byte)'?':
+                return true;
+            case (byte)'[':
+                return MatchesSet(pattern, at + 1, one, ignoresCase, out end);
+            case (byte)'\\' when at + 1 < pattern.Length:
+                end = at + 2;
+                return Fold(pattern[at + 1], ignoresCase) == Fold(one, ignoresCase);
+            default:
+                return Fold(pattern[at], ignoresCase) == Fold(one, ignoresCase);
+        }
+    }
+
+    private static bool MatchesSet(ReadOnlySpan<byte> pattern, int at, byte one, bool ignoresCase, out int end)
+    {
+        bool isNot = at < pattern.Length && pattern[at] == '^';
+        if (isNot) at++;
+        bool matches = false;
+        byte folded = Fold(one, ignoresCase);
+        for (; at < pattern.Length && pattern[at] != ']'; at++)
+        {
+            if (pattern[at] == '\\' && at + 1 < pattern.Length)
+            {
+                at++;
+                matches |= pattern[at] == one;
+            }
+            else if (at + 2 < pattern.Length && pattern[at + 1] == '-')
+            {
+                (byte low, byte high) = (Fold(pattern[at], ignoresCase), Fold(pattern[at + 2], ignoresCase));
+                if (low > high) (low, high) = (high, low);
+                matches |= folded >= low && folded <= high;
+                at += 2;
+            }
+            else
+            {
+                matches |= Fold(pattern[at], ignoresCase) == folded;
+            }
+        }
+
+        end = Math.Min(at + 1, pattern.Length);
+        return matches != isNot;
+    }
+
+    private static byte Fold(byte one, bool ignoresCase) =>
+        ignoresCase && one is >= (byte)'A' and <= (byte)'Z' ? (byte)(one + 32) : one;
+}

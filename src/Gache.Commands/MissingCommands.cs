@@ -1,0 +1,44 @@
+using System.Text;
+
+namespace Gache.Commands;
+
+/// <summary>Hints for Redis commands that gache does not have: what to use instead.</summary>
+public static class MissingCommands
+{
+    private static readonly (string Instead, string Names)[] Table =
+    [
+        ("gache has no functions: send the script with EVAL", "FCALL FCALL_RO FUNCTION"),
+        ("gache has no geographic index",
+            "GEOADD GEODIST GEOHASH GEOPOS GEOSEARCH GEOSEARCHSTORE GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO"),
+        ("gache loads no modules", "MODULE"),
+        ("a database is a part of its keys, so two cannot be swapped: let clients SELECT the other one", "SWAPDB"),
+        ("use ./gache backup and restore", "SAVE BGSAVE BGREWRITEAOF LASTSAVE DUMP RESTORE MIGRATE"),
+        ("nodes find each other, and a client may ask any of them", "SENTINEL REPLICAOF SLAVEOF FAILOVER PSYNC SYNC REPLCONF"),
+        ("see --access-log, --slow-request and /metrics", "MONITOR DEBUG"),
+        ("curl HOST:PORT/access/me shows your rights, and ./gache access changes them", "ACL"),
+        ("stop the process instead", "SHUTDOWN"),
+    ];
+
+    private static readonly Dictionary<string, string> ByName =
+        Table.SelectMany(static row => row.Names.Split(' ').Select(name => (name, row.Instead))).ToDictionary();
+
+    /// <summary>Returns the names of the commands that have a hint.</summary>
+    public static IEnumerable<string> Names => ByName.Keys;
+
+    /// <summary>Returns the error for a command that gache does not have. Clients look for its first words.</summary>
+    public static string ErrorOf(in RespArgs args) => HintFor(args, out string name) is { } instead
+        ? $"ERR unknown command '{name}': {instead}"
+        : $"ERR unknown command '{name}'; COMMAND lists those that gache has";
+
+    /// <summary>Returns the error for a command that a script cannot call. Clients look for the phrases of Redis.</summary>
+    internal static string ErrorInScript(in RespArgs args) => HintFor(args, out string name) is { } instead
+        ? $"ERR Unknown Redis command called from script: '{name}': {instead}."
+        : $"ERR Unknown Redis command called from script, or this command is not allowed from script: '{name}'";
+
+    private static string? HintFor(in RespArgs args, out string name)
+    {
+        ReadOnlySpan<byte> given = args.Span(0);
+        name = Encoding.UTF8.GetString(given[..Math.Min(given.Length, CommandErrors.ShownNameBytes)]);
+        return ByName.GetValueOrDefault(name.Contains('.', StringComparison.Ordinal) ? "MODULE" : name.ToUpperInvariant()); // as JSON.GET
+    }
+}

@@ -1,0 +1,39 @@
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+
+namespace Gache.Commands;
+
+/// <summary>Encodes a command as one plain write of the log.</summary>
+/// <returns>Null if the arguments need the command's function. That includes all arguments that are wrong.</returns>
+public delegate byte[]? EncodePlain(in RespArgs args, in PlainOptions options);
+
+/// <summary>Writes the reply to a plain write that was applied.</summary>
+public delegate void ReplyToPlain(RespWriter reply, in ApplyResult result);
+
+/// <summary>The shortcut of a command. It has the same result as the command's function; a test compares the two.</summary>
+/// <param name="Encode">Encodes the write.</param>
+/// <param name="Reply">Writes the reply.</param>
+public sealed record PlainWrite(EncodePlain Encode, ReplyToPlain Reply);
+
+/// <summary>The settings for encoding a plain write.</summary>
+/// <param name="MaxValueBytes">The largest value.</param>
+/// <param name="Date">The present date, if a date of expiry must become a time to live, as below feature level 3; else 0.</param>
+public readonly record struct PlainOptions(int MaxValueBytes, ulong Date = 0)
+{
+    /// <summary>Returns the time to live for an expiry, 0 if it is over, or null if it needs the command's function.</summary>
+    internal ulong? TtlOf(Expiry expiry) =>
+        (expiry.Kind != ExpiryKind.AtDate || Date != 0) && expiry.RemainingAt(Date) is { } ttl && ttl <= WriteOptions.MaxTtlMilliseconds
+            ? ttl
+            : null;
+
+    /// <summary>Encodes a write. Returns null if the value is too large.</summary>
+    internal byte[]? Encode(CommandKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value = default, WriteOptions? options = null)
+    {
+        if (value.Length > MaxValueBytes) return null;
+        var command = new CommandDraft(kind, key.Length, value.Length, options);
+        key.CopyTo(command.Key);
+        value.CopyTo(command.Value.Span);
+        return command.Bytes;
+    }
+}

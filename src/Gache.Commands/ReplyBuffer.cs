@@ -1,0 +1,91 @@
+using System.Buffers;
+using Gache.Primitives;
+using Gache.Store.Effects;
+
+namespace Gache.Commands;
+
+/// <summary>Holds the replies of one request within a limit and a budget (P10). Beyond them it stops the command.</summary>
+/// <param name="share">Grows before the buffer does.</param>
+/// <param name="keys">The keys of the running commands.</param>
+public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWriter<byte>
+{
+    /// <summary>A buffer up to this size needs no budget.</summary>
+    private const int FreeBytes = 16 * 1024;
+
+    private static readonly byte[] Dropped = new byte[8 * 1024]; // nobody reads it, so all threads may write to it
+
+    private byte[] bytes = [];
+    private int limit;
+
+    /// <summary>The number of written bytes.</summary>
+    public int Length { get; private set; }
+
+    /// <summary>The bytes by which the present reply may still grow.</summary>
+    public int Capacity => limit - Length;
+
+    /// <summary>The written bytes.</summary>
+    public ReadOnlyMemory<byte> Written => bytes.AsMemory(0, Length);
+
+    /// <summary>Says whether the present reply is complete.</summary>
+    public ReplyState State { get; private set; }
+
+    /// <summary>Creates a buffer for one reply that needs no budget.</summary>
+    public static ReplyBuffer Unbudgeted(Keyspace keys, int maxBytes)
+    {
+        var buffer = new ReplyBuffer(new BudgetShare(new ByteBudget(long.MaxValue)), keys);
+        buffer.BeginReply(0, maxBytes);
+        return buffer;
+    }
+
+    /// <summary>Begins a reply at a position, and drops all bytes behind it.</summary>
+    public void BeginReply(int position, int maxBytes) => (Length, limit, State) = (position, position + maxBytes, ReplyState.Complete);
+
+    /// <summary>Drops the bytes behind a position in the present reply.</summary>
+    public void Truncate(int position) => Length = position;
+
+    /// <inheritdoc/>
+    public void Advance(int count)
+    {
+        if (State != ReplyState.Complete) return;
+        Length += count;
+        if (Length > limit) Stop(ReplyState.TooLarge);
+    }
+
+    /// <inheritdoc/>
+    public Memory<byte> GetMemory(int sizeHint = 0)
+    {
+        int needed = Length + Math.Max(1, sizeHint);
+        if (State == ReplyState.Complete && needed > bytes.Length) Grow(needed);
+        return State == ReplyState.Complete ? bytes.AsMemory(Length) : Dropped;
+    }
+
+    /// <inheritdoc/>
+    public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
+
+    private void Grow(int needed)
+    {
+        int size = Math.Max(needed, Math.Min(Math.Max(128, 2 * bytes.Length), limit + Dropped.Length));
+        if (needed > limit + Dropped.Length) Stop(ReplyState.TooLarge);
+        else if (size > FreeBytes + share.Bytes && !share.TryGrow(size - FreeBytes - share.Bytes)) Stop(ReplyState.NoMemory);
+        else Array.Resize(ref bytes, size);
+    }
+
+    private void Stop(ReplyState why)
+    {
+        State = why;
+        keys.Refuse(CommandEnd.Failed);
+    }
+}
+
+/// <summary>Says whether a reply is complete.</summary>
+public enum ReplyState
+{
+    /// <summary>No byte was dropped.</summary>
+    Complete,
+
+    /// <summary>The reply exceeds its limit.</summary>
+    TooLarge,
+
+    /// <summary>The budget is full.</summary>
+    NoMemory,
+}

@@ -1,0 +1,225 @@
+using System.Buffers;
+using System.Buffers.Text;
+using System.Text;
+
+namespace Gache.Commands;
+
+/// <summary>Writes replies, in version 2 or 3 of the protocol.</summary>
+/// <param name="output">Takes the replies.</param>
+public sealed class RespWriter(IBufferWriter<byte> output)
+{
+    private const int MostErrorChars = 1_000;
+    private const int MostLineBytes = 4 * MostErrorChars;
+    private const int LongestNumber = 24; // kind, sign, digits and the line end
+    private const int Short = 512;
+
+    private Memory<byte> space; // taken from the output
+    private int filled;
+    private bool isGathering;
+    private bool isBeforeFirst; // no reply was sent since the last commands arrived
+
+    /// <summary>True if the client asked for version 3 (HELLO 3).</summary>
+    public bool IsVersion3 { get; set; }
+
+    /// <summary>Returns true if a command after the first of those that arrived together may change keys.</summary>
+    public Func<bool>? MayLaterCommandsChange { get; init; }
+
+    /// <summary>The number of bytes that were written since <see cref="Flushed"/>.</summary>
+    public int Unflushed { get; private set; }
+
+    /// <summary>The number of errors that were written.</summary>
+    public int Errors { get; private set; }
+
+    /// <summary>The last error; null if there was none.</summary>
+    public string? LastError { get; private set; }
+
+    /// <summary>Adds the errors of replies that were written to a separate buffer.</summary>
+    public void NoteErrors(RespWriter apart)
+    {
+        Errors += apart.Errors;
+        LastError = apart.LastError ?? LastError;
+    }
+
+    /// <summary>Records that commands have arrived. The next reply may be the first one of a pipeline.</summary>
+    public void BeginPipeline() => isBeforeFirst = true;
+
+    /// <summary>Begins to gather short replies. Nobody else may write to the output before <see cref="EndMany"/>.</summary>
+    public void BeginMany() => isGathering = true;
+
+    /// <summary>Hands the replies to the output.</summary>
+    public void EndMany()
+    {
+        isGathering = false;
+        HandOver();
+    }
+
+    /// <summary>Records that the written bytes are about to be sent to the client.</summary>
+    public void Flushed()
+    {
+        HandOver();
+        isBeforeFirst &= Unflushed == 0;
+        Unflushed = 0;
+    }
+
+    /// <summary>Writes <c>OK</c>.</summary>
+    public void Ok() => Raw("+OK\r\n"u8);
+
+    /// <summary>Writes a short status.</summary>
+    public void Status(ReadOnlySpan<byte> text) => Line((byte)'+', text);
+
+    /// <summary>Writes an error. Its first word is the code that clients look at.</summary>
+    public void Error(string text)
+    {
+        Errors++;
+        if (text.Length > MostErrorChars) text = text[..MostErrorChars]; // it may quote an argument of any length
+        LastError = text;
+
+        // Some clients send a whole pipeline again if its first reply tells them to repeat.
+        if (isBeforeFirst && Unflushed == 0 && CommandErrors.IsTemporary(text) && MayLaterCommandsChange?.Invoke() is true)
+            text = CommandErrors.BeforeUnrepeatable + text;
+
+        Line((byte)'-', Encoding.UTF8.GetBytes(text));
+    }
+
+    /// <summary>Writes a number.</summary>
+    public void Number(long number) => Head((byte)':', number);
+
+    /// <summary>Writes bytes.</summary>
+    public void Bulk(ReadOnlySpan<byte> bytes)
+    {
+        int most = bytes.Length + LongestNumber + 2;
+        if (bytes.Length <= Short)
+        {
+            Span<byte> to = Reserve(most);
+            int at = HeadTo(to, (byte)'$', bytes.Length);
+            bytes.CopyTo(to[at..]);
+            at += bytes.Length;
+            to[at++] = (byte)'\r';
+            to[at++] = (byte)'\n';
+            Advance(at);
+            return;
+        }
+
+        Head((byte)'$', bytes.Length);
+        Raw(bytes);
+        Raw("\r\n"u8);
+    }
+
+    /// <summary>Writes text as bytes.</summary>
+    public void Bulk(string text) => Bulk(Encoding.UTF8.GetBytes(text));
+
+    /// <summary>Writes that there is no value.</summary>
+    public void Null() => Raw(IsVersion3 ? "_\r\n"u8 : "$-1\r\n"u8);
+
+    /// <summary>Writes that there is no array.</summary>
+    public void NullArray() => Raw(IsVersion3 ? "_\r\n"u8 : "*-1\r\n"u8);
+
+    /// <summary>Begins an array. Its elements follow.</summary>
+    public void Array(int count) => Head((byte)'*', count);
+
+    /// <summary>Begins a map. Its keys and values follow. In version 2 it is an array of both.</summary>
+    public void Map(int count) => Head(IsVersion3 ? (byte)'%' : (byte)'*', IsVersion3 ? count : 2 * count);
+
+    /// <summary>Begins a set. Its elements follow. In version 2 it is an array.</summary>
+    public void Set(int count) => Head(IsVersion3 ? (byte)'~' : (byte)'*', count);
+
+    /// <summary>Begins a message that the client has not asked for. Its elements follow. In version 2 it is an array.</summary>
+    public void Push(int count) => Head(IsVersion3 ? (byte)'>' : (byte)'*', count);
+
+    /// <summary>Writes true or false. In version 2 it is 1 or 0.</summary>
+    public void Boolean(bool value) =>
+        Line(IsVersion3 ? (byte)'#' : (byte)':', IsVersion3 ? value ? "t"u8 : "f"u8 : value ? "1"u8 : "0"u8);
+
+    /// <summary>Writes a floating-point number. In version 2 it is text.</summary>
+    public void Real(double number)
+    {
+        Span<byte> text = stackalloc byte[Numbers.MaxRealBytes];
+        text = text[..Numbers.Format(number, text)];
+        if (IsVersion3) Line((byte)',', text);
+        else Bulk(text);
+    }
+
+    /// <summary>Writes the digits of an integer of any size. In version 2 they are text.</summary>
+    public void BigNumber(ReadOnlySpan<byte> digits)
+    {
+        if (IsVersion3) Line((byte)'(', digits);
+        else Bulk(digits);
+    }
+
+    /// <summary>Writes text with the three letters of its format. In version 2 it is only the text.</summary>
+    public void Verbatim(ReadOnlySpan<byte> format, ReadOnlySpan<byte> text)
+    {
+        Head(IsVersion3 ? (byte)'=' : (byte)'$', text.Length + (IsVersion3 ? 4 : 0));
+        Span<byte> head = [(byte)' ', (byte)' ', (byte)' ', (byte)':'];
+        format[..Math.Min(3, format.Length)].CopyTo(head);
+        if (IsVersion3) Raw(head);
+        Raw(text);
+        Raw("\r\n"u8);
+    }
+
+    /// <summary>Begins a value that is written in several parts. The bytes and a line end follow.</summary>
+    public void BeginBulk(int length) => Head((byte)'$', length);
+
+    /// <summary>Writes bytes as they are.</summary>
+    public void Raw(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes.Length <= Short)
+        {
+            bytes.CopyTo(Reserve(bytes.Length));
+            Advance(bytes.Length);
+            return;
+        }
+
+        HandOver();
+        output.Write(bytes);
+        Unflushed += bytes.Length;
+    }
+
+    /// <summary>Writes a reply of one line. The text may be a client's, so its line ends become blanks.</summary>
+    private void Line(byte kind, ReadOnlySpan<byte> text)
+    {
+        if (text.Length > MostLineBytes) text = text[..MostLineBytes];
+        Span<byte> to = Reserve(text.Length + 3);
+        to[0] = kind;
+        text.Replace(to[1..], (byte)'\r', (byte)' ');
+        to.Slice(1, text.Length).Replace((byte)'\n', (byte)' ');
+        to[text.Length + 1] = (byte)'\r';
+        to[text.Length + 2] = (byte)'\n';
+        Advance(text.Length + 3);
+    }
+
+    private void Head(byte kind, long number) => Advance(HeadTo(Reserve(LongestNumber), kind, number));
+
+    private static int HeadTo(Span<byte> to, byte kind, long number)
+    {
+        to[0] = kind;
+        Utf8Formatter.TryFormat(number, to[1..], out int digits);
+        to[digits + 1] = (byte)'\r';
+        to[digits + 2] = (byte)'\n';
+        return digits + 3;
+    }
+
+    private Span<byte> Reserve(int most)
+    {
+        if (space.Length - filled < most)
+        {
+            HandOver();
+            space = output.GetMemory(most);
+        }
+
+        return space.Span[filled..];
+    }
+
+    private void Advance(int count)
+    {
+        filled += count;
+        Unflushed += count;
+        if (!isGathering) HandOver();
+    }
+
+    private void HandOver()
+    {
+        if (filled > 0) output.Advance(filled);
+        (space, filled) = (default, 0);
+    }
+}

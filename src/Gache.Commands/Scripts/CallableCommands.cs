@@ -1,0 +1,54 @@
+using System.Globalization;
+using Gache.Commands.Types.Streams;
+
+namespace Gache.Commands.Scripts;
+
+/// <summary>The commands that a script may call: those on keys and channels, and a few that a client's node answers otherwise.</summary>
+public static class CallableCommands
+{
+    private static readonly CommandIndex<CommandRow> Index = new(
+    [
+        .. CommandTable.All.Where(static row => row.Script == ScriptArgument.None).Select(ReadCommands.ForScripts),
+        Row("PING", -1, Ping),
+        Row("ECHO", 2, static (context, in args) => context.Reply.Bulk(args.Span(1))),
+        Row("TIME", 1, Time),
+        Row("SELECT", 2, Select),
+        Row("WAIT", 3, static (context, in _) => context.Reply.Number(0)), // the script's own changes are nowhere yet
+        Row("KEYS", 2, ListedKeys.Keys),
+        Row("SCAN", -2, ListedKeys.Scan),
+        Row("DBSIZE", 1, ListedKeys.Count),
+        Row("RANDOMKEY", 1, ListedKeys.Any),
+    ]);
+
+    /// <summary>Finds a command by its name, in upper or lower case.</summary>
+    public static CommandRow? Find(ReadOnlySpan<byte> name) => Index.Find(name);
+
+    private static CommandRow Row(string name, int arity, CommandFunction run) =>
+        new(name, CommandGroup.Scripts, "", arity, "") { Run = run };
+
+    private static void Ping(CommandContext context, in RespArgs args)
+    {
+        if (args.Count > 2) context.Fail(CommandErrors.WrongCount("PING"));
+        else if (args.Count == 2) context.Reply.Bulk(args.Span(1));
+        else context.Reply.Status("PONG"u8);
+    }
+
+    private static void Time(CommandContext context, in RespArgs args)
+    {
+        context.Reply.Array(2);
+        context.Reply.Bulk((context.Keys.Date / 1_000).ToString(CultureInfo.InvariantCulture));
+        context.Reply.Bulk((context.Keys.Date % 1_000 * 1_000).ToString(CultureInfo.InvariantCulture));
+    }
+
+    private static void Select(CommandContext context, in RespArgs args)
+    {
+        if (CommandErrors.OfDatabase(args.Span(1), out int database) is { } error)
+        {
+            context.Fail(error);
+            return;
+        }
+
+        context.Keys = context.Keys.In(database);
+        context.Reply.Ok();
+    }
+}

@@ -1,0 +1,105 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Gache.Primitives;
+
+namespace Gache.Commands.Scripts;
+
+/// <summary>The compiled scripts of one node, by their hashes. Any thread may use it.</summary>
+/// <param name="budget">Limits their memory (P10). Beyond it, those go that were not used for the longest time.</param>
+/// <param name="compiling">Limits the memory of the scripts that are being compiled.</param>
+public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
+{
+    /// <summary>A text of up to this many bytes is compiled in no time, and needs no budget for that.</summary>
+    public const int SmallBytes = 4 * 1024;
+
+    /// <summary>The error if other scripts hold the memory for compiling.</summary>
+    public const string Busy = "TRYAGAIN too many large scripts are being compiled; nothing was done";
+
+    /// <summary>The most memory that compiling takes for a byte of text.</summary>
+    private const int BytesOfCompiling = 100;
+
+    private readonly Lock gate = new();
+    private readonly ConcurrentDictionary<byte[], Entry> entries = new(ByteKeys.Instance);
+    private readonly Queue<Entry> oldestFirst = new();
+
+    /// <summary>The number of scripts.</summary>
+    public int Count => entries.Count;
+
+    /// <summary>Their memory, in bytes.</summary>
+    public long Bytes => budget.Taken;
+
+    /// <summary>Finds a script by its hash, in upper or lower case. Returns null if it is not here.</summary>
+    public Script? Find(ReadOnlySpan<byte> hash)
+    {
+        Span<byte> lower = stackalloc byte[Script.HashBytes];
+        if (hash.Length != lower.Length || Ascii.ToLower(hash, lower, out _) != System.Buffers.OperationStatus.Done) return null;
+        if (!entries.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(lower, out Entry? entry)) return null;
+        if (!entry.WasUsed) entry.WasUsed = true;
+        return entry.Script;
+    }
+
+    /// <summary>Returns the script with this text. Compiles it if it is not here, and keeps it if it has no error.</summary>
+    public Script Load(ReadOnlySpan<byte> text)
+    {
+        if (Find(Script.HashOf(text)) is { } known && text.SequenceEqual(known.Text)) return known;
+        Script script = Compile(text);
+        if (script.Error is not null || script.Bytes > budget.LimitBytes) return script;
+        lock (gate)
+        {
+            if (entries.ContainsKey(script.Hash)) return script;
+            while (!budget.TryTake(script.Bytes))
+                if (!TryRemoveOne()) return script;
+
+            oldestFirst.Enqueue(entries[script.Hash] = new Entry(script));
+        }
+
+        return script;
+    }
+
+    /// <summary>Forgets all scripts.</summary>
+    public void Clear()
+    {
+        lock (gate)
+            while (oldestFirst.TryDequeue(out Entry? entry)) Remove(entry);
+    }
+
+    private Script Compile(ReadOnlySpan<byte> text)
+    {
+        long maxBytes = Math.Clamp(compiling.LimitBytes / BytesOfCompiling, SmallBytes, Script.MaxBytes);
+        if (text.Length > maxBytes) return Script.Failed($"ERR a script has at most {maxBytes} bytes at this node");
+        using var share = new BudgetShare(compiling);
+        bool hasMemory = text.Length <= SmallBytes || share.TryGrow((long)text.Length * BytesOfCompiling);
+        return hasMemory ? Script.Compile(text) : Script.Failed(Busy);
+    }
+
+    /// <summary>Removes the oldest script that was not used since the last search passed it. Returns false if there is none.</summary>
+    private bool TryRemoveOne()
+    {
+        for (int left = oldestFirst.Count; oldestFirst.TryDequeue(out Entry? entry); left--)
+        {
+            if (!entry.WasUsed || left == 0)
+            {
+                Remove(entry);
+                return true;
+            }
+
+            entry.WasUsed = false;
+            oldestFirst.Enqueue(entry);
+        }
+
+        return false;
+    }
+
+    private void Remove(Entry entry)
+    {
+        entries.TryRemove(entry.Script.Hash, out _);
+        budget.Return(entry.Script.Bytes);
+    }
+
+    private sealed class Entry(Script script)
+    {
+        public Script Script => script;
+
+        public bool WasUsed { get; set; }
+    }
+}

@@ -1,0 +1,200 @@
+using System.Text;
+using Gache.Lua;
+using Gache.Store.Effects;
+
+namespace Gache.Commands.Scripts;
+
+/// <summary>Runs one script at a time, and the commands that it calls. The script and its commands share one budget (P10).</summary>
+internal sealed class ScriptRun
+{
+    /// <summary>A script may allocate this many bytes.</summary>
+    private const int MaxMemoryBytes = 64 << 20;
+
+    /// <summary>The largest reply follows the node's memory, and a script may allocate at most this many times as much.</summary>
+    private const int MemoryByReply = 5;
+
+    /// <summary>Any client can send an endless loop. So a call with scripts leaves the replica's step sooner than others.</summary>
+    private const long MaxWorkInStep = AppliedKeys.MaxCommandWork / 4;
+
+    private const int WorkOfRun = 2_048;
+    private const int WorkOfCall = 512;
+
+    private static readonly LuaString KeysName = new("KEYS");
+    private static readonly LuaString ArgumentsName = new("ARGV");
+
+    [ThreadStatic]
+    private static ScriptRun? ofThread;
+
+    private readonly LuaRun lua = new(RedisLibrary.Globals);
+    private CommandContext context = null!;
+    private bool mayWrite;
+    private long reportedWork; // the part of the interpreter's work that the keyspace has counted
+
+    /// <summary>True if the script has asked for replies in version 3 of the protocol.</summary>
+    public bool IsVersion3 { get; set; }
+
+    /// <summary>Runs the script of a command, and writes the reply.</summary>
+    /// <param name="context">Has the script.</param>
+    /// <param name="args">The command.</param>
+    /// <param name="firstKey">The index of the first key. The script's other arguments follow the keys.</param>
+    /// <param name="keys">The number of keys.</param>
+    /// <param name="mayWrite">False if the script may only read.</param>
+    public static void Execute(CommandContext context, in RespArgs args, int firstKey, int keys, bool mayWrite)
+    {
+        ScriptRun run = ofThread ??= new ScriptRun();
+        Script script = context.Script!;
+        (DatabaseKeys database, bool isVersion3) = (context.Keys, context.Reply.IsVersion3);
+        (run.context, run.mayWrite, run.reportedWork, run.IsVersion3) = (context, mayWrite && !script.IsReadOnly, 0, false);
+        (LuaValue result, string? error) = (default, null);
+        try
+        {
+            result = run.Execute(script, args, firstKey, keys);
+        }
+        catch (LuaErrorException failure)
+        {
+            error = $"{ScriptErrors.TextOf(failure.Value)} {PlaceOf(script, failure.Line)}";
+        }
+        catch (LuaLimitException limit)
+        {
+            bool isWork = limit.Limit == LuaLimit.Work;
+            string why = isWork ? ScriptErrors.TooMuchWork : ScriptErrors.TooMuchMemory(MemoryOf(context));
+            context.Refusal = $"{why} {PlaceOf(script, limit.Line)}";
+            context.Stored.Refuse(isWork ? CommandEnd.TooMuchWork : CommandEnd.Failed);
+        }
+        catch (RefusedException refused)
+        {
+            string? why = context.Stored.Verdict == CommandEnd.TooMuchWork ? ScriptErrors.TooMuchWork : context.Refusal;
+            if (why is not null) context.Refusal = $"{why} {PlaceOf(script, refused.Line)}";
+        }
+        finally
+        {
+            run.ReportWork();
+            (run.context, context.Keys, context.Reply.IsVersion3) = (null!, database, isVersion3);
+        }
+
+        if (error is null) ScriptReplies.Write(context, result, run.IsVersion3);
+        else context.Reply.Error(error);
+    }
+
+    /// <summary>Executes a command for the script.</summary>
+    /// <param name="arguments">The name and the arguments.</param>
+    /// <param name="isError">True if the reply is an error.</param>
+    /// <returns>The reply.</returns>
+    public LuaValue Call(ReadOnlySpan<LuaValue> arguments, out bool isError)
+    {
+        isError = true;
+        if (Read(arguments, out RespArgs args, out CommandRow? row) is { } error) return ScriptErrors.TableOf(lua, error);
+        int from = context.Replies.Length;
+        ReportWork();
+        long workBefore = context.Stored.WorkLeft;
+        context.Reply.IsVersion3 = IsVersion3;
+        if (FindForbidden(row!, args) is not { } forbidden) row!.Run!(context, args);
+        else context.Refuse($"{CommandErrors.NoRight("key", row!.AccessToKey(args, forbidden), args.Span(forbidden))}. Nothing was done.");
+
+        if (context.Stored.IsRefused) throw new RefusedException(lua.Line);
+        reportedWork += workBefore - context.Stored.WorkLeft;
+        lua.Budget.Charge(workBefore - context.Stored.WorkLeft);
+
+        ReadOnlySpan<byte> reply = context.Replies.Written.Span[from..];
+        isError = reply[0] == '-';
+        LuaValue value = ScriptReplies.Read(lua, ref reply);
+        context.Replies.Truncate(from);
+        return value;
+    }
+
+    /// <summary>Tells whether the caller's rights allow a command, without running it.</summary>
+    /// <exception cref="LuaErrorException">The arguments are no command.</exception>
+    public bool MayCall(ReadOnlySpan<LuaValue> arguments) => Read(arguments, out RespArgs args, out CommandRow? row) is { } error
+        ? throw new LuaErrorException(ScriptErrors.TableOf(lua, error))
+        : FindForbidden(row!, args) is null
+            && (row is not { Group: CommandGroup.Channels, IsWrite: true } || context.Allows(row.Access, args.Span(1)));
+
+    private static int MemoryOf(CommandContext context) => Math.Min(MaxMemoryBytes, MemoryByReply * context.MaxReplyBytes);
+
+    private static string PlaceOf(Script script, int line) => $"script: {Encoding.ASCII.GetString(script.Hash)}, on @user_script:{line}.";
+
+    private LuaValue Execute(Script script, in RespArgs args, int firstKey, int keys)
+    {
+        lua.Host = this;
+        long maxWork = Math.Max(0, context.Stored.WorkLeft - (context.Stored.IsLong ? 0 : AppliedKeys.MaxCommandWork - MaxWorkInStep));
+        lua.Begin(maxWork, MemoryOf(context), script.NextSeed(context.Keys.Date));
+        lua.Budget.Charge(WorkOfRun);
+        lua.SetGlobal(KeysName, TableOf(args, firstKey, firstKey + keys));
+        lua.SetGlobal(ArgumentsName, TableOf(args, firstKey + keys, args.Count));
+        return lua.Execute(script.Chunk!);
+    }
+
+    private LuaTable TableOf(in RespArgs args, int first, int end)
+    {
+        LuaTable table = lua.NewTable(end - first);
+        for (int i = first; i < end; i++) table[i - first + 1] = lua.NewString(args.Span(i));
+        return table;
+    }
+
+    private void ReportWork()
+    {
+        context.Stored.Spend(lua.Budget.WorkSpent - reportedWork);
+        reportedWork = lua.Budget.WorkSpent;
+    }
+
+    /// <summary>Makes a command from a script's values.</summary>
+    /// <returns>The error, or null.</returns>
+    private string? Read(ReadOnlySpan<LuaValue> arguments, out RespArgs args, out CommandRow? row)
+    {
+        (args, row) = (default, null);
+        if (arguments.IsEmpty) return "ERR Please specify at least one argument for this redis lib call";
+        if (!TryEncode(arguments, out args)) return "ERR Lua redis lib command arguments must be strings or integers";
+        row = CallableCommands.Find(args.Span(0));
+        if (row is null) return MissingCommands.ErrorInScript(args);
+        if (!row.Takes(args.Count)) return "ERR Wrong number of args calling Redis command from script";
+        if (!mayWrite && (row.AccessWith(args) & KeyAccess.Write) != 0) return "ERR Write commands are not allowed from read-only scripts.";
+        foreach (int i in row.Keys.In(args))
+            if (CommandErrors.OfKey(context.Keys.Database, args.Span(i).Length) is { } error) return error;
+
+        return null;
+    }
+
+    /// <summary>Copies the values, because the keys of a command must stay as they are until its request is answered.</summary>
+    private bool TryEncode(ReadOnlySpan<LuaValue> arguments, out RespArgs args)
+    {
+        args = default;
+        long length = 0;
+        foreach (LuaValue one in arguments)
+        {
+            if (one.Text is null && !one.IsNumber) return false;
+            length += one.Text?.Length ?? Numbers.MaxRealBytes;
+            if (one.IsNumber) lua.Budget.Charge(LuaNumber.WorkToFormat(one.Number));
+        }
+
+        lua.Budget.Charge(WorkOfCall);
+        lua.Budget.Allocate(length + (arguments.Length * sizeof(long)));
+        byte[] bytes = GC.AllocateUninitializedArray<byte>((int)length);
+        var places = new ArgPlace[arguments.Length];
+        for (int i = 0, at = 0; i < places.Length; at += places[i++].Length)
+        {
+            LuaString? text = arguments[i].Text;
+            text?.Bytes.CopyTo(bytes.AsSpan(at));
+            double number = text is null ? arguments[i].Number + 0.0 : 0; // Redis passes a negative zero as "0"
+            places[i] = new ArgPlace(at, text?.Length ?? Numbers.Format(number, bytes.AsSpan(at)));
+        }
+
+        args = new RespArgs(bytes, places, 0, places.Length);
+        return true;
+    }
+
+    /// <summary>Checks the keys of a command, as the client's node does for its own commands (P13).</summary>
+    /// <returns>The index of the first key that the caller may not use; null if there is none.</returns>
+    private int? FindForbidden(CommandRow row, in RespArgs args)
+    {
+        foreach (int i in row.Keys.In(args))
+            if (context.Keys.IsRefused || !context.Allows(row.AccessToKey(args, i), args.Span(i))) return i;
+
+        return null;
+    }
+
+    /// <summary>Ends a script whose command gache has refused. The script cannot catch it.</summary>
+    private sealed class RefusedException(int line) : Exception
+    {
+        public int Line => line;
+    }
+}

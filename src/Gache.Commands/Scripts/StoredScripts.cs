@@ -1,0 +1,104 @@
+using System.Buffers.Binary;
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Slots;
+
+namespace Gache.Commands.Scripts;
+
+/// <summary>Keeps the texts of <c>SCRIPT LOAD</c> under reserved keys, so that every node finds them.</summary>
+/// <remarks>
+/// Only nodes send these commands. Each text has a key that ends with its hash. The index lists the texts, oldest first: the hash
+/// (40 bytes) and the length (4).
+/// </remarks>
+public static class StoredScripts
+{
+    /// <summary>The most scripts. Beyond that, or beyond <see cref="MaxBytes"/>, the oldest go (P10).</summary>
+    public const int MaxCount = 4_096;
+
+    /// <summary>The most bytes of all texts.</summary>
+    public const int MaxBytes = 64 << 20;
+
+    private const int EntryBytes = Script.HashBytes + sizeof(int);
+
+    private static readonly byte[] Index = KeyOf("index"u8);
+    private static readonly CommandRow Keep = Row("SCRIPT.KEEP", 3, KeyAccess.Write, KeepText);
+    private static readonly CommandRow Read = Row("SCRIPT.READ", 2, KeyAccess.None, ReadText);
+    private static readonly CommandRow Has = Row("SCRIPT.HAS", -2, KeyAccess.None, HasTexts);
+    private static readonly CommandRow Clear = Row("SCRIPT.CLEAR", 1, KeyAccess.Write, ClearTexts);
+
+    /// <summary>The rows.</summary>
+    internal static IEnumerable<CommandRow> All => [Keep, Read, Has, Clear];
+
+    /// <summary>Returns the command that stores a script.</summary>
+    public static Invocation Keeping(Script script) => Of(Keep, script.Hash, script.Text);
+
+    /// <summary>Returns the command whose reply is the text with this hash, or null. The caller must check the text's hash.</summary>
+    public static Invocation Reading(byte[] hash) => Of(Read, hash);
+
+    /// <summary>Returns the command whose reply has 1 or 0 for each hash.</summary>
+    public static Invocation Asking(IEnumerable<byte[]> hashes) => Of(Has, [.. hashes.Select(static hash => (ReadOnlyMemory<byte>)hash)]);
+
+    /// <summary>Returns the command that removes all scripts.</summary>
+    public static Invocation Clearing() => Of(Clear);
+
+    private static Invocation Of(CommandRow row, params ReadOnlySpan<ReadOnlyMemory<byte>> args) =>
+        new(row, RespArgs.Of([System.Text.Encoding.ASCII.GetBytes(row.Name), .. args]));
+
+    private static CommandRow Row(string name, int arity, KeyAccess access, CommandFunction run) =>
+        new(name, CommandGroup.Scripts, "", arity, "")
+        {
+            Access = access, ReachOf = static _ => Reach.FirstSlot, SlotWithoutKeys = static _ => Slot.Of(Index), Run = run,
+        };
+
+    private static byte[] KeyOf(ReadOnlySpan<byte> hash) => [.. ReservedKeys.Scripts, .. hash[..Math.Min(hash.Length, Script.HashBytes)]];
+
+    private static void KeepText(CommandContext context, in RespArgs args)
+    {
+        context.Reply.Ok();
+        byte[] key = KeyOf(args.Span(1));
+        if (args.Span(1).Length != Script.HashBytes || context.Stored.Find(key).Value.SequenceEqual(args.Span(2))) return;
+        byte[] length = new byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(length, args.Span(2).Length);
+        Span<byte> entries = (byte[])[.. EntriesOf(context), .. args.Span(1), .. length];
+        long bytes = 0;
+        for (int at = 0; at < entries.Length; at += EntryBytes) bytes += LengthOf(entries[at..]);
+        for (; entries.Length > EntryBytes && (bytes > MaxBytes || entries.Length > MaxCount * EntryBytes); entries = entries[EntryBytes..])
+        {
+            bytes -= LengthOf(entries);
+            context.Stored.Remove(KeyOf(entries));
+        }
+
+        context.Stored.Put(key, args.Span(2), Expiry.Never);
+        context.Stored.Put(Index, entries, Expiry.Never);
+    }
+
+    private static void ReadText(CommandContext context, in RespArgs args)
+    {
+        if (context.Stored.Find(KeyOf(args.Span(1))) is { Exists: true } found) context.Reply.Bulk(found.Value);
+        else context.Reply.Null();
+    }
+
+    private static void HasTexts(CommandContext context, in RespArgs args)
+    {
+        context.Reply.Array(args.Count - 1);
+        for (int i = 1; i < args.Count; i++)
+            context.Reply.Number(args.Span(i).Length == Script.HashBytes && context.Stored.Find(KeyOf(args.Span(i))).Exists ? 1 : 0);
+    }
+
+    private static void ClearTexts(CommandContext context, in RespArgs args)
+    {
+        byte[] entries = EntriesOf(context).ToArray();
+        for (int at = 0; at < entries.Length; at += EntryBytes) context.Stored.Remove(KeyOf(entries.AsSpan(at)));
+        context.Stored.Remove(Index);
+        context.Reply.Ok();
+    }
+
+    /// <summary>Returns the whole entries of the index. Clients of a node without the cluster's key can write anything there.</summary>
+    private static ReadOnlySpan<byte> EntriesOf(CommandContext context)
+    {
+        ReadOnlySpan<byte> index = context.Stored.Find(Index).Value;
+        return index[..(Math.Min(MaxCount, index.Length / EntryBytes) * EntryBytes)];
+    }
+
+    private static uint LengthOf(ReadOnlySpan<byte> entry) => BinaryPrimitives.ReadUInt32LittleEndian(entry[Script.HashBytes..]);
+}

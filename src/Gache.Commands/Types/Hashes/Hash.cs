@@ -1,0 +1,167 @@
+using Gache.Primitives;
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Items;
+
+namespace Gache.Commands.Types.Hashes;
+
+/// <summary>The hash of a key, in either form: <see cref="PackedHash"/> or <see cref="HashItems"/>. It is valid until a change.</summary>
+internal readonly ref struct Hash
+{
+    private readonly CommandContext context;
+    private readonly ReadOnlyMemory<byte> key;
+    private readonly PackedValue packed;
+    private readonly Collection? items;
+
+    private Hash(CommandContext context, ReadOnlyMemory<byte> key, PackedValue packed, Collection? items)
+    {
+        (this.context, this.key, this.items) = (context, key, items);
+        this.packed = packed;
+    }
+
+    /// <summary>The number of fields. A missing key has none.</summary>
+    public long Count => items?.Count ?? packed.Count / 2;
+
+    /// <summary>Finds the hash of a key. If the key holds another type, writes the error and returns false.</summary>
+    public static bool TryOpen(CommandContext context, ReadOnlyMemory<byte> key, out Hash hash) =>
+        TryFind(context, key, out hash) || context.Fail(CommandErrors.WrongType);
+
+    /// <summary>Finds the hash of a key. Returns false if the key holds another type.</summary>
+    public static bool TryFind(CommandContext context, ReadOnlyMemory<byte> key, out Hash hash)
+    {
+        bool isHash = context.TryFind(key, ValueKind.Hash, out PackedValue packed, out Collection? items);
+        hash = new Hash(context, key, packed, items);
+        return isHash;
+    }
+
+    /// <summary>Finds the value of a field.</summary>
+    public bool TryGet(scoped ReadOnlySpan<byte> field, out ReadOnlySpan<byte> value) =>
+        items is null ? PackedHash.TryGet(packed, field, out value) : HashItems.TryGet(items, field, out value);
+
+    /// <summary>Sets the fields and values that follow a command's key. If one is too large, writes the error and returns false.</summary>
+    public bool TrySet(in RespArgs args, out int added)
+    {
+        added = 0;
+        for (int i = 2; i < args.Count && context.Stored.HoldsItems; i++)
+            if (!context.Fits(args.Span(i).Length)) return false;
+
+        if (items is null)
+        {
+            ByteWriter changed = CommandContext.BeginValue();
+            added = PackedHash.WriteWith(context, packed, args, changed);
+            return TryStore(changed, isSmaller: false);
+        }
+
+        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i += 2)
+            if (HashItems.Set(items, args.Span(i), args.Span(i + 1))) added++;
+
+        return true;
+    }
+
+    /// <summary>Removes the fields that follow a command's key. Returns how many the hash had.</summary>
+    public int Remove(in RespArgs args)
+    {
+        int removed = 0;
+        if (items is not null)
+        {
+            for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++)
+                if (HashItems.Remove(items, args.Span(i))) removed++;
+
+            return removed;
+        }
+
+        ByteWriter changed = CommandContext.BeginValue();
+        removed = PackedHash.WriteWithout(context, packed, args, changed);
+        if (removed > 0 && removed == Count) context.Keys.Remove(key);
+        else if (removed > 0) TryStore(changed, isSmaller: true);
+        CommandContext.EndValue();
+        return removed;
+    }
+
+    /// <summary>Replies with the value of each field that follows a command's key, or with null.</summary>
+    public void ReplyValues(in RespArgs args)
+    {
+        if (items is null) PackedHash.ReplyValues(context, packed, args);
+        for (int i = 2; items is not null && i < args.Count && !context.Keys.IsRefused; i++)
+        {
+            if (TryGet(args.Span(i), out ReadOnlySpan<byte> value)) context.Reply.Bulk(value);
+            else context.Reply.Null();
+        }
+    }
+
+    /// <summary>Replies with all fields, in the order in which they were added.</summary>
+    public void ReplyAll(HashParts parts)
+    {
+        if (items is not null) Reply(HashItems.RanksByAge(context, items), parts);
+        for (PackedValue rest = packed; !rest.IsAtEnd;) Reply(rest.Next(), rest.Next(), parts);
+    }
+
+    /// <summary>Replies with the fields that have these ranks, from 0 to below <see cref="Count"/>.</summary>
+    public void Reply(long[] ranks, HashParts parts)
+    {
+        int[] positions = PackedHash.PositionsOf(packed);
+        for (int i = 0; i < ranks.Length && !context.Keys.IsRefused; i++)
+        {
+            if (items is null)
+            {
+                PackedValue rest = packed with { Position = positions[ranks[i]] };
+                Reply(rest.Next(), rest.Next(), parts);
+                continue;
+            }
+
+            HashItem item = HashItems.Read(items.At(ranks[i]));
+            Reply(parts == HashParts.Values ? default : item.Field, item.Value, parts);
+        }
+    }
+
+    /// <summary>Does what <see cref="ItemScan.Page"/> does. A packed hash comes in one page.</summary>
+    public List<long> Page(ItemScan scan)
+    {
+        if (items is not null) return scan.Page(items, prefix: default, static item => HashItems.Read(item).Field);
+        List<long> ranks = [];
+        PackedValue rest = packed;
+        for (int rank = 0; !rest.IsAtEnd; rank++, rest.Next())
+            if (scan.Matches(rest.Next())) ranks.Add(rank);
+
+        scan.BeginReply(next: 0);
+        return ranks;
+    }
+
+    private void Reply(ReadOnlySpan<byte> field, ReadOnlySpan<byte> value, HashParts parts)
+    {
+        if (parts == HashParts.Pairs) context.Reply.Array(2);
+        if (parts != HashParts.Values) context.Reply.Bulk(field);
+        if (parts != HashParts.Fields) context.Reply.Bulk(value);
+    }
+
+    /// <summary>Stores the new bytes of a packed hash, as items if it is large. Returns false after it has written an error.</summary>
+    private bool TryStore(ByteWriter changed, bool isSmaller)
+    {
+        if (!context.Stored.HoldsItems) return context.TryStore(key, changed, isSmaller);
+        var hash = new PackedValue(changed.Written);
+        bool fits = true;
+        if (HashConversion.IsDue(context, packed, hash)) HashConversion.Convert(context, key, hash);
+        else if (fits = changed.Length <= StoreLimits.MaxValueBytes) context.Keys.Put(key, changed.Written, Expiry.Keep);
+        else context.Keys.Spend(2L * changed.Length); // the value was copied all the same
+        CommandContext.EndValue();
+        return fits || context.Fail(
+            $"ERR this hash is one value of at most {StoreLimits.MaxValueBytes} bytes, because it is too large to be converted: "
+            + "remove fields first");
+    }
+}
+
+/// <summary>The parts of each field that a reply has.</summary>
+internal enum HashParts
+{
+    /// <summary>The field.</summary>
+    Fields,
+
+    /// <summary>Its value.</summary>
+    Values,
+
+    /// <summary>The field, then its value.</summary>
+    Both,
+
+    /// <summary>An array of both.</summary>
+    Pairs,
+}

@@ -1,0 +1,111 @@
+using static Gache.Commands.KeyAccess;
+
+namespace Gache.Commands.Types.Hashes;
+
+/// <summary>Commands on hashes.</summary>
+internal static class HashCommands
+{
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<CommandRow> All =>
+    [
+        Row("HSET", "key field value…", -4, "sets fields and returns how many are new", ReadWrite, Set),
+        Row("HMSET", "key field value…", -4, "sets fields", ReadWrite, Set),
+        Row("HSETNX", "key field value", 4, "sets a field if it does not exist", ReadWrite, Set) with { HasCondition = static _ => true },
+        Row("HDEL", "key field…", -3, "removes fields", ReadWrite, Remove),
+        Row("HGET", "key field", 3, "returns the value of a field", Read, Get),
+        Row("HMGET", "key field…", -3, "returns the values of fields", Read, GetSeveral),
+        Row("HGETALL", "key", 2, "returns all fields with their values", Read, GetAll(HashParts.Both)),
+        Row("HEXISTS", "key field", 3, "returns 1 if there is such a field", Read, Exists),
+        Row("HLEN", "key", 2, "counts the fields", Read, Count),
+        Row("HKEYS", "key", 2, "returns all fields", Read, GetAll(HashParts.Fields)),
+        Row("HVALS", "key", 2, "returns all values", Read, GetAll(HashParts.Values)),
+        Row("HSTRLEN", "key field", 3, "returns the length of a field's value", Read, Length),
+        Row("HINCRBY", "key field number", 4, "adds to the integer in a field", ReadWrite, HashCounters.Add),
+        Row("HINCRBYFLOAT", "key field number", 4, "adds to a field's number, which may have a fraction", ReadWrite, HashCounters.AddFloat),
+        Row("HRANDFIELD", "key [count [WITHVALUES]]", -2, "returns random fields; a negative count allows repeats", Read, GetRandom),
+        Row("HSCAN", ItemScan.Syntax, -3, "returns fields with their values, page by page", Read, Scan),
+    ];
+
+    private static CommandRow Row(string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run) =>
+        new(name, CommandGroup.Hashes, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run };
+
+    private static void Set(CommandContext context, in RespArgs args)
+    {
+        if (args.Count % 2 != 0)
+        {
+            context.Reply.Error(CommandErrors.WrongCount(args.Text(0)));
+            return;
+        }
+
+        if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
+        int added = 0;
+        bool isKept = args.Is(0, "HSETNX"u8) && hash.TryGet(args.Span(2), out _);
+        if (!isKept && !hash.TrySet(args, out added)) return;
+        if (args.Is(0, "HMSET"u8)) context.Reply.Ok();
+        else context.Reply.Number(added);
+    }
+
+    private static void Remove(CommandContext context, in RespArgs args)
+    {
+        if (Hash.TryOpen(context, args[1], out Hash hash)) context.Reply.Number(hash.Remove(args));
+    }
+
+    private static void Get(CommandContext context, in RespArgs args)
+    {
+        if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
+        if (hash.TryGet(args.Span(2), out ReadOnlySpan<byte> value)) context.Reply.Bulk(value);
+        else context.Reply.Null();
+    }
+
+    private static void GetSeveral(CommandContext context, in RespArgs args)
+    {
+        if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
+        context.Reply.Array(args.Count - 2);
+        hash.ReplyValues(args);
+    }
+
+    private static CommandFunction GetAll(HashParts parts) => (context, in args) =>
+    {
+        if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
+        if (parts == HashParts.Both) context.Reply.Map((int)hash.Count);
+        else context.Reply.Array((int)hash.Count);
+        hash.ReplyAll(parts);
+    };
+
+    private static void Exists(CommandContext context, in RespArgs args)
+    {
+        if (Hash.TryOpen(context, args[1], out Hash hash)) context.Reply.Number(hash.TryGet(args.Span(2), out _) ? 1 : 0);
+    }
+
+    private static void Count(CommandContext context, in RespArgs args)
+    {
+        if (Hash.TryOpen(context, args[1], out Hash hash)) context.Reply.Number(hash.Count);
+    }
+
+    private static void Length(CommandContext context, in RespArgs args)
+    {
+        if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
+        context.Reply.Number(hash.TryGet(args.Span(2), out ReadOnlySpan<byte> value) ? value.Length : 0);
+    }
+
+    private static void GetRandom(CommandContext context, in RespArgs args)
+    {
+        long count = 1;
+        if (args.Count > 2 && !RandomRanks.TryReadCount(context, args, "WITHVALUES"u8, out count)) return;
+        if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
+        long[] ranks = RandomRanks.Choose(context, hash.Count, count);
+        HashParts parts = args.Count < 4 ? HashParts.Fields : context.Reply.IsVersion3 ? HashParts.Pairs : HashParts.Both;
+        if (args.Count > 2) context.Reply.Array(parts == HashParts.Both ? 2 * ranks.Length : ranks.Length);
+        else if (ranks.Length == 0) context.Reply.Null();
+        hash.Reply(ranks, parts);
+    }
+
+    private static void Scan(CommandContext context, in RespArgs args)
+    {
+        if (ItemScan.Begin(context, args) is not { } scan || !Hash.TryOpen(context, args[1], out Hash hash)) return;
+        if (!scan.TryReadOptions(keyExists: hash.Count > 0)) return;
+        long[] ranks = [.. hash.Page(scan)];
+        context.Reply.Array(2 * ranks.Length);
+        hash.Reply(ranks, HashParts.Both);
+    }
+}

@@ -1,0 +1,49 @@
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Items;
+
+namespace Gache.Commands.Types.Hashes;
+
+/// <summary>Turns a packed hash into items. A hash never goes back.</summary>
+internal static class HashConversion
+{
+    /// <summary>The bytes of an item beside its field and its value: the checksum and the number.</summary>
+    private const int ItemBytes = ItemName.ScatterBytes + sizeof(ulong);
+
+    /// <summary>The further bytes of a long field: its SHA-256, and the length of its rest.</summary>
+    private const int LongFieldBytes = 32 + sizeof(int);
+
+    /// <summary>Returns true if a change converts a packed hash.</summary>
+    /// <remarks>A small hash never becomes a large packed one. A large one stays packed if converting it would be refused.</remarks>
+    public static bool IsDue(CommandContext context, PackedValue before, PackedValue after) =>
+        !IsSmall(context, after) && (IsSmall(context, before) || context.Stored.CanConvert(after.Count / 2, BytesAsItems(after)));
+
+    /// <summary>Stores a hash as items, with the key's expiry. Its bytes must not be in the store.</summary>
+    public static void Convert(CommandContext context, ReadOnlyMemory<byte> key, PackedValue hash)
+    {
+        if (context.Keys.Create(key, ValueKind.Hash, Expiry.Keep) is not { } items) return;
+        int[] positions = PackedHash.PositionsOf(hash);
+        HashItems.SetNextNumber(items, (ulong)positions.Length);
+
+        // It goes backwards, so that the first of two equal fields stays.
+        for (int i = positions.Length - 1; i >= 0 && !context.Keys.IsRefused; i--)
+        {
+            hash.Position = positions[i];
+            HashItems.Put(items, (ulong)i, hash.Next(), hash.Next());
+        }
+    }
+
+    private static bool IsSmall(CommandContext context, PackedValue hash) => context.IsSmall(hash.Count / 2, hash.Items.Length);
+
+    private static long BytesAsItems(PackedValue hash)
+    {
+        long bytes = 0;
+        while (!hash.IsAtEnd)
+        {
+            int field = hash.Next().Length;
+            bytes += ItemBytes + field + (field < ItemName.MaxBytes ? 0 : LongFieldBytes) + hash.Next().Length;
+        }
+
+        return bytes;
+    }
+}

@@ -1,0 +1,84 @@
+using System.Buffers.Binary;
+using Gache.Primitives;
+using Gache.Store.Items;
+
+namespace Gache.Commands.Types.Hashes;
+
+/// <summary>The large form of a hash: one <see cref="HashItem"/> for each field.</summary>
+/// <remarks>The head's state is the number that the next new field gets (8 bytes, little-endian).</remarks>
+internal static class HashItems
+{
+    /// <summary>The work of sorting one field. It also bounds the memory of the sort.</summary>
+    private const int WorkOfSorting = 1_024;
+
+    private const int KeptBytes = 16 * 1024;
+
+    /// <summary>Holds the value of one item. <see cref="CommandContext.BeginValue"/> is in use during a conversion.</summary>
+    [ThreadStatic]
+    private static ByteWriter? draft;
+
+    /// <summary>Reads an item as a field.</summary>
+    public static HashItem Read(Item item) => new(item.Key, item.Value);
+
+    /// <summary>Finds the value of a field.</summary>
+    public static bool TryGet(Collection hash, scoped ReadOnlySpan<byte> field, out ReadOnlySpan<byte> value)
+    {
+        Span<byte> key = KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]);
+        bool exists = hash.TryGet(key, out ReadOnlySpan<byte> stored);
+        value = exists ? stored[^new HashItem(key, stored).Value.Length..] : default;
+        return exists;
+    }
+
+    /// <summary>Sets a field. Returns true if it is new; if not, it keeps its place in the order.</summary>
+    public static bool Set(Collection hash, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)
+    {
+        Span<byte> key = KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]);
+        bool exists = hash.TryGet(key, out ReadOnlySpan<byte> old);
+        ulong number = exists ? new HashItem(key, old).Number : BinaryPrimitives.ReadUInt64LittleEndian(hash.State);
+        if (!exists) SetNextNumber(hash, number + 1);
+        Put(hash, key, number, field, value);
+        return !exists;
+    }
+
+    /// <summary>Sets a field, and gives it a place in the order.</summary>
+    public static void Put(Collection hash, ulong number, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value) =>
+        Put(hash, KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]), number, field, value);
+
+    /// <summary>Sets the number that the next new field gets.</summary>
+    public static void SetNextNumber(Collection hash, ulong number)
+    {
+        Span<byte> state = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(state, number);
+        hash.State = state;
+    }
+
+    /// <summary>Removes a field. Returns true if the hash had it.</summary>
+    public static bool Remove(Collection hash, ReadOnlySpan<byte> field)
+    {
+        if (!hash.Remove(KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]))) return false;
+        hash.Count--;
+        return true;
+    }
+
+    /// <summary>Returns the ranks of all fields, the oldest first. There are none if the command is refused.</summary>
+    public static long[] RanksByAge(CommandContext context, Collection hash)
+    {
+        context.Keys.Spend(hash.Items * WorkOfSorting);
+        if (context.Keys.IsRefused) return [];
+        (ulong[] numbers, long[] ranks) = (new ulong[hash.Items], new long[hash.Items]);
+        foreach (Item item in hash.Read()) (numbers[item.Rank], ranks[item.Rank]) = (Read(item).Number, item.Rank);
+        Array.Sort(numbers, ranks);
+        return ranks;
+    }
+
+    private static void Put(Collection hash, ReadOnlySpan<byte> key, ulong number, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)
+    {
+        ByteWriter item = draft ??= new ByteWriter();
+        item.Clear();
+        HashItem.Write(item, number, field, value);
+        if (hash.Put(key, item.Written)) hash.Count++;
+        item.ClearAndTrim(KeptBytes);
+    }
+
+    private static Span<byte> KeyOf(ReadOnlySpan<byte> field, Span<byte> buffer) => buffer[..ItemName.WriteScattered(field, buffer)];
+}

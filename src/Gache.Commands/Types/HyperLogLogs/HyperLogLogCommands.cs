@@ -1,0 +1,122 @@
+using Gache.Primitives;
+using Gache.Store.Effects;
+using static Gache.Commands.KeyAccess;
+
+namespace Gache.Commands.Types.HyperLogLogs;
+
+/// <summary>Commands that estimate how many different elements there are. The key holds a <see cref="HyperLogLogValue"/>.</summary>
+internal static class HyperLogLogCommands
+{
+    /// <summary>The work of one pass over all registers.</summary>
+    private const int WorkOfPass = 4 * HyperLogLog.Registers;
+
+    private const int WorkOfElement = 64;
+
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<CommandRow> All =>
+    [
+        Row("PFADD", "key [element…]", "adds elements to a HyperLogLog; returns 1 if it has changed", ReadWrite, Add) with
+        {
+            Keys = KeyPositions.One,
+        },
+        Row("PFCOUNT", "key…", "estimates the number of different elements in all keys", Read, Count),
+        Row("PFMERGE", "target [source…]", "adds the elements of other keys", ReadWrite, Merge) with { AccessByPlace = (ReadWrite, Read) },
+    ];
+
+    private static CommandRow Row(string name, string syntax, string summary, KeyAccess access, CommandFunction run) =>
+        new(name, CommandGroup.Strings, syntax, -2, summary) { Keys = KeyPositions.All, Access = access, Run = run };
+
+    private static void Add(CommandContext context, in RespArgs args)
+    {
+        if (!TryFind(context, args[1], out HyperLogLogValue value, out bool exists)) return;
+        context.Keys.Spend((2L * args.Length) + ((long)args.Count * WorkOfElement));
+        int next = 2;
+
+        // Most elements change nothing in a dense value, so it is unpacked only for one that does.
+        while (value.IsDense && next < args.Count && HyperLogLog.PlaceOf(args.Span(next)) is var (at, least) && value.DenseAt(at) >= least)
+            next++;
+
+        if (exists && next == args.Count)
+        {
+            context.Reply.Number(0);
+            return;
+        }
+
+        Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
+        registers.Clear();
+        if (!TryMerge(context, value, registers)) return;
+        bool hasChanged = !exists;
+        for (; next < args.Count; next++)
+        {
+            (int index, byte raised) = HyperLogLog.PlaceOf(args.Span(next));
+            if (raised > registers[index]) (registers[index], hasChanged) = (raised, true);
+        }
+
+        if (!hasChanged || TryStore(context, args[1], value, registers, mayBeSparse: true)) context.Reply.Number(hasChanged ? 1 : 0);
+    }
+
+    /// <summary>Unlike Redis, it does not store the count in the value. So it is a read, which needs no entry in the log.</summary>
+    private static void Count(CommandContext context, in RespArgs args)
+    {
+        if (!TryFind(context, args[1], out HyperLogLogValue value, out _)) return;
+        if (args.Count == 2 && value.CachedCount is { } count)
+        {
+            context.Reply.Number(count);
+            return;
+        }
+
+        Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
+        context.Keys.Spend(WorkOfPass);
+        if (TryUnite(context, args, registers, out _)) context.Reply.Number(HyperLogLog.Estimate(registers));
+    }
+
+    private static void Merge(CommandContext context, in RespArgs args)
+    {
+        Span<byte> registers = stackalloc byte[HyperLogLog.Registers];
+        if (!TryUnite(context, args, registers, out bool areSparse)) return;
+        if (!TryFind(context, args[1], out HyperLogLogValue value, out _)) return;
+        if (TryStore(context, args[1], value, registers, areSparse)) context.Reply.Ok();
+    }
+
+    /// <summary>Finds the value of a key; a missing key has an empty one. For another value, writes the error and returns false.</summary>
+    private static bool TryFind(CommandContext context, ReadOnlyMemory<byte> key, out HyperLogLogValue value, out bool exists)
+    {
+        bool isString = context.TryFindString(key, out StoredKey found);
+        exists = found.Exists;
+        value = exists ? new HyperLogLogValue(found.Value) : HyperLogLogValue.Empty;
+        return isString && (value.IsValid || context.Fail("WRONGTYPE Key is not a valid HyperLogLog string value."));
+    }
+
+    /// <summary>Fills the registers from all keys of a command. Returns false after it has written an error.</summary>
+    private static bool TryUnite(CommandContext context, in RespArgs args, scoped Span<byte> registers, out bool areSparse)
+    {
+        registers.Clear();
+        areSparse = true;
+        for (int i = 1; i < args.Count && !context.Keys.IsRefused; i++)
+        {
+            if (!TryFind(context, args[i], out HyperLogLogValue value, out bool exists)) return false;
+            if (exists && !TryMerge(context, value, registers)) return false;
+            areSparse &= !value.IsDense;
+        }
+
+        return true;
+    }
+
+    private static bool TryMerge(CommandContext context, HyperLogLogValue value, scoped Span<byte> registers)
+    {
+        context.Keys.Spend(WorkOfPass);
+        return value.TryMergeInto(registers) || context.Fail("INVALIDOBJ Corrupted HLL object detected");
+    }
+
+    private static bool TryStore(
+        CommandContext context, ReadOnlyMemory<byte> key, HyperLogLogValue old, scoped ReadOnlySpan<byte> registers, bool mayBeSparse)
+    {
+        context.Keys.Spend(WorkOfPass);
+        ByteWriter value = CommandContext.BeginValue();
+        old.WriteNext(registers, mayBeSparse, value);
+        bool fits = context.Fits(value.Length);
+        if (fits) context.Keys.Put(key, value.Written, Expiry.Keep);
+        CommandContext.EndValue();
+        return fits;
+    }
+}

@@ -1,0 +1,236 @@
+using Gache.Primitives;
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Items;
+
+namespace Gache.Commands.Types.Lists;
+
+/// <summary>A list in either form: a <see cref="PackedValue"/>, or <see cref="ListItems"/>. A missing key has an empty one.</summary>
+/// <remarks>It is valid until any key changes, so it takes one change. A change that returns false has written its error.</remarks>
+internal readonly ref struct StoredList
+{
+    /// <summary>The work of noting a match (see <see cref="Keyspace.Spend"/>). It also bounds the memory of these notes.</summary>
+    private const int WorkOfMatch = 256;
+
+    /// <summary>The work of passing a packed element in a change.</summary>
+    private const int WorkOfPassing = 24;
+
+    /// <summary>The work of writing an element to the reply, beside its bytes.</summary>
+    private const int WorkOfReplying = 256;
+
+    private readonly CommandContext context;
+    private readonly ReadOnlyMemory<byte> key;
+    private readonly Collection? items;
+    private readonly PackedValue packed;
+
+    private StoredList(CommandContext context, ReadOnlyMemory<byte> key, Collection? items, PackedValue packed)
+    {
+        (this.context, this.key, this.items) = (context, key, items);
+        this.packed = packed;
+    }
+
+    /// <summary>The number of elements.</summary>
+    public long Count => items?.Items ?? packed.Count;
+
+    /// <summary>Opens a list. Returns false if the command is refused, or after the error for another type.</summary>
+    public static bool TryOpen(CommandContext context, ReadOnlyMemory<byte> key, out StoredList list)
+    {
+        bool isList = context.TryFind(key, ValueKind.List, out PackedValue packed, out Collection? items);
+        list = new StoredList(context, key, items, packed);
+        return (isList || context.Fail(CommandErrors.WrongType)) && !context.Keys.IsRefused;
+    }
+
+    /// <summary>Replaces a key of any type and its expiry by a list, or removes it if there is no element.</summary>
+    public static bool TryReplace(CommandContext context, ReadOnlyMemory<byte> key, List<byte[]> elements)
+    {
+        long bytes = elements.Sum(static element => (long)element.Length);
+        context.Keys.Spend(2 * bytes);
+        if (bytes > StoreLimits.MaxValueBytes) context.Stored.Refuse(CommandEnd.TooLarge);
+        if (context.Keys.IsRefused) return false;
+        ByteWriter draft = BeginPacked();
+        foreach (byte[] element in elements) draft.WriteBlob(element);
+        return new StoredList(context, key, null, default).TryStore(draft, elements.Count, Expiry.Never);
+    }
+
+    /// <summary>Returns the element with an index that exists. It is empty if the command is refused.</summary>
+    public ReadOnlySpan<byte> At(long index)
+    {
+        ElementReader reader = Read(ListEnd.Left, index, 1);
+        return reader.MoveNext() ? reader.Current : default;
+    }
+
+    /// <summary>Lists elements that exist, from one end towards the other.</summary>
+    public ElementReader Read(ListEnd from, long skipped, long count) =>
+        items is not null ? new(from == ListEnd.Left ? items.Read(skipped, count) : items.ReadBackwards(Count - 1 - skipped, count))
+        : new(context.Keys, packed, (int)(from == ListEnd.Left ? skipped : Count - skipped - count), (int)count, from == ListEnd.Right);
+
+    /// <summary>Writes the elements that <see cref="Read"/> lists as the reply.</summary>
+    public void Reply(ListEnd from, long skipped, long count)
+    {
+        context.Keys.Spend(count * WorkOfReplying); // first, so that millions are refused at once
+        context.Reply.Array((int)count);
+        foreach (ReadOnlySpan<byte> element in Read(from, skipped, count)) context.Reply.Bulk(element);
+    }
+
+    /// <summary>Returns the indexes of equal elements, in the order in which they are met.</summary>
+    /// <param name="element">The element.</param>
+    /// <param name="from">The end at which the search begins.</param>
+    /// <param name="most">The search ends with this many indexes, at least 1.</param>
+    /// <param name="skipped">The number of matches to leave out first.</param>
+    /// <param name="maxCompared">The search ends after this many elements.</param>
+    public List<long> IndexesOf(ReadOnlySpan<byte> element, ListEnd from, long most, long skipped = 0, long maxCompared = long.MaxValue)
+    {
+        List<long> indexes = [];
+        long passed = 0;
+        foreach (ReadOnlySpan<byte> one in Read(from, 0, Math.Min(Count, maxCompared)))
+        {
+            passed++;
+            if (!one.SequenceEqual(element) || skipped-- > 0) continue;
+            context.Keys.Spend(WorkOfMatch);
+            indexes.Add(from == ListEnd.Left ? passed - 1 : Count - passed);
+            if (indexes.Count == most) break;
+        }
+
+        return indexes;
+    }
+
+    /// <summary>Adds elements at one end, one after the other.</summary>
+    public bool TryPush(ListEnd end, Elements elements)
+    {
+        if (items is null) return TrySplice(end == ListEnd.Left ? 0 : Count, 0, elements, isReversed: end == ListEnd.Left);
+        ListItems.Push(items, end, elements);
+        return Recount(items);
+    }
+
+    /// <summary>Adds an element, so that it gets this index.</summary>
+    public bool TryInsert(long index, ReadOnlySpan<byte> element)
+    {
+        if (index == 0 || index == Count) return TryPush(index == 0 ? ListEnd.Left : ListEnd.Right, new Elements(element));
+        if (items is null) return TrySplice(index, 0, new Elements(element));
+        ListItems.Insert(context.Keys, items, index, element);
+        return Recount(items);
+    }
+
+    /// <summary>Replaces the element with an index that exists.</summary>
+    public bool TrySet(long index, ReadOnlySpan<byte> element)
+    {
+        if (items is null) return TrySplice(index, 1, new Elements(element));
+        items.Put(items.At(index).Key, element);
+        return true;
+    }
+
+    /// <summary>Moves the element at one end to the other.</summary>
+    /// <param name="to">The end that gets it.</param>
+    /// <param name="element">A copy of it.</param>
+    public void Rotate(ListEnd to, ReadOnlySpan<byte> element)
+    {
+        if (items is not null)
+        {
+            ListItems.Push(items, to, new Elements(element));
+            Remove(to == ListEnd.Left ? ListEnd.Right : ListEnd.Left, 1);
+            return;
+        }
+
+        int movedBytes = PackedValue.ItemHeadBytes + element.Length;
+        int cut = to == ListEnd.Left ? packed.Items.Length - movedBytes : movedBytes;
+        if (context.Keys.IsRefused) return;
+        ByteWriter draft = BeginPacked();
+        draft.WriteBytes(packed.Items[cut..]);
+        draft.WriteBytes(packed.Items[..cut]);
+        TryStore(draft, Count, Expiry.Keep);
+    }
+
+    /// <summary>Removes elements at one end. They must exist.</summary>
+    public void Remove(ListEnd end, long count) => Remove([(end == ListEnd.Left ? 0 : Count - count, count)]);
+
+    /// <summary>Removes ranges of elements. They must exist, in ascending order, and must not overlap.</summary>
+    public void Remove(scoped ReadOnlySpan<(long First, long Count)> ranges)
+    {
+        if (items is not null)
+        {
+            for (int i = ranges.Length - 1; i >= 0 && !context.Keys.IsRefused; i--) items.RemoveRange(ranges[i].First, ranges[i].Count);
+            Recount(items);
+            return;
+        }
+
+        ByteWriter draft = BeginPacked();
+        PackedValue rest = packed;
+        (long passed, long count) = (0, Count);
+        foreach ((long first, long removed) in ranges)
+        {
+            draft.WriteBytes(Take(ref rest, first - passed));
+            Take(ref rest, removed);
+            (passed, count) = (first + removed, count - removed);
+        }
+
+        draft.WriteBytes(rest.Items[rest.Position..]);
+        if (count < Count) TryStore(draft, count, Expiry.Keep);
+        else CommandContext.EndValue();
+    }
+
+    private static bool Recount(Collection items)
+    {
+        items.Count = items.Items;
+        return true;
+    }
+
+    private static ByteWriter BeginPacked()
+    {
+        ByteWriter draft = CommandContext.BeginValue();
+        PackedValue.WriteHead(draft, ValueKind.List);
+        return draft;
+    }
+
+    /// <summary>Passes packed elements, and returns them as they are encoded.</summary>
+    private ReadOnlySpan<byte> Take(scoped ref PackedValue rest, long count)
+    {
+        int from = rest.Position;
+        context.Keys.Spend(count * WorkOfPassing);
+        if (count == rest.Count) rest.Position = rest.Items.Length;
+        else
+            for (; count > 0; count--) rest.Next();
+
+        return rest.Items[from..rest.Position];
+    }
+
+    /// <summary>Puts elements in the place of some packed ones.</summary>
+    private bool TrySplice(long index, int removed, Elements elements, bool isReversed = false)
+    {
+        ByteWriter draft = BeginPacked();
+        PackedValue rest = packed;
+        draft.WriteBytes(Take(ref rest, index));
+        Take(ref rest, removed);
+        for (int i = 0; i < elements.Count; i++) draft.WriteBlob(elements[isReversed ? elements.Count - 1 - i : i]);
+        draft.WriteBytes(rest.Items[rest.Position..]);
+        return TryStore(draft, Count - removed + elements.Count, Expiry.Keep);
+    }
+
+    /// <summary>Stores a packed draft in the form that suits its size.</summary>
+    private bool TryStore(ByteWriter draft, long count, Expiry expiry)
+    {
+        int bytes = draft.Length - PackedValue.HeadBytes;
+        int maxBytes = context.Stored.HoldsItems ? StoreLimits.MaxValueBytes : context.MaxValueBytes;
+        bool fits = true;
+        if (count == 0) context.Keys.Remove(key);
+        else if (ShouldConvert(count, bytes)) Convert(new PackedValue(draft.Written), expiry);
+        else if (fits = draft.Length <= maxBytes || bytes <= packed.Items.Length) context.Keys.Put(key, draft.Written, expiry);
+        else context.Keys.Spend(2L * bytes); // the value was copied all the same
+        CommandContext.EndValue();
+        return fits || context.Fail(context.Stored.HoldsItems
+            ? $"ERR this list is one value of at most {maxBytes} bytes, because it is too long to be converted: remove elements first"
+            : $"{CommandErrors.ValueTooLarge(maxBytes)}; a hash or a list is one value");
+    }
+
+    /// <summary>A small list never becomes a large packed one. A large one stays packed if converting it would be refused.</summary>
+    /// <remarks>The packed bytes hold a length for each element, and no place of a converted list is longer than that.</remarks>
+    private bool ShouldConvert(long count, int bytes) => !context.IsSmall(count, bytes) && context.Stored.HoldsItems
+        && (context.IsSmall(packed.Count, packed.Items.Length) || context.Stored.CanConvert(count, bytes));
+
+    private void Convert(PackedValue elements, Expiry expiry)
+    {
+        if (context.Keys.Create(key, ValueKind.List, expiry) is not { } created) return;
+        Span<byte> place = stackalloc byte[ListPlaces.MaxWholeBytes];
+        for (long i = 0; !elements.IsAtEnd && !context.Keys.IsRefused; i++) created.Put(ListPlaces.Write(i, place), elements.Next());
+        Recount(created);
+    }
+}

@@ -1,0 +1,68 @@
+using Gache.Store;
+using Gache.Store.Effects;
+using static Gache.Commands.KeyAccess;
+using static Gache.Commands.Types.KeyCommands;
+
+namespace Gache.Commands.Types;
+
+/// <summary>Commands that tell how a key is stored. Their arity refuses the forms of Redis that name no key.</summary>
+internal static class ObjectCommands
+{
+    private const string ObjectSyntax = "ENCODING \\| REFCOUNT key";
+    private const string MemorySyntax = "USAGE key [SAMPLES count]";
+
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<CommandRow> All =>
+    [
+        Row("OBJECT", ObjectSyntax, 3, "returns Redis's name for the value's form; the count is 1", Read, Describe) with
+        {
+            Keys = AfterSubcommand,
+        },
+        Row("MEMORY", MemorySyntax, -3, "returns the bytes of a key and its items", Read, Measure) with { Keys = AfterSubcommand },
+    ];
+
+    private static KeyPositions AfterSubcommand => new(2, 2, 1);
+
+    private static string Unknown(in RespArgs args, string name, string syntax) =>
+        $"ERR unknown subcommand '{args.Text(1)}': {name} has {syntax.Replace("\\|", "|", StringComparison.Ordinal)}";
+
+    private static void Describe(CommandContext context, in RespArgs args)
+    {
+        bool isOfAccess = args.Is(1, "IDLETIME"u8) || args.Is(1, "FREQ"u8);
+        bool isKnown = isOfAccess || args.Is(1, "ENCODING"u8) || args.Is(1, "REFCOUNT"u8);
+        StoredKey key = context.Keys.Find(args[2]);
+        if (!isKnown) context.Reply.Error(Unknown(args, "OBJECT", ObjectSyntax));
+        else if (!key.Exists) context.Reply.Null();
+        else if (isOfAccess) context.Reply.Error("ERR access time and frequency are not tracked, because gache evicts no keys");
+        else if (args.Is(1, "REFCOUNT"u8)) context.Reply.Number(1);
+        else context.Reply.Bulk(EncodingOf(context.KindOf(key), isPacked: key.Head is null));
+    }
+
+    /// <summary>Returns the name of the form that Redis has for such a value.</summary>
+    private static ReadOnlySpan<byte> EncodingOf(ValueKind kind, bool isPacked) => kind switch
+    {
+        ValueKind.String => "raw"u8,
+        _ when isPacked => "listpack"u8,
+        ValueKind.List => "quicklist"u8,
+        ValueKind.SortedSet => "skiplist"u8,
+        ValueKind.Stream => "stream"u8,
+        _ => "hashtable"u8,
+    };
+
+    private static void Measure(CommandContext context, in RespArgs args)
+    {
+        string? error = args.Is(1, "USAGE"u8) ? null : Unknown(args, "MEMORY", MemorySyntax);
+        for (int i = 3; i < args.Count && error is null; i += 2) // the size is known, so no samples are taken
+        {
+            error = !args.Is(i, "SAMPLES"u8) || i + 1 == args.Count ? CommandErrors.Syntax
+                : !Numbers.TryParse(args.Span(i + 1), out long samples) ? CommandErrors.NotANumber
+                : samples < 0 ? CommandErrors.Syntax
+                : null;
+        }
+
+        StoredKey key = context.Keys.Find(args[2]);
+        if (error is not null) context.Reply.Error(error);
+        else if (key.Exists) context.Reply.Number(key.RecordBytes(args.Span(2).Length));
+        else context.Reply.Null();
+    }
+}

@@ -1,0 +1,83 @@
+using Gache.Primitives;
+using Gache.Store.Effects;
+using static Gache.Commands.KeyAccess;
+using static Gache.Commands.Types.StringCommands;
+
+namespace Gache.Commands.Types;
+
+/// <summary>Commands on parts of strings. Each change writes the whole value again.</summary>
+internal static class RangeCommands
+{
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<CommandRow> All =>
+    [
+        Row("APPEND", "key value", 3, "appends to the value and returns its length", ReadWrite, Append),
+        Row("STRLEN", "key", 2, "returns the length of the value", Read, Length),
+        Row("GETRANGE", "key first last", 4, "returns a part of the value", Read, GetRange),
+        Row("SUBSTR", "key first last", 4, "the same as GETRANGE", Read, GetRange),
+        Row("SETRANGE", "key offset value", 4, "overwrites a part of the value and returns the whole length", ReadWrite, SetRange),
+    ];
+
+    /// <summary>Turns places that may count from the end into the places from <c>Start</c> up to, but without, <c>End</c>.</summary>
+    public static (int Start, int End) RangeOf(long first, long last, int length)
+    {
+        if (first < 0) first = Math.Max(0, length + first);
+        if (last < 0) last = Math.Max(0, length + last);
+        last = Math.Min(last, length - 1);
+        return first > last ? default : ((int)first, (int)last + 1);
+    }
+
+    /// <summary>Returns true if both places count from the end, and the first is behind the last.</summary>
+    public static bool IsBackwards(long first, long last) => first < 0 && first > last;
+
+    private static void Append(CommandContext context, in RespArgs args)
+    {
+        if (!context.TryFindString(args[1], out StoredKey key)) return;
+        int length = key.Value.Length + args.Span(2).Length;
+        if (!context.Fits(length)) return;
+        ByteWriter value = CommandContext.BeginValue();
+        value.WriteBytes(key.Value);
+        value.WriteBytes(args.Span(2));
+        if (context.TryStore(args[1], value)) context.Reply.Number(length);
+    }
+
+    private static void Length(CommandContext context, in RespArgs args)
+    {
+        if (context.TryFindString(args[1], out StoredKey key)) context.Reply.Number(key.Value.Length);
+    }
+
+    private static void GetRange(CommandContext context, in RespArgs args)
+    {
+        if (!Numbers.TryParse(args.Span(2), out long first) || !Numbers.TryParse(args.Span(3), out long last))
+        {
+            context.Reply.Error(CommandErrors.NotANumber);
+            return;
+        }
+
+        if (!context.TryFindString(args[1], out StoredKey key)) return;
+        (int start, int end) = IsBackwards(first, last) ? default : RangeOf(first, last, key.Value.Length);
+        context.Reply.Bulk(key.Value[start..end]);
+    }
+
+    private static void SetRange(CommandContext context, in RespArgs args)
+    {
+        bool isNumber = Numbers.TryParse(args.Span(2), out long offset);
+        if (!isNumber || offset < 0)
+        {
+            context.Reply.Error(isNumber ? "ERR offset is out of range" : CommandErrors.NotANumber);
+            return;
+        }
+
+        if (!context.TryFindString(args[1], out StoredKey key)) return;
+        ReadOnlySpan<byte> part = args.Span(3);
+        if (part.IsEmpty)
+        {
+            context.Reply.Number(key.Value.Length);
+            return;
+        }
+
+        if (!StringDraft.TryBegin(context, key.Value, Math.Min(offset, int.MaxValue) + part.Length, out StringDraft draft)) return;
+        part.CopyTo(draft.Bytes[(int)offset..]);
+        if (draft.TryStore(args[1], Expiry.Keep)) context.Reply.Number(draft.Bytes.Length);
+    }
+}

@@ -1,0 +1,139 @@
+using Gache.Store;
+using Gache.Store.Items;
+using static Gache.Commands.KeyAccess;
+
+namespace Gache.Commands.Types.Sets;
+
+/// <summary>Commands on sets. <see cref="SetItems"/> has their format.</summary>
+internal static class SetCommands
+{
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<CommandRow> All =>
+    [
+        Row("SADD", "key member…", -3, "adds members and returns how many are new", ReadWrite, Add),
+        Row("SREM", "key member…", -3, "removes members", ReadWrite, Remove),
+        Row("SISMEMBER", "key member", 3, "returns 1 if there is such a member", Read, Test),
+        Row("SMISMEMBER", "key member…", -3, "returns 1 or 0 for each member", Read, Test),
+        Row("SCARD", "key", 2, "counts the members", Read, Count),
+        Row("SMEMBERS", "key", 2, "returns all members", Read, GetAll),
+        Row("SSCAN", ItemScan.Syntax, -3, "returns members, page by page", Read, Scan),
+        Row("SRANDMEMBER", "key [count]", -2, "returns random members; a negative count allows repeats", Read, GetRandom),
+        Row("SPOP", "key [count]", -2, "removes and returns random members", ReadWrite, Pop),
+        Row("SMOVE", "source target member", 4, "moves a member to another set", ReadWrite, Move) with
+        {
+            Keys = KeyPositions.Two, AccessByPlace = (ReadWrite, Write),
+        },
+        .. SetAlgebra.All,
+    ];
+
+    /// <summary>Returns the row of a command on one set.</summary>
+    public static CommandRow Row(string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run) =>
+        new(name, CommandGroup.Sets, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run };
+
+    private static void Add(CommandContext context, in RespArgs args)
+    {
+        if (!context.TryOpen(args[1], ValueKind.Set, out Collection? set)) return;
+        for (int i = 2; i < args.Count; i++)
+            if (!context.Fits(args.Span(i).Length)) return;
+
+        long before = set.Count;
+        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++) SetItems.Add(set, args.Span(i));
+        context.Reply.Number(set.Count - before);
+    }
+
+    private static void Remove(CommandContext context, in RespArgs args)
+    {
+        if (!context.TryOpen(args[1], ValueKind.Set, out Collection? set)) return;
+        long before = set.Count;
+        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++) SetItems.Remove(set, args.Span(i));
+        context.Reply.Number(before - set.Count);
+    }
+
+    private static void Test(CommandContext context, in RespArgs args)
+    {
+        if (!context.TryOpen(args[1], ValueKind.Set, out Collection? set)) return;
+        if (args.Is(0, "SMISMEMBER"u8)) context.Reply.Array(args.Count - 2);
+        for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++) context.Reply.Number(SetItems.Contains(set, args.Span(i)) ? 1 : 0);
+    }
+
+    private static void Count(CommandContext context, in RespArgs args)
+    {
+        if (context.TryOpen(args[1], ValueKind.Set, out Collection? set)) context.Reply.Number(set.Count);
+    }
+
+    private static void GetAll(CommandContext context, in RespArgs args)
+    {
+        if (!context.TryOpen(args[1], ValueKind.Set, out Collection? set)) return;
+        context.Reply.Set((int)set.Count);
+        SetReplies.WriteAll(context, set);
+    }
+
+    private static void Scan(CommandContext context, in RespArgs args)
+    {
+        if (ItemScan.Begin(context, args) is not { } scan || !context.TryOpen(args[1], ValueKind.Set, out Collection? set)) return;
+        if (!scan.TryReadOptions(set.Exists)) return;
+        List<long> ranks = scan.Page(set, prefix: default, SetItems.MemberOf);
+        context.Reply.Array(ranks.Count);
+        SetReplies.Write(context, ranks.ConvertAll(rank => new SetMember(set, rank)));
+    }
+
+    private static void GetRandom(CommandContext context, in RespArgs args)
+    {
+        long count = 1;
+        if (args.Count > 3) context.Fail(CommandErrors.Syntax);
+        if (args.Count > 3 || (args.Count == 3 && !RandomRanks.TryReadCount(context, args, option: default, out count))) return;
+        if (!context.TryOpen(args[1], ValueKind.Set, out Collection? set)) return;
+        bool isAll = count >= set.Count;
+        long[] ranks = isAll ? [] : RandomRanks.Choose(context, set.Count, count);
+        if (args.Count == 3) context.Reply.Array(isAll ? (int)set.Count : ranks.Length);
+        else if (!set.Exists) context.Reply.Null();
+        if (isAll) SetReplies.WriteAll(context, set);
+        else WriteInTurn(context, set, ranks);
+    }
+
+    private static void Pop(CommandContext context, in RespArgs args)
+    {
+        long count = 1;
+        if (args.Count > 3 || (args.Count == 3 && !(Numbers.TryParse(args.Span(2), out count) && count >= 0)))
+        {
+            context.Fail(args.Count > 3 ? CommandErrors.Syntax : CommandErrors.NegativeCount);
+            return;
+        }
+
+        if (!context.TryOpen(args[1], ValueKind.Set, out Collection? set)) return;
+        if (args.Count == 3) context.Reply.Set((int)Math.Min(count, set.Count));
+        else if (!set.Exists) context.Reply.Null();
+        if (count >= set.Count)
+        {
+            SetReplies.WriteAll(context, set);
+            context.Keys.Remove(args[1]);
+            return;
+        }
+
+        long[] ranks = RandomRanks.Choose(context, set.Count, count);
+        WriteInTurn(context, set, ranks);
+        Array.Sort(ranks); // a removal changes only the ranks behind it
+        for (int i = ranks.Length - 1; i >= 0 && !context.Keys.IsRefused; i--) set.RemoveRange(ranks[i], 1);
+        set.Count -= ranks.Length;
+    }
+
+    private static void WriteInTurn(CommandContext context, Collection set, long[] ranks)
+    {
+        for (int i = 0; i < ranks.Length && !context.Keys.IsRefused; i++) context.Reply.Bulk(SetItems.MemberOf(set.At(ranks[i])));
+    }
+
+    private static void Move(CommandContext context, in RespArgs args)
+    {
+        if (!context.TryOpen(args[1], ValueKind.Set, out Collection? source)) return;
+        if (!source.Exists || args.Span(1).SequenceEqual(args.Span(2)))
+        {
+            context.Reply.Number(SetItems.Contains(source, args.Span(3)) ? 1 : 0);
+            return;
+        }
+
+        if (!context.TryOpen(args[2], ValueKind.Set, out Collection? target)) return;
+        bool isMoved = SetItems.Remove(source, args.Span(3));
+        if (isMoved) SetItems.Add(target, args.Span(3));
+        context.Reply.Number(isMoved ? 1 : 0);
+    }
+}

@@ -1,0 +1,173 @@
+using System.Runtime.InteropServices;
+using Gache.Commands.Types.Sets;
+using Gache.Primitives;
+using Gache.Store;
+using Gache.Store.Items;
+
+namespace Gache.Commands.Types.SortedSets;
+
+/// <summary>The ways to combine keys.</summary>
+internal enum Combining
+{
+    /// <summary>The members of any key.</summary>
+    Union,
+
+    /// <summary>The members that all keys have.</summary>
+    Intersection,
+
+    /// <summary>The members that only the first key has.</summary>
+    Difference,
+}
+
+/// <summary>The ways to make one score of several.</summary>
+internal enum Aggregate
+{
+    /// <summary>Their sum.</summary>
+    Sum,
+
+    /// <summary>The lowest.</summary>
+    Min,
+
+    /// <summary>The highest.</summary>
+    Max,
+}
+
+/// <summary>A key that is combined with others.</summary>
+/// <param name="Items">A sorted set or a set.</param>
+/// <param name="Weight">The factor for its scores.</param>
+internal readonly record struct Source(Collection Items, double Weight);
+
+/// <summary>A member of a result.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Score">Its score.</param>
+internal readonly record struct CombinedMember(byte[] Name, double Score);
+
+/// <summary>Computes a union, an intersection or a difference. The result is incomplete if the command is refused.</summary>
+/// <param name="keys">Counts the work.</param>
+/// <param name="sources">The keys, in the order of the command.</param>
+/// <param name="aggregate">Combines the scores of one member.</param>
+internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggregate aggregate)
+{
+    /// <summary>The work of keeping a member, and each byte of its name. It also bounds the memory of a result.</summary>
+    private const int WorkOfMember = 512, WorkOfByte = 8;
+
+    private const int WorkOfComparison = 48;
+
+    /// <summary>Takes one member with its weighted score. Returns false to get no more.</summary>
+    private delegate bool Visitor(ReadOnlySpan<byte> name, double score);
+
+    /// <summary>Returns the members of the result in their order.</summary>
+    public List<CombinedMember> Compute(Combining operation)
+    {
+        List<CombinedMember> members = [];
+        bool Keep(ReadOnlySpan<byte> name, double score)
+        {
+            members.Add(new CombinedMember(Copy(name), score));
+            return true;
+        }
+
+        if (operation == Combining.Union) Unite(members);
+        else if (operation == Combining.Intersection) Intersect(Keep);
+        else Subtract(Keep);
+
+        keys.Spend(int.Log2(members.Count) * members.Sum(static member => WorkOfComparison + (member.Name.Length / 4L)));
+        if (keys.IsRefused) return [];
+        members.Sort(static (a, b) => a.Score == b.Score ? a.Name.AsSpan().SequenceCompareTo(b.Name) : a.Score.CompareTo(b.Score));
+        return members;
+    }
+
+    /// <summary>Counts the members that all keys have, up to a limit of at least 1.</summary>
+    public long CountIntersection(long limit)
+    {
+        long count = 0;
+        Intersect((_, _) => ++count < limit);
+        return count;
+    }
+
+    /// <summary>Zero times an infinity, and the sum of opposite infinities, count as zero.</summary>
+    private static double OrZero(double score) => double.IsNaN(score) ? 0 : score;
+
+    private void Unite(List<CombinedMember> members)
+    {
+        var places = new Dictionary<byte[], int>(ByteKeys.Instance).GetAlternateLookup<ReadOnlySpan<byte>>();
+        bool Add(ReadOnlySpan<byte> name, double score)
+        {
+            keys.Spend(WorkOfMember + name.Length);
+            if (places.TryGetValue(name, out int place))
+            {
+                ref CombinedMember member = ref CollectionsMarshal.AsSpan(members)[place];
+                member = member with { Score = Combine(member.Score, score) };
+                return true;
+            }
+
+            members.Add(new CombinedMember(Copy(name), score));
+            return places.Dictionary.TryAdd(members[^1].Name, members.Count - 1);
+        }
+
+        foreach (Source source in BySize()) Visit(source, Add);
+    }
+
+    private void Intersect(Visitor found)
+    {
+        Source[] bySize = BySize();
+        Visit(bySize[0], (name, score) =>
+        {
+            for (int i = 1; i < bySize.Length; i++)
+            {
+                if (keys.IsRefused || ScoreIn(bySize[i], name) is not { } other) return true;
+                score = Combine(score, other * bySize[i].Weight);
+            }
+
+            return found(name, score);
+        });
+    }
+
+    private void Subtract(Visitor found)
+    {
+        Source[] others = [.. sources.Skip(1).Where(static source => source.Items.Exists)];
+        Visit(sources[0], (name, score) =>
+        {
+            foreach (Source other in others)
+                if (keys.IsRefused || ScoreIn(other, name) is not null) return true;
+
+            return found(name, score);
+        });
+    }
+
+    /// <summary>Returns the smallest source first. Redis adds scores in this order, and rounding depends on it.</summary>
+    private Source[] BySize() => [.. sources.OrderBy(static source => source.Items.Count)];
+
+    private void Visit(Source source, Visitor visit)
+    {
+        if (source.Items.Kind == ValueKind.Set)
+        {
+            foreach (Item item in source.Items.Read())
+                if (!visit(SetItems.MemberOf(item), source.Weight)) return;
+        }
+        else
+        {
+            foreach (ScoredMember member in new SortedSetItems(keys, source.Items).Read())
+                if (!visit(member.Name, OrZero(member.Score * source.Weight))) return;
+        }
+    }
+
+    private double? ScoreIn(Source source, ReadOnlySpan<byte> name)
+    {
+        if (source.Items.Kind == ValueKind.SortedSet) return new SortedSetItems(keys, source.Items).ScoreOf(name);
+        keys.Spend(4L * name.Length);
+        return SetItems.Contains(source.Items, name) ? 1 : null;
+    }
+
+    private double Combine(double score, double other) => aggregate switch
+    {
+        Aggregate.Sum => OrZero(score + other),
+        Aggregate.Min => other < score ? other : score,
+        _ => other > score ? other : score,
+    };
+
+    private byte[] Copy(ReadOnlySpan<byte> name)
+    {
+        keys.Spend(WorkOfMember + ((long)WorkOfByte * name.Length));
+        return name.ToArray();
+    }
+}

@@ -1,0 +1,39 @@
+using System.Buffers.Binary;
+using Gache.Store.Items;
+
+namespace Gache.Commands.Types.SortedSets;
+
+/// <summary>A member of a sorted set with its score. Its bytes are valid as long as those of its item.</summary>
+/// <param name="item">An item of the first range (see <see cref="SortedSetItems"/>).</param>
+internal readonly ref struct ScoredMember(Item item)
+{
+    private readonly ReadOnlySpan<byte> key = item.Key;
+
+    /// <summary>The part of the name that no key holds.</summary>
+    public ReadOnlySpan<byte> Rest { get; } = item.Value;
+
+    /// <summary>The part of the name that the keys hold.</summary>
+    public ReadOnlySpan<byte> Written => key[SortedSetItems.NameInOrderKey..];
+
+    /// <summary>The whole name. A long one is copied.</summary>
+    public ReadOnlySpan<byte> Name => ItemName.Join(Written, Rest);
+
+    /// <summary>The score.</summary>
+    public double Score => Scores.FromOrdered(BinaryPrimitives.ReadUInt64BigEndian(key[1..]));
+}
+
+/// <summary>Lists members of a sorted set in their order, for <c>foreach</c>.</summary>
+/// <param name="items">Lists items of the first range.</param>
+internal ref struct ScoredMembers(ItemReader items)
+{
+    private ItemReader items = items;
+
+    /// <summary>The present member.</summary>
+    public readonly ScoredMember Current => new(items.Current);
+
+    /// <summary>Returns this reader.</summary>
+    public readonly ScoredMembers GetEnumerator() => this;
+
+    /// <summary>Moves to the next member. Returns false if there is none.</summary>
+    public bool MoveNext() => items.MoveNext();
+}

@@ -1,0 +1,47 @@
+using Gache.Commands.Types.Hashes;
+using Gache.Store;
+using Gache.Store.Effects;
+
+namespace Gache.Commands.Types.Sorting;
+
+/// <summary>The argument of BY or GET. An element takes the place of its first star, and an arrow behind that names a field.</summary>
+internal sealed class SortPattern
+{
+    private readonly ReadOnlyMemory<byte> beforeStar;
+    private readonly ReadOnlyMemory<byte> afterStar;
+    private readonly ReadOnlyMemory<byte> field; // empty for a string
+    private readonly bool isElement;
+
+    /// <summary>Reads a pattern.</summary>
+    public SortPattern(ReadOnlyMemory<byte> text)
+    {
+        int star = text.Span.IndexOf((byte)'*');
+        (isElement, NamesKeys) = (text.Span is [(byte)'#'], star >= 0);
+        if (star < 0) return;
+        (beforeStar, afterStar) = (text[..star], text[(star + 1)..]);
+        int arrow = afterStar.Span.IndexOf("->"u8);
+        if (arrow >= 0 && arrow + 2 < afterStar.Length) (afterStar, field) = (afterStar[..arrow], afterStar[(arrow + 2)..]);
+    }
+
+    /// <summary>True if the pattern has a star.</summary>
+    public bool NamesKeys { get; }
+
+    /// <summary>Finds the value for an element. A key that the caller may not read refuses the command (P13).</summary>
+    /// <returns>False if the key or the field is missing, or if the key has another type.</returns>
+    public bool TryFind(CommandContext context, ReadOnlySpan<byte> element, out ReadOnlySpan<byte> value)
+    {
+        value = isElement ? element : default;
+        if (!NamesKeys) return isElement;
+        int length = beforeStar.Length + element.Length + afterStar.Length;
+        if (length == 0 || length > Databases.MaxNameBytes(context.Keys.Database)) return false;
+        context.Keys.Spend(8L * (length + field.Length));
+        byte[] key = [.. beforeStar.Span, .. element, .. afterStar.Span];
+        if (!context.Allows(KeyAccess.Read, key))
+            return context.Refuse($"{CommandErrors.NoRight("key", KeyAccess.Read, key)}. Nothing was done.");
+
+        if (!field.IsEmpty) return Hash.TryFind(context, key, out Hash hash) && hash.TryGet(field.Span, out value);
+        StoredKey found = context.Keys.Find(key);
+        value = found.Value;
+        return found.Exists && context.KindOf(found) == ValueKind.String;
+    }
+}

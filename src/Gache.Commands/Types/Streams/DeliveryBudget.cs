@@ -1,0 +1,24 @@
+using Gache.Primitives;
+
+namespace Gache.Commands.Types.Streams;
+
+/// <summary>Ends a delivery before gache would refuse it. A worker would repeat the refused command for ever.</summary>
+/// <param name="reply">The buffer of the reply.</param>
+internal struct DeliveryBudget(ReplyBuffer reply)
+{
+    /// <summary>The pending entries of so many deliveries fit one log entry.</summary>
+    public const int MaxEntries = 100_000;
+
+    /// <summary>The most bytes that a reply adds to an entry, and to each of its fields and values.</summary>
+    private const int BytesOfEntry = 64, BytesOfField = 12;
+
+    private long bytes = reply.Capacity * 3L / 4;
+    private int entries = MaxEntries;
+
+    /// <summary>Counts an entry in its stored form. Returns false if no further one may follow.</summary>
+    public bool Take(ReadOnlySpan<byte> packed)
+    {
+        bytes -= BytesOfEntry + packed.Length + (BytesOfField * (long)new ByteReader(packed).ReadVarUInt64());
+        return --entries > 0 && bytes > 0;
+    }
+}

@@ -1,0 +1,76 @@
+using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using Gache.Store.Items;
+
+namespace Gache.Commands.Types.Streams;
+
+/// <summary>Builds the key of an item of a <see cref="ConsumerGroup"/>, or the beginning of such keys, without an allocation.</summary>
+internal struct GroupKey
+{
+    private Buffer buffer;
+    private int length;
+
+    /// <summary>The key.</summary>
+    [UnscopedRef]
+    public readonly ReadOnlySpan<byte> Bytes => buffer[..length];
+
+    /// <summary>Returns the key with one more byte.</summary>
+    public readonly GroupKey Tag(byte tag) => With([tag]);
+
+    /// <summary>Returns the key with the number of a group or a consumer: its length, then its bytes without leading zeros.</summary>
+    public readonly GroupKey Number(ulong number)
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64BigEndian(bytes, number);
+        bytes = bytes.TrimStart((byte)0);
+        return Tag((byte)bytes.Length).With(bytes);
+    }
+
+    /// <summary>Returns the key with the id of an entry.</summary>
+    public readonly GroupKey Id(UInt128 id)
+    {
+        Span<byte> bytes = stackalloc byte[StreamIds.Bytes];
+        BinaryPrimitives.WriteUInt128BigEndian(bytes, id);
+        return With(bytes);
+    }
+
+    /// <summary>Returns the key with a name of any length.</summary>
+    public readonly GroupKey Name(ReadOnlySpan<byte> name)
+    {
+        GroupKey longer = this;
+        longer.length += ItemName.Write(name, longer.buffer[length..]);
+        return longer;
+    }
+
+    /// <summary>Returns the key with more bytes.</summary>
+    public readonly GroupKey With(ReadOnlySpan<byte> part)
+    {
+        GroupKey longer = this;
+        part.CopyTo(longer.buffer[length..]);
+        longer.length += part.Length;
+        return longer;
+    }
+
+    [InlineArray(3 + sizeof(ulong) + ItemName.MaxBytes)]
+    private struct Buffer
+    {
+        private byte first;
+    }
+}
+
+/// <summary>Items that follow each other.</summary>
+/// <param name="First">The rank of the first one.</param>
+/// <param name="Count">Their number.</param>
+internal readonly record struct Ranks(long First, long Count)
+{
+    /// <summary>Returns the items from one key up to another, which is not among them.</summary>
+    public static Ranks Between(Collection items, in GroupKey from, in GroupKey end)
+    {
+        long first = items.RankOf(from.Bytes);
+        return new Ranks(first, Math.Max(0, items.RankOf(end.Bytes) - first));
+    }
+
+    /// <summary>Returns at most this many of the first items.</summary>
+    public Ranks Take(long most) => this with { Count = Math.Min(Count, most) };
+}

@@ -1,0 +1,234 @@
+using Gache.Store;
+using Gache.Store.Items;
+using static Gache.Commands.Types.Streams.StreamCommands;
+
+namespace Gache.Commands.Types.Streams;
+
+/// <summary>Commands that read several streams behind given ids, and may wait for entries.</summary>
+internal static class ReadCommands
+{
+    private const string Options = "[COUNT count] [BLOCK milliseconds]";
+    private const string Streams = "STREAMS key… id…";
+
+    /// <summary>The work of passing one argument (see <see cref="DatabaseKeys.Spend"/>).</summary>
+    private const int WorkOfArgument = 64;
+
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<CommandRow> All =>
+    [
+        Row("XREAD", $"{Options} {Streams}", -4, "returns the entries behind ids; `$` is the last id", KeyAccess.Read, Read) with
+        {
+            Keys = AfterKeyword,
+            Blocking = new Blocking(TimeoutOf, Available, QuestionOf) { PinnedBy = PinnedBy },
+        },
+        Row(
+            "XREADGROUP", $"GROUP group consumer {Options} [NOACK] {Streams}", -7,
+            "delivers new entries for the id `>`, and else the consumer's pending ones", KeyAccess.ReadWrite, Read) with
+        {
+            Keys = AfterKeyword,
+            Blocking = new Blocking(TimeoutOf, Available, QuestionOf),
+        },
+    ];
+
+    /// <summary>The hidden command that gets the arguments of <c>XREAD</c>, and replies with that command without a <c>$</c>.</summary>
+    public static CommandRow PinRow { get; } = Row("XREAD.PIN", Streams, -4, "replaces `$` by the last id", KeyAccess.Read, Pin) with
+    {
+        Keys = AfterKeyword,
+    };
+
+    private static KeyPositions AfterKeyword => new(2, 0, 1) { Find = static args => new ReadOptions(args).Keys };
+
+    /// <summary>Returns any row as scripts get it. As in Redis, they may not use the option <c>BLOCK</c>.</summary>
+    public static CommandRow ForScripts(CommandRow row) => row is not { Group: CommandGroup.Streams, Blocking: not null } ? row : row with
+    {
+        Run = (context, in args) =>
+        {
+            if (new ReadOptions(args).Timeout is null) Read(context, args);
+            else context.Fail($"ERR {args.Text(0)} command is not allowed with BLOCK option from scripts");
+        },
+    };
+
+    private static long? TimeoutOf(RespArgs args) => new ReadOptions(args) is { Error: null } options ? options.Timeout : null;
+
+    private static RespArgs? PinnedBy(RespArgs args)
+    {
+        var options = new ReadOptions(args);
+        if (options.Error is not null || !args.HasFrom(options.Keys.End, "$"u8)) return null;
+        var all = new ReadOnlyMemory<byte>[args.Count];
+        all[0] = "XREAD.PIN"u8.ToArray();
+        for (int i = 1; i < all.Length; i++) all[i] = args[i];
+        return RespArgs.Of(all);
+    }
+
+    private static void Pin(CommandContext context, in RespArgs args)
+    {
+        if (!TryCheck(context, args, out ReadOptions options)) return;
+        context.Reply.Array(args.Count);
+        context.Reply.Bulk("XREAD"u8);
+        for (int i = 1; i < args.Count && !context.Keys.IsRefused; i++)
+        {
+            if (i < options.Keys.End || args.Span(i) is not [(byte)'$']) context.Reply.Bulk(args.Span(i));
+            else if (StoredStream.TryOpen(context, args[i - options.Keys.Count], out StoredStream at)) context.Reply.Id(at.State.LastId);
+        }
+    }
+
+    private static byte[] QuestionOf(RespArgs args, int keyIndex) => new ReadOptions(args) is var options && options.GroupAt > 0
+        ? [(byte)ValueKind.Stream, 1, .. args.Span(options.GroupAt)]
+        : [(byte)ValueKind.Stream, 0, .. options.IdOf(args, keyIndex)];
+
+    private static long Available(CommandContext context, in RespArgs args, int keyIndex)
+    {
+        var options = new ReadOptions(args);
+        bool isOfGroup = options.GroupAt > 0;
+        if (context.Keys.Open(args[keyIndex], ValueKind.Stream) is not { } items) return isOfGroup ? long.MaxValue : 0;
+        var stream = new StoredStream(items, context.Keys);
+        if (!isOfGroup) return Behind(stream, options.IdOf(args, keyIndex), 1).Count > 0 ? long.MaxValue : 0;
+        if (ConsumerGroup.Find(stream, args.Span(options.GroupAt)) is not { } group) return long.MaxValue;
+        long unread = stream.Length - stream.CountThrough(group.LastId);
+        return unread == 0 ? 0 : 1 + ((unread - 1) / options.Most);
+    }
+
+    private static void Read(CommandContext context, in RespArgs args)
+    {
+        if (!TryCheck(context, args, out ReadOptions options)) return;
+        List<(int KeyIndex, StoredStream Stream, Delivery Entries)>? found = null; // the reply begins with their number
+        var budget = new DeliveryBudget(context.Replies);
+        foreach (int i in options.Keys)
+        {
+            if (!StoredStream.TryOpen(context, args[i], out StoredStream stream)) return;
+            Delivery entries = options.GroupAt > 0
+                ? Deliver(stream, args, options, i, ref budget)
+                : Behind(stream, options.IdOf(args, i), options.Most);
+
+            // A reader that does not wait may take its one reply for the whole stream. So it gets all entries, or an error.
+            if (options is { GroupAt: 0, Timeout: not null }) entries = entries with { Count = IdsOf(stream, entries, ref budget).Count };
+            if (entries.Count > 0 || entries.Repeated is not null) (found ??= []).Add((i, stream, entries));
+        }
+
+        RespWriter reply = context.Reply;
+        if (found is null) reply.NullArray();
+        else if (reply.IsVersion3) reply.Map(found.Count);
+        else reply.Array(found.Count);
+        for (int i = 0; i < found?.Count && !context.Keys.IsRefused; i++)
+        {
+            if (!reply.IsVersion3) reply.Array(2);
+            reply.Bulk(args.Span(found[i].KeyIndex));
+            found[i].Entries.WriteTo(reply, found[i].Stream);
+        }
+    }
+
+    /// <summary>Checks the options, the keys and the ids before anything changes. Writes the first error.</summary>
+    private static bool TryCheck(CommandContext context, in RespArgs args, out ReadOptions options)
+    {
+        context.Keys.Spend((long)args.Count * WorkOfArgument);
+        options = new ReadOptions(args);
+        if (!context.Passes(options.Error)) return false;
+        foreach (int i in options.Keys)
+        {
+            if (!StoredStream.TryOpen(context, args[i], out StoredStream stream)) return false;
+            if (options.GroupAt > 0 && ConsumerGroup.Find(stream, args.Span(options.GroupAt)) is null)
+                return context.Fail($"{StreamErrors.NoKeyOrGroup(args, i, options.GroupAt)} in XREADGROUP with GROUP option");
+
+            if (!context.Passes(ErrorOfId(options.IdOf(args, i), isOfGroup: options.GroupAt > 0))) return false;
+        }
+
+        return true;
+    }
+
+    private static string? ErrorOfId(ReadOnlySpan<byte> id, bool isOfGroup) => id switch
+    {
+        [(byte)'$'] => isOfGroup ? StreamErrors.LastIdInGroup : null,
+        [(byte)'>'] => isOfGroup ? null : StreamErrors.NewIdWithoutGroup,
+        _ => StreamIds.TryParse(id, out _) ? null : StreamIds.Invalid,
+    };
+
+    /// <summary>Returns the entries behind an id. None is behind <c>$</c>.</summary>
+    private static Delivery Behind(StoredStream stream, ReadOnlySpan<byte> id, long most) =>
+        StreamIds.TryParse(id, out UInt128 after) ? Behind(stream, after, most) : default;
+
+    private static Delivery Behind(StoredStream stream, UInt128 id, long most)
+    {
+        long first = stream.CountThrough(id);
+        return new Delivery(first, Math.Min(most, stream.Length - first));
+    }
+
+    /// <summary>Returns the ids of the first entries that fit the budget, and at least one.</summary>
+    private static List<UInt128> IdsOf(StoredStream stream, Delivery entries, ref DeliveryBudget budget)
+    {
+        List<UInt128> ids = [];
+        if (entries.Count <= 0) return ids;
+        foreach (Item entry in stream.Read(entries.First, entries.Count))
+        {
+            ids.Add(StreamIds.AtEndOf(entry.Key));
+            if (!budget.Take(entry.Value)) break;
+        }
+
+        return ids;
+    }
+
+    private static Delivery Deliver(StoredStream stream, in RespArgs args, in ReadOptions options, int keyIndex, ref DeliveryBudget budget)
+    {
+        if (ConsumerGroup.Find(stream, args.Span(options.GroupAt)) is not { } group) return default;
+        stream.Keys.Stored.AllowReserve();
+        ReadOnlySpan<byte> name = args.Span(options.GroupAt + 1);
+        Consumer consumer = group.Join(name);
+        bool wantsNew = !StreamIds.TryParse(options.IdOf(args, keyIndex), out UInt128 after) || after == UInt128.MaxValue;
+        Delivery entries = wantsNew
+            ? DeliverNew(group, consumer, options, ref budget)
+            : DeliverAgain(group, consumer, after, options.Most, ref budget);
+
+        bool gotEntries = entries.Count > 0;
+        group.NoteVisit(name, consumer, gotEntries, isActive: gotEntries && wantsNew && !options.SkipsAcknowledgement);
+        return entries;
+    }
+
+    private static Delivery DeliverNew(ConsumerGroup group, Consumer consumer, in ReadOptions options, ref DeliveryBudget budget)
+    {
+        StoredStream stream = group.Stream;
+        Delivery entries = Behind(stream, group.LastId, options.Most);
+        List<UInt128> ids = IdsOf(stream, entries, ref budget); // pending entries change the ranks of all entries
+        if (ids.Count == 0 || stream.Keys.IsRefused) return default;
+
+        // Entries that the group has not read are pending only after XGROUP SETID or XCLAIM FORCE.
+        bool mayBePending = !options.SkipsAcknowledgement && group.Pending(first: ids[0]).Count > 0;
+        var progress = new ReadProgress(stream);
+        long read = group.EntriesRead;
+        for (int i = 0; i < ids.Count && !stream.Keys.IsRefused; i++)
+        {
+            read = progress.After(read, i == 0 ? group.LastId : ids[i - 1], ids[i]);
+            var pending = new PendingEntry(ids[i], consumer.Number, (long)stream.Keys.Date, Deliveries: 1);
+            if (!options.SkipsAcknowledgement) group.PutPending(pending, mayBePending ? group.FindPending(ids[i]) : null);
+        }
+
+        group.MoveTo(ids[^1], read);
+        return entries with { Count = ids.Count };
+    }
+
+    private static Delivery DeliverAgain(ConsumerGroup group, Consumer consumer, UInt128 after, long most, ref DeliveryBudget budget)
+    {
+        StoredStream stream = group.Stream;
+        List<UInt128> ids = group.IdsOf(group.Pending(consumer, after + 1).Take(Math.Min(most, DeliveryBudget.MaxEntries)));
+        for (int i = 0; i < ids.Count && !stream.Keys.IsRefused; i++)
+        {
+            bool exists = stream.TryGet(ids[i], out ReadOnlySpan<byte> packed);
+            if (!budget.Take(packed)) ids.RemoveRange(i + 1, ids.Count - i - 1);
+            if (exists && group.FindPending(ids[i]) is { } old)
+                group.PutPending(old with { DeliveredAt = (long)stream.Keys.Date, Deliveries = old.Deliveries + 1 }, old);
+        }
+
+        return new Delivery(0, ids.Count, ids);
+    }
+
+    /// <summary>The entries that one stream gives.</summary>
+    /// <param name="First">The index of the first one.</param>
+    /// <param name="Count">Their number.</param>
+    /// <param name="Repeated">The ids of pending entries that are delivered again; null if the index counts.</param>
+    private readonly record struct Delivery(long First, long Count, List<UInt128>? Repeated = null)
+    {
+        public void WriteTo(RespWriter reply, StoredStream stream)
+        {
+            if (Repeated is null) stream.WriteEntries(reply, First, Count);
+            else stream.WriteEntries(reply, Repeated);
+        }
+    }
+}

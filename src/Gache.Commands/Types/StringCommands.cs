@@ -1,0 +1,223 @@
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+using static Gache.Commands.KeyAccess;
+
+namespace Gache.Commands.Types;
+
+/// <summary>Commands on strings.</summary>
+public static class StringCommands
+{
+    private const string Times = "EX s \\| PX ms \\| EXAT time \\| PXAT ms";
+
+    private static readonly KeyPositions Pairs = new(1, -1, 2);
+    private static readonly Condition IfNew = new() { MustNotExist = true };
+    private static readonly Condition IfPresent = new() { MustExist = true };
+
+    /// <summary>The rows of the table.</summary>
+    internal static IEnumerable<CommandRow> All =>
+    [
+        Row("GET", "key", 2, "returns the value", Read, Get),
+        Row("SET", $"key value [NX \\| XX \\| IFEQ old] [GET] [{Times} \\| KEEPTTL]", -3, "sets the value", Write, Set) with
+        {
+            AccessOf = static args => args.HasFrom(3, "GET"u8) || args.HasFrom(3, "IFEQ"u8) ? ReadWrite : Write,
+            HasCondition = static args => args.HasFrom(3, "NX"u8) || args.HasFrom(3, "XX"u8) || args.HasFrom(3, "IFEQ"u8),
+            Plain = new(EncodeSet, ReplyOkOrNull),
+        },
+        Row("SETNX", "key value", 3, "sets the value if the key does not exist", Write, SetIfNew) with
+        {
+            HasCondition = static _ => true,
+            Plain = new(EncodeSetIfNew, static (reply, in result) => reply.Number(result.Status == ApplyStatus.Done ? 1 : 0)),
+        },
+        SetFor("SETEX", "key s value", "sets the value with a time to live in seconds", ExpiryUnit.Seconds),
+        SetFor("PSETEX", "key ms value", "sets the value with a time to live in milliseconds", ExpiryUnit.Milliseconds),
+        Row("GETSET", "key value", 3, "sets the value and returns the previous one", ReadWrite, GetAndSet),
+        Row("GETDEL", "key", 2, "returns the value and removes the key", ReadWrite, GetAndRemove),
+        Row("GETEX", $"key [{Times} \\| PERSIST]", -2, "returns the value and sets or removes its expiry", ReadWrite, GetAndExpire) with
+        {
+            AccessOf = static args => args.Count == 2 ? Read : ReadWrite,
+        },
+        Row("MGET", "key…", -2, "returns the values", Read, GetAll) with { Keys = KeyPositions.All, Merge = ReplyMerge.ByKey },
+        Row("MSET", "key value…", -3, "sets several keys at once", Write, SetAll) with { Keys = Pairs },
+        Row("MSETNX", "key value…", -3, "sets several keys if none of them exists", Write, SetAll) with
+        {
+            Keys = Pairs, HasCondition = static _ => true,
+        },
+    ];
+
+    /// <summary>Writes the reply to <c>GET</c>. A node may read the key like any other, without the command's function.</summary>
+    /// <param name="reply">Takes the reply.</param>
+    /// <param name="exists">True if the key exists.</param>
+    /// <param name="value">Its value.</param>
+    public static void ReplyToGet(RespWriter reply, bool exists, ReadOnlySpan<byte> value)
+    {
+        if (!exists) reply.Null();
+        else if (PackedValue.Is(value)) reply.Error(CommandErrors.WrongType);
+        else reply.Bulk(value);
+    }
+
+    /// <summary>Returns the row of a command on one string.</summary>
+    internal static CommandRow Row(string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run) =>
+        new(name, CommandGroup.Strings, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run };
+
+    private static void Reply(CommandContext context, StoredKey key)
+    {
+        if (key.Exists) context.Reply.Bulk(key.Value);
+        else context.Reply.Null();
+    }
+
+    private static void Get(CommandContext context, in RespArgs args)
+    {
+        if (context.TryFindString(args[1], out StoredKey key)) Reply(context, key);
+    }
+
+    private static void GetAll(CommandContext context, in RespArgs args)
+    {
+        context.Reply.Array(args.Count - 1);
+        for (int i = 1; i < args.Count; i++)
+        {
+            StoredKey key = context.Keys.Find(args[i]);
+            Reply(context, context.KindOf(key) == ValueKind.String ? key : default);
+        }
+    }
+
+    private static void Set(CommandContext context, in RespArgs args)
+    {
+        Expiry expiry = default;
+        bool isValid = SetOptions.TryParse(args, isSet: true, out SetOptions options);
+        if ((isValid ? options.ReadExpiry(args, context.Keys.Date, out expiry) : CommandErrors.Syntax) is { } error)
+        {
+            context.Reply.Error(error);
+            return;
+        }
+
+        StoredKey key = default;
+        bool reads = options.Returns || options.OnlyEqual;
+        if (!context.Fits(args.Span(2).Length) || (reads && !context.TryFindString(args[1], out key))) return;
+        if (!reads && (options.OnlyNew || options.OnlyPresent)) key = context.Keys.Find(args[1]);
+        bool isSet = key.Exists ? !options.OnlyNew : !options.OnlyPresent;
+        if (options.OnlyEqual)
+        {
+            context.Keys.Spend(args.Span(options.ExpectedAt).Length);
+            isSet = key.Exists && key.Value.SequenceEqual(args.Span(options.ExpectedAt));
+        }
+
+        if (options.Returns) Reply(context, key);
+        else if (isSet) context.Reply.Ok();
+        else context.Reply.Null();
+
+        if (!isSet) return;
+        if (expiry.RemainingAt(context.Keys.Date) == 0) context.Keys.Remove(args[1]);
+        else context.Keys.Put(args[1], args.Span(2), expiry);
+    }
+
+    private static byte[]? EncodeSet(in RespArgs args, in PlainOptions plain)
+    {
+        if (args.Count == 3) return plain.Encode(CommandKind.Set, args.Span(1), args.Span(2));
+        if (!SetOptions.TryParse(args, isSet: true, out SetOptions options) || options.Returns || options.OnlyEqual) return null;
+        if (options.ReadExpiry(args, plain.Date, out Expiry expiry) is not null) return null;
+        if (options.Unit is not null && plain.TtlOf(expiry) is null or 0) return null;
+        return plain.Encode(CommandKind.Set, args.Span(1), args.Span(2), new WriteOptions
+        {
+            Condition = options.OnlyNew ? IfNew : options.OnlyPresent ? IfPresent : null,
+            TtlMilliseconds = plain.TtlOf(expiry) ?? 0,
+            KeepsTtl = options.Keeps,
+        });
+    }
+
+    private static void ReplyOkOrNull(RespWriter reply, in ApplyResult result)
+    {
+        if (result.Status == ApplyStatus.Done) reply.Ok();
+        else reply.Null();
+    }
+
+    private static void SetIfNew(CommandContext context, in RespArgs args)
+    {
+        if (!context.Fits(args.Span(2).Length)) return;
+        bool exists = context.Keys.Find(args[1]).Exists;
+        if (!exists) context.Keys.Put(args[1], args.Span(2), Expiry.Never);
+        context.Reply.Number(exists ? 0 : 1);
+    }
+
+    private static byte[]? EncodeSetIfNew(in RespArgs args, in PlainOptions plain) =>
+        plain.Encode(CommandKind.Set, args.Span(1), args.Span(2), new WriteOptions { Condition = IfNew });
+
+    private static CommandRow SetFor(string name, string syntax, string summary, ExpiryUnit unit)
+    {
+        return Row(name, syntax, 4, summary, Write, Run) with { Plain = new(Encode, ReplyOkOrNull) };
+
+        void Run(CommandContext context, in RespArgs args)
+        {
+            if (ExpiryArgs.Parse(args, 2, unit, mayBeNegative: false, context.Keys.Date, out Expiry expiry) is { } error)
+            {
+                context.Reply.Error(error);
+            }
+            else if (context.Fits(args.Span(3).Length))
+            {
+                context.Keys.Put(args[1], args.Span(3), expiry);
+                context.Reply.Ok();
+            }
+        }
+
+        byte[]? Encode(in RespArgs args, in PlainOptions plain) =>
+            ExpiryArgs.Parse(args, 2, unit, mayBeNegative: false, date: 0, out Expiry expiry) is null && plain.TtlOf(expiry) is { } ttl
+                ? plain.Encode(CommandKind.Set, args.Span(1), args.Span(3), new WriteOptions { TtlMilliseconds = ttl })
+                : null;
+    }
+
+    private static void GetAndSet(CommandContext context, in RespArgs args)
+    {
+        if (!context.Fits(args.Span(2).Length) || !context.TryFindString(args[1], out StoredKey key)) return;
+        Reply(context, key);
+        context.Keys.Put(args[1], args.Span(2), Expiry.Never);
+    }
+
+    private static void GetAndRemove(CommandContext context, in RespArgs args)
+    {
+        if (!context.TryFindString(args[1], out StoredKey key)) return;
+        Reply(context, key);
+        context.Keys.Remove(args[1]);
+    }
+
+    private static void GetAndExpire(CommandContext context, in RespArgs args)
+    {
+        if (!SetOptions.TryParse(args, isSet: false, out SetOptions options))
+        {
+            context.Reply.Error(CommandErrors.Syntax);
+            return;
+        }
+
+        if (!context.TryFindString(args[1], out StoredKey key)) return;
+        if (options.ReadExpiry(args, context.Keys.Date, out Expiry expiry) is { } error && key.Exists)
+        {
+            context.Reply.Error(error);
+            return;
+        }
+
+        Reply(context, key);
+        if (!key.Exists) return;
+        if (expiry.RemainingAt(context.Keys.Date) == 0) context.Keys.Remove(args[1]);
+        else if (options.Unit is not null) context.Keys.SetExpiry(args[1], expiry);
+        else if (options.Persists) KeyCommands.TryPersist(context, args[1]);
+    }
+
+    private static void SetAll(CommandContext context, in RespArgs args)
+    {
+        if (args.Count % 2 == 0)
+        {
+            context.Reply.Error(CommandErrors.WrongCount(args.Text(0)));
+            return;
+        }
+
+        bool onlyIfNoneExists = args.Is(0, "MSETNX"u8), exists = false;
+        for (int i = 1; i < args.Count; i += 2)
+        {
+            if (!context.Fits(args.Span(i + 1).Length)) return;
+            if (onlyIfNoneExists) exists |= context.Keys.Find(args[i]).Exists;
+        }
+
+        for (int i = 1; i < args.Count && !exists; i += 2) context.Keys.Put(args[i], args.Span(i + 1), Expiry.Never);
+        if (onlyIfNoneExists) context.Reply.Number(exists ? 0 : 1);
+        else context.Reply.Ok();
+    }
+}

@@ -1,0 +1,48 @@
+using Gache.Primitives;
+using Gache.Store;
+using Gache.Store.Effects;
+
+namespace Gache.Commands.Types;
+
+/// <summary>The new value of a string, which a command changes in place and then stores or drops.</summary>
+internal readonly ref struct StringDraft
+{
+    private readonly CommandContext context;
+
+    private StringDraft(CommandContext context, Span<byte> bytes)
+    {
+        this.context = context;
+        Bytes = bytes;
+    }
+
+    /// <summary>The value.</summary>
+    public Span<byte> Bytes { get; }
+
+    /// <summary>Copies a value, and adds zeros up to a length. If that is too large, writes the error and returns false.</summary>
+    public static bool TryBegin(CommandContext context, ReadOnlySpan<byte> value, long leastBytes, out StringDraft draft)
+    {
+        draft = default;
+        long length = Math.Max(value.Length, leastBytes);
+        if (length > context.MaxValueBytes)
+            return context.Fail($"ERR string exceeds maximum allowed size: at most {context.MaxValueBytes} bytes here (--max-value)");
+
+        context.Keys.Spend(length);
+        ByteWriter buffer = CommandContext.BeginValue();
+        draft = new StringDraft(context, buffer.GetSpan((int)length)[..(int)length]);
+        value.CopyTo(draft.Bytes);
+        draft.Bytes[value.Length..].Clear();
+        CommandContext.EndValue(); // the span keeps a large buffer alive for as long as it is needed
+        return true;
+    }
+
+    /// <summary>Stores the value. If it has the form of a hash or a list, writes the error and returns false.</summary>
+    /// <remarks>The form of a value is its type, and a change of some bytes must not give the key another one.</remarks>
+    public bool TryStore(ReadOnlyMemory<byte> key, Expiry expiry)
+    {
+        if (context.Unpack(new StoredKey(default, Bytes, null)).Kind != ValueKind.String)
+            return context.Fail("ERR the new value would have the form of a hash or a list; nothing was changed");
+
+        context.Keys.Put(key, Bytes, expiry);
+        return true;
+    }
+}

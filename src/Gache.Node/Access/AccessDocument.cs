@@ -1,0 +1,199 @@
+using System.Buffers;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using Gache.Node.Json;
+using Gache.Primitives;
+using Gache.Primitives.Keys;
+using Gache.Store;
+
+namespace Gache.Node.Access;
+
+/// <summary>
+/// The users of a cluster and their rights: the value of <see cref="ReservedKeys.Access"/>. It is immutable; each change makes a new
+/// document.
+/// </summary>
+/// <remarks>
+/// The cluster's key signs it, and nodes ignore a document without that signature, because anybody can write to this key through a node
+/// without the cluster's key. Unknown fields are ignored. So a later version may only add fields that give rights, and never fields that
+/// take rights away.
+/// </remarks>
+internal sealed class AccessDocument
+{
+    /// <summary>The most bytes of the document.</summary>
+    public const int MaxBytes = 512 * 1024;
+
+    /// <summary>
+    /// The most prefixes that a user may read, and the most that it may write. Each request is compared with all of them.
+    /// </summary>
+    public const int MaxPrefixes = 64;
+
+    /// <summary>The most tokens of a user.</summary>
+    public const int MaxTokens = 16;
+
+    /// <summary>The most characters of a user's name.</summary>
+    public const int MaxNameLength = 64;
+
+    /// <summary>The user that stands for all clients without a login.</summary>
+    public const string Anyone = "anyone";
+
+    /// <summary>A document without users.</summary>
+    public static readonly AccessDocument Empty = new(new SortedDictionary<string, AccessUser>(StringComparer.Ordinal), 0);
+
+    private static readonly SearchValues<char> NameCharacters = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789._-");
+
+    private AccessDocument(SortedDictionary<string, AccessUser> users, ulong number) => (Users, Number) = (users, number);
+
+    /// <summary>
+    /// Rises with each change. So a node that sees two documents knows which one is newer, even if a shard was lost in between.
+    /// </summary>
+    public ulong Number { get; }
+
+    /// <summary>The users by their names, in the order of the names.</summary>
+    public IReadOnlyDictionary<string, AccessUser> Users { get; }
+
+    /// <summary>Returns true if a user may have this name: 1 to 64 of <c>a-z 0-9 . _ -</c>.</summary>
+    public static bool IsName(ReadOnlySpan<char> name) =>
+        name.Length is > 0 and <= MaxNameLength && !name.ContainsAnyExcept(NameCharacters);
+
+    /// <summary>Returns a document without users that is newer than all earlier ones, even if those are lost.</summary>
+    public static AccessDocument Begin(DateTimeOffset now) =>
+        new(new SortedDictionary<string, AccessUser>(StringComparer.Ordinal), (ulong)now.ToUnixTimeSeconds());
+
+    /// <summary>Returns a document in which one user is replaced, added or removed. The other users stay.</summary>
+    /// <param name="name">The user's name.</param>
+    /// <param name="user">The user, or null to remove it.</param>
+    public AccessDocument With(string name, AccessUser? user)
+    {
+        var users = new SortedDictionary<string, AccessUser>((SortedDictionary<string, AccessUser>)Users, StringComparer.Ordinal);
+        if (user is null) users.Remove(name);
+        else users[name] = user;
+        return new AccessDocument(users, Number + 1);
+    }
+
+    /// <summary>
+    /// Returns the document without all that lets a client in: the tokens, and the rights of <see cref="Anyone"/>. The number stays, so
+    /// the result does not replace a document that another node has signed with the present key.
+    /// </summary>
+    public AccessDocument WithoutLogins()
+    {
+        var users = new SortedDictionary<string, AccessUser>(StringComparer.Ordinal);
+        foreach ((string name, AccessUser user) in Users)
+        {
+            if (name != Anyone) users[name] = user with { Tokens = AccessUser.Nobody.Tokens };
+        }
+
+        return new AccessDocument(users, Number);
+    }
+
+    /// <summary>Returns the digits of the pairs that signed a stored document, as it says itself. Empty if it is no document.</summary>
+    public static IReadOnlyList<string> SignersOf(ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(bytes);
+            return ClusterKey.SignersOf(json.RootElement.GetProperty("signature"u8).GetString() ?? "");
+        }
+        catch (Exception broken) when (broken is JsonException or InvalidOperationException or KeyNotFoundException)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Returns the signed document as it is stored.</summary>
+    public byte[] Write(ClusterKey key)
+    {
+        var users = new ByteWriter(1_024);
+        using (var json = new Utf8JsonWriter(users, JsonText.Options)) WriteUsers(json);
+        var body = new ByteWriter(users.Length + 256);
+        using (var json = new Utf8JsonWriter(body, JsonText.Options))
+        {
+            json.WriteStartObject();
+            json.WritePropertyName("users"u8);
+            json.WriteRawValue(users.Written, skipInputValidation: true);
+            json.WriteNumber("number"u8, Number);
+            json.WriteString("signature"u8, key.Sign(SignedBytes(Number, users.Written)));
+            json.WriteEndObject();
+        }
+
+        return body.Written.ToArray();
+    }
+
+    /// <summary>Reads a stored document.</summary>
+    /// <param name="bytes">The document.</param>
+    /// <param name="key">The cluster's key, which must have signed it.</param>
+    /// <param name="isSignedByAll">True if each pair of the key signed it. If not, it must be signed anew before a pair is dropped.</param>
+    /// <returns>The document, or null if the bytes are not valid or the cluster's key did not sign them.</returns>
+    public static AccessDocument? Read(ReadOnlyMemory<byte> bytes, ClusterKey key, out bool isSignedByAll)
+    {
+        isSignedByAll = false;
+        try
+        {
+            using var json = JsonDocument.Parse(bytes);
+            JsonElement users = json.RootElement.GetProperty("users"u8);
+            string signature = json.RootElement.GetProperty("signature"u8).GetString() ?? "";
+            ulong number = json.RootElement.GetProperty("number"u8).GetUInt64();
+            byte[] signed = SignedBytes(number, JsonMarshal.GetRawUtf8Value(users));
+            if (!key.Verify(signed, signature)) return null;
+            isSignedByAll = key.VerifyAll(signed, signature);
+            var read = new SortedDictionary<string, AccessUser>(StringComparer.Ordinal);
+            foreach (JsonProperty user in users.EnumerateObject()) read[user.Name] = ReadUser(user.Value);
+            return new AccessDocument(read, number);
+        }
+        catch (Exception broken) when (broken is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
+        {
+            return null;
+        }
+    }
+
+    private static byte[] SignedBytes(ulong number, ReadOnlySpan<byte> users) =>
+        [.. Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture)), (byte)'\n', .. users];
+
+    private void WriteUsers(Utf8JsonWriter json)
+    {
+        json.WriteStartObject();
+        foreach ((string name, AccessUser user) in Users)
+        {
+            json.WriteStartObject(name);
+            AccessText.WriteRights(json, user);
+            json.WriteStartObject("tokens"u8);
+            foreach ((string id, AccessToken token) in user.Tokens)
+            {
+                json.WriteStartObject(id);
+                json.WriteString("sha256"u8, token.Hash);
+                if (token.Made is { } made) json.WriteString("made"u8, AccessText.TimeOf(made));
+                if (token.Ends is { } ends) json.WriteString("ends"u8, ends.ToString("O", CultureInfo.InvariantCulture));
+                json.WriteEndObject();
+            }
+
+            json.WriteEndObject();
+            json.WriteEndObject();
+        }
+
+        json.WriteEndObject();
+    }
+
+    private static AccessUser ReadUser(JsonElement json)
+    {
+        var tokens = new SortedDictionary<string, AccessToken>(StringComparer.Ordinal);
+        if (json.TryGetProperty("tokens"u8, out JsonElement all))
+        {
+            foreach (JsonProperty token in all.EnumerateObject())
+            {
+                DateTimeOffset? ends = token.Value.TryGetProperty("ends"u8, out JsonElement end) ? end.GetDateTimeOffset() : null;
+                DateTimeOffset? made = token.Value.TryGetProperty("made"u8, out JsonElement begin) ? begin.GetDateTimeOffset() : null;
+                tokens[token.Name] = new AccessToken(token.Value.GetProperty("sha256"u8).GetString()!, ends, made);
+            }
+        }
+
+        Rights roles = Role("observe", Rights.Observe) | Role("operate", Rights.Operate) | Role("admin", Rights.Admin);
+        return new AccessUser { Read = Prefixes("read"), Write = Prefixes("write"), Roles = roles, Tokens = tokens };
+
+        IReadOnlyList<byte[]> Prefixes(string name) => json.TryGetProperty(name, out JsonElement list)
+            ? [.. list.EnumerateArray().Select(prefix => JsonBytes.Read(prefix) ?? throw new FormatException())]
+            : [];
+
+        Rights Role(string name, Rights role) => json.TryGetProperty(name, out JsonElement has) && has.GetBoolean() ? role : Rights.None;
+    }
+}

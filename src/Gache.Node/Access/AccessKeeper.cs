@@ -1,0 +1,411 @@
+using System.Globalization;
+using System.Net;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
+using Gache.Primitives;
+using Gache.Primitives.Keys;
+using Microsoft.Extensions.Logging;
+
+namespace Gache.Node.Access;
+
+/// <summary>
+/// Keeps this node's copy of the rights. The copy is at most a second old while the shard that keeps the rights can be reached (P13).
+/// </summary>
+/// <remarks>
+/// It asks the shard again and again, each time with a read that waits for a change. If nobody answers, the node uses its copy, however old
+/// it is: if one shard is down, clients must still be able to use the others. Only one loop replaces the copy, so an older copy never
+/// replaces a newer one.
+/// </remarks>
+internal sealed partial class AccessKeeper : IAsyncDisposable
+{
+    /// <summary>How long one read waits for a change. A dead connection is noticed soon after that.</summary>
+    internal static readonly TimeSpan Wait = TimeSpan.FromMilliseconds(400);
+
+    /// <summary>How long to wait between two reads if the first did not wait: because there is no document, or nobody answers.</summary>
+    internal static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>After this time without an answer of the shard, operators get a warning.</summary>
+    internal static readonly TimeSpan Old = TimeSpan.FromMinutes(1);
+
+    /// <summary>The target of the requests on the key with the rights. Clients cannot name it.</summary>
+    public const string Target = "/key/" + RawKey;
+
+    /// <summary>The key with the rights, as nodes write it in a path.</summary>
+    public const string RawKey = "%00gache/access";
+
+    private const int MostTries = 8;
+
+    private static readonly TimeSpan LongestStep = TimeSpan.FromSeconds(1); // more than one read, or the pause after it
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(800); // the timeout of one read, with its wait
+    private static readonly TimeSpan PatienceOfChange = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan PatienceAtStart = TimeSpan.FromSeconds(2); // after this time the node uses its saved copy
+
+    private readonly AccessOptions options;
+    private readonly TimeProvider time;
+    private readonly ILogger log;
+    private readonly CancellationTokenSource stop = new();
+    private Func<ForwardedRequest, CancellationToken, Task<ForwardedAnswer?>> ask = static (_, _) =>
+        Task.FromResult<ForwardedAnswer?>(null);
+    private ISavedAccess? saved;
+    private Task running = Task.CompletedTask;
+    private volatile ClusterKey key; // the key that checked the copy; only this one may sign what is made from the copy
+    private volatile AccessDocument? document; // null while there is no document with the signature of the cluster's key
+    private byte[] stored = [];
+    private long foreignSince; // when the stored document was first seen to have the signature of another key; 0 if it has not
+    private volatile string? foreignWarning;
+    private volatile bool mustSignAgain;
+    private long steppedAt; // when the latest read began or ended
+    private long steppedOn; // the same on the clock that also runs while the machine is suspended
+    private volatile bool stoodStill; // true until a read begins and ends without another pause of this process
+    private long confirmedAt;
+    private volatile AccessRules? rules;
+    private ulong revision;
+
+    /// <summary>Creates the keeper. It has no copy before <see cref="Start"/>.</summary>
+    public AccessKeeper(AccessOptions options, TimeProvider time, ILogger log)
+    {
+        (this.options, this.time, this.log) = (options, time, log);
+        key = options.Key();
+        confirmedAt = time.GetTimestamp();
+        Step();
+    }
+
+    /// <summary>The rights; null while this node has no copy.</summary>
+    public AccessRules? Rules => rules;
+
+    /// <summary>The revision of the document, the same at all nodes that have the same copy; 0 if there is none.</summary>
+    public ulong Revision => Volatile.Read(ref revision);
+
+    /// <summary>How long ago the copy was confirmed.</summary>
+    public TimeSpan Age => time.GetElapsedTime(Volatile.Read(ref confirmedAt));
+
+    /// <summary>
+    /// True if this process was paused, so that it may have missed a change. Call <see cref="CatchUpAsync"/> before you trust the copy.
+    /// </summary>
+    public bool IsBehind => (stoodStill || IsLate) && rules is not null && !Planted.Is(PlantedFault.RightsFromBeforePause);
+
+    private bool IsLate => time.GetElapsedTime(Volatile.Read(ref steppedAt)) > LongestStep
+        || time.GetUtcNow().UtcTicks - Volatile.Read(ref steppedOn) > LongestStep.Ticks;
+
+    /// <summary>
+    /// The reason why this node should get no traffic: it does not know the rights yet, so it refuses all clients without the cluster's
+    /// key. Null when it knows them.
+    /// </summary>
+    public string? WhyNotReady =>
+        rules is null ? "this node does not know yet who may do what: the shard that keeps the rights has not answered" : null;
+
+    /// <summary>A warning for operators; null if all is well.</summary>
+    public string? Warning => rules is null || Age < Old
+        ? foreignWarning
+        : string.Create(
+            CultureInfo.InvariantCulture,
+            $"the shard that keeps the rights has not answered for {(long)Age.TotalSeconds} s: this node uses the copy that it has");
+
+    private static AccessDocument OpenAtFirst =>
+        AccessDocument.Empty.With(AccessDocument.Anyone, new AccessUser { Read = [[]], Write = [[]], Roles = Rights.Admin });
+
+    /// <summary>Begins to keep a copy.</summary>
+    /// <param name="asking">Takes a request to the leader of the key. Returns null if there is no answer.</param>
+    /// <param name="copy">The copy that is saved at this node; null for none.</param>
+    public void Start(Func<ForwardedRequest, CancellationToken, Task<ForwardedAnswer?>> asking, ISavedAccess? copy)
+    {
+        (ask, saved) = (asking, copy);
+        running = RunAsync();
+    }
+
+    /// <summary>Changes the document. Returns when the change is in force at this node, or a second after it was stored.</summary>
+    /// <param name="change">Makes the next document from the present one, or returns why this is not possible. It may be called several
+    /// times.</param>
+    /// <returns>The revision of the change, or why it was not stored.</returns>
+    public async Task<(ulong Revision, Declined? Why)> ChangeAsync(Func<AccessDocument, (AccessDocument? Next, Declined? Why)> change)
+    {
+        using var end = new CancellationTokenSource(PatienceOfChange, time);
+        for (int tries = 0; tries < MostTries; tries++)
+        {
+            while (key != options.Key() && !end.IsCancellationRequested) // a new key may end the caller's login
+                await Task.Delay(Tick, time, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            ClusterKey signer = key;
+            (AccessDocument? present, ulong known, Declined? unread) = await ReadAsync(signer, end.Token).ConfigureAwait(false);
+            if (present is null) return (0, unread);
+            if (IsBehind) await CatchUpAsync().ConfigureAwait(false); // the caller may have lost the right to this change
+            (AccessDocument? next, Declined? why) = change(present);
+            if (next is null) return (0, why);
+            byte[] bytes = next.Write(signer);
+            if (bytes.Length > AccessDocument.MaxBytes)
+            {
+                return (0, new Declined(
+                    ProblemTable.ValueTooLarge, $"all users and their rights together may have at most {AccessDocument.MaxBytes} bytes"));
+            }
+
+            ForwardedAnswer? answer = await PutAsync(bytes, known, end.Token).ConfigureAwait(false);
+            if (answer is null)
+            {
+                return (0, new Declined(
+                    ProblemTable.Timeout,
+                    "the shard that keeps the rights did not answer in time: ./gache access list shows whether it was done"));
+            }
+
+            if (answer.Status == (int)HttpStatusCode.PreconditionFailed) continue; // another client changed the document meanwhile
+            if (answer.Status >= (int)HttpStatusCode.MultipleChoices) return (0, Declined.Read(answer.Status, answer.Body));
+            ulong stored = RevisionOf(answer);
+            await AwaitAsync(stored).ConfigureAwait(false);
+            return (stored, null);
+        }
+
+        return (0, new Declined(ProblemTable.Overloaded, "other clients changed the rights at the same time, again and again: try again"));
+    }
+
+    /// <summary>
+    /// Returns true if this node will soon have a newer copy: after a pause of this process, or if another node has one and the shard
+    /// answers.
+    /// </summary>
+    /// <param name="document">The number of the other node's document.</param>
+    public bool IsCatchingUpTo(ulong document) => IsBehind || (IsOlderThan(document) && Age < 2 * LongestStep);
+
+    /// <summary>Waits until the shard was asked once more. If nobody answers, this node uses the copy that it has.</summary>
+    /// <param name="document">The number of a document that another node has. This node then waits for it, too.</param>
+    public async Task CatchUpAsync(ulong document = 0)
+    {
+        using var end = new CancellationTokenSource(2 * LongestStep, time);
+        while (IsCatchingUpTo(document) && !end.IsCancellationRequested)
+            await Task.Delay(Tick, time, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Finds the rights of a user whose request another node has checked and forwarded.</summary>
+    /// <returns>The rights; null if they have ended since then. If this node's copy is older, the other node's decision counts.</returns>
+    public Grant? Find(ForwardedLogin login) => rules is not { } known || IsOlderThan(login.Document) ? Grant.Open : known.Find(login);
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await stop.CancelAsync().ConfigureAwait(false);
+        await running.ConfigureAwait(false);
+        stop.Dispose();
+    }
+
+    private async Task RunAsync()
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            bool mayAskAgain = false;
+            stoodStill |= IsLate;
+            Step();
+            try
+            {
+                mayAskAgain = await LookAsync().ConfigureAwait(false);
+            }
+#pragma warning disable CA1031 // After any fault: without this loop the node would never learn that a token was revoked.
+            catch (Exception fault)
+#pragma warning restore CA1031
+            {
+                if (!stop.IsCancellationRequested) LogFault(log, fault);
+            }
+
+            rules?.EndTokens(time.GetUtcNow());
+            stoodStill = IsLate; // then the answer may be from before the pause
+            Step();
+            if (!mayAskAgain && !stoodStill)
+                await Task.Delay(Pause, time, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Asks once. Returns true if the read waited for a change, so that the next read may follow at once.</summary>
+    private async Task<bool> LookAsync()
+    {
+        if (key != options.Key() || mustSignAgain)
+        {
+            TakeKey(options.Key());
+            mustSignAgain = false;
+            Know(0); // a new key may have signed another document
+        }
+
+        long began = time.GetTimestamp();
+        using var patience = new CancellationTokenSource(Patience, time);
+        using var late = CancellationTokenSource.CreateLinkedTokenSource(stop.Token, patience.Token);
+        string wait = ((int)Wait.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
+        ForwardedAnswer? answer = await ask(
+            revision == 0
+                ? new ForwardedRequest(1, "GET", Target, [], default)
+                : new ForwardedRequest(
+                    1, "GET", $"{Target}?wait={wait}ms",
+                    [new("If-None-Match", TagOf(revision)), new(ForwardedRequest.WaitLeftHeader, wait)], default),
+            late.Token).ConfigureAwait(false);
+        switch (answer?.Status)
+        {
+            case (int)HttpStatusCode.OK:
+                Take(answer.Body.ToArray(), RevisionOf(answer));
+                Volatile.Write(ref confirmedAt, began);
+                return true;
+            case (int)HttpStatusCode.NotModified:
+                Volatile.Write(ref confirmedAt, began);
+                return time.GetElapsedTime(began) > Wait / 2; // it did wait
+            case (int)HttpStatusCode.NotFound:
+                Volatile.Write(ref confirmedAt, began);
+                await MissAsync().ConfigureAwait(false);
+                return false;
+            default:
+                if (rules is null && Age > PatienceAtStart) TakeSaved();
+                // This node has no saved copy, so there were no users when it last ran.
+                if (rules is null && Age > PatienceAtStart && options.IsOpenAtFirst) Use(null);
+                return false;
+        }
+    }
+
+    /// <summary>
+    /// Changes to another key. If it has no pair in common with the last one, that one may be stolen, and so all logins end (DESIGN.md).
+    /// </summary>
+    private void TakeKey(ClusterKey next)
+    {
+        if (document is not null && !next.Digits.Intersect(key.Digits).Any())
+        {
+            Use(document.WithoutLogins());
+            LogLoginsEnded(log);
+        }
+
+        key = next; // last, because a change signs the copy with it from now on
+    }
+
+    private void Take(byte[] bytes, ulong at)
+    {
+        bool isOwn = bytes.AsSpan().SequenceEqual(stored);
+        if (AccessDocument.Read(bytes, key, out bool isSignedByAll) is { } read)
+        {
+            (foreignSince, foreignWarning) = (0, null);
+            if (document?.Number > read.Number) _ = StoreAsync(document, at); // a shard was lost, and a node stored an older copy again
+            else
+            {
+                Use(read);
+                stored = bytes;
+                if (!isOwn) saved?.Write(bytes);
+                if (!isSignedByAll) _ = StoreAsync(read, at);
+            }
+        }
+        else if (document is not null && AccessDocument.Read(stored, key, out _) is null)
+        {
+            _ = StoreAsync(document, at); // the copy was valid before the key has changed
+        }
+        else
+        {
+            if (foreignSince == 0) foreignSince = time.GetTimestamp();
+            foreignWarning = WarningOfForeign(AccessDocument.SignersOf(bytes));
+            LogForeign(log);
+            if (rules is null) TakeSaved();
+            if (rules is null) Use(null); // a document with a wrong signature counts as none
+        }
+
+        Know(at);
+    }
+
+    /// <summary>
+    /// Handles the answer that there is no document. If there was one, its slot was lost with its shard, and this node stores its copy
+    /// again.
+    /// </summary>
+    private async Task MissAsync()
+    {
+        Know(0);
+        foreignWarning = null;
+        if (document is null) TakeSaved();
+        if (document is null) Use(null);
+        else await StoreAsync(document, 0).ConfigureAwait(false);
+    }
+
+    private void TakeSaved()
+    {
+        if (saved?.Read() is not { } bytes || AccessDocument.Read(bytes, key, out _) is not { } read) return;
+        stored = bytes;
+        Use(read);
+        LogSaved(log);
+    }
+
+    private void Use(AccessDocument? next)
+    {
+        if (next is null && document is null && rules is not null) return;
+        document = next;
+        rules = AccessRules.After(rules, next ?? (options.IsOpenAtFirst ? OpenAtFirst : AccessDocument.Empty), time.GetUtcNow(), this);
+    }
+
+    /// <summary>
+    /// Stores a document that this node knows to be valid, signed with all pairs of the key. If that fails, the next read tries again.
+    /// </summary>
+    private async Task StoreAsync(AccessDocument valid, ulong over)
+    {
+        ForwardedAnswer? answer = await PutAsync(valid.Write(key), over, stop.Token).ConfigureAwait(false);
+        if (answer is not { Status: < (int)HttpStatusCode.MultipleChoices }) mustSignAgain = true;
+    }
+
+    private async Task<(AccessDocument? Document, ulong Revision, Declined? Why)> ReadAsync(ClusterKey signer, CancellationToken cancel)
+    {
+        ForwardedAnswer? answer = await ask(new ForwardedRequest(1, "GET", Target, [], default), cancel).ConfigureAwait(false);
+        if (answer is null)
+            return (null, 0, new Declined(ProblemTable.NoLeader, "the shard that keeps the rights does not answer; nothing was changed"));
+        if (answer.Status == (int)HttpStatusCode.NotFound) return (document ?? AccessDocument.Begin(time.GetUtcNow()), 0, null);
+        if (answer.Status != (int)HttpStatusCode.OK) return (null, 0, Declined.Read(answer.Status, answer.Body));
+        if ((AccessDocument.Read(answer.Body, signer, out _) ?? document) is { } read) return (read, RevisionOf(answer), null);
+        return foreignSince != 0 && time.GetElapsedTime(foreignSince) >= Old
+            ? (AccessDocument.Begin(time.GetUtcNow()), RevisionOf(answer), null)
+            : (null, 0, new Declined(
+                ProblemTable.AccessUnknown,
+                "the stored rights were signed with another key. Nodes that know them sign them again when they have the new key. "
+                + "If no node does so within a minute, you can give the rights again"));
+    }
+
+    private Task<ForwardedAnswer?> PutAsync(byte[] bytes, ulong known, CancellationToken cancel) => ask(
+        new ForwardedRequest(1, "PUT", Target, [known == 0 ? new("If-None-Match", "*") : new("If-Match", TagOf(known))], bytes), cancel);
+
+    /// <summary>Waits until this node has a copy of this revision or a later one, for a second at most.</summary>
+    private async Task AwaitAsync(ulong wanted)
+    {
+        using var end = new CancellationTokenSource(TimeSpan.FromSeconds(1), time);
+        while (Revision < wanted && !end.IsCancellationRequested)
+            await Task.Delay(Tick, time, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private bool IsOlderThan(ulong document) => (rules?.Document.Number ?? 0) < document;
+
+    private void Step()
+    {
+        Volatile.Write(ref steppedAt, time.GetTimestamp());
+        Volatile.Write(ref steppedOn, time.GetUtcNow().UtcTicks);
+    }
+
+    private void Know(ulong at) => Volatile.Write(ref revision, at);
+
+    private static string WarningOfForeign(IReadOnlyList<string> signers) =>
+        $"the stored users do not count, because they were signed with another key{string.Concat(signers.Select(one => $" {one}"))}. "
+        + "If they come from a backup, restore it with --cluster-key and --retired-key. Otherwise add the users again";
+
+    private static string TagOf(ulong revision) => string.Create(CultureInfo.InvariantCulture, $"\"{revision}\"");
+
+    private static ulong RevisionOf(ForwardedAnswer answer) =>
+        ulong.TryParse(
+            answer.Headers.FirstOrDefault(header => header.Key == ForwardedAnswer.RevisionHeader).Value, NumberStyles.None,
+            CultureInfo.InvariantCulture, out ulong revision) ? revision : 0;
+
+    [LoggerMessage(EventId = 410, Level = LogLevel.Warning,
+        Message = "the stored rights were not signed with the present key of this cluster, so they do not count")]
+    private static partial void LogForeign(ILogger log);
+
+    [LoggerMessage(EventId = 411, Level = LogLevel.Warning,
+        Message =
+            "the shard that keeps the rights has none, or does not answer: this node uses the copy in its data folder, which may be old")]
+    private static partial void LogSaved(ILogger log);
+
+    [LoggerMessage(EventId = 417, Level = LogLevel.Warning, Message = "the cluster's key was replaced at once, as after a theft: "
+        + "all tokens have ended, and 'anyone' has no rights. Look through ./gache access list, and make new tokens")]
+    private static partial void LogLoginsEnded(ILogger log);
+
+    [LoggerMessage(EventId = 412, Level = LogLevel.Error,
+        Message = "could not ask for the rights because of a fault in the server; this node asks again")]
+    private static partial void LogFault(ILogger log, Exception fault);
+}
+
+/// <summary>A copy of the rights that is still there after a restart. In production it is a file, and in tests it is in memory.</summary>
+internal interface ISavedAccess
+{
+    /// <summary>Returns the saved document; null if there is none.</summary>
+    byte[]? Read();
+
+    /// <summary>Saves a document. If that fails, the node continues without a saved copy.</summary>
+    void Write(byte[] document);
+}

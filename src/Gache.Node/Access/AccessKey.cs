@@ -1,0 +1,139 @@
+using System.Buffers;
+using System.Globalization;
+using System.Net;
+using System.Text.Json;
+using Gache.Cluster.Calls;
+using Gache.Cluster.Slots;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
+using Gache.Node.Steps;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Proposals;
+using Gache.Replication.Reads;
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Access;
+
+/// <summary>Takes the requests of the <see cref="AccessKeeper"/> to the leader of the key with the rights.</summary>
+/// <remarks>Requests and answers have the form of forwarded HTTP, because leaders of all versions understand it.</remarks>
+/// <param name="router">Finds and calls the leader.</param>
+/// <param name="shard">Returns this node's shard, or null while the node starts.</param>
+internal sealed class AccessKey(Router router, Func<IShard?> shard)
+{
+    private static readonly byte[] Key = ReservedKeys.Access.ToArray();
+    private static readonly int KeySlot = Slot.Of(Key);
+    private static readonly Permit Own = Grant.Open.For(Rights.None)!;
+
+    /// <summary>Reads or writes the key. The caller does not continue on a thread of the replica, so it may write to the disk.</summary>
+    /// <param name="request">A GET, which may wait for another revision, or a PUT with a condition.</param>
+    /// <param name="late">Cancelled when the answer would come too late.</param>
+    /// <returns>Null if there is no answer. A write may have been carried out then.</returns>
+    public async Task<ForwardedAnswer?> AskAsync(ForwardedRequest request, CancellationToken late)
+    {
+        var first = new TaskCompletionSource<Task<ForwardedAnswer?>?>();
+        Task<ForwardedAnswer?>? ended;
+        using (late.UnsafeRegister(_ => first.TrySetResult(null), null))
+        {
+            _ = RouteAsync(request, late).ContinueWith(
+                first.TrySetResult, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            ended = await first.Task.ConfigureAwait(false);
+        }
+
+        await router.Yield();
+        return ended is null ? null : await ended.ConfigureAwait(false);
+    }
+
+    private async Task<ForwardedAnswer?> RouteAsync(ForwardedRequest request, CancellationToken late)
+    {
+        if (shard() is not { } own) return AnswerOf(new Declined(ProblemTable.NotServing, "the node is starting"));
+        var patience = new Patience(router.Time);
+        while (!late.IsCancellationRequested)
+        {
+            SlotLeader leader = router.Find(own, KeySlot);
+            Declined? why = leader.Nowhere;
+            if (why is null)
+            {
+                (ForwardedAnswer? answer, Refusal? refusal) = await (leader.Peer is { } peer ? ForwardAsync(peer, request, late)
+                    : request.Method == "GET" ? ReadAsync(own, request, late)
+                    : WriteAsync(own, request)).ConfigureAwait(false);
+                if (refusal is null) return answer;
+                why = Declined.Of(refusal);
+                if (!StepEnd.Refused(refusal).MayGoElsewhere) return AnswerOf(why);
+            }
+
+            bool mayWait = why.Problem != ProblemTable.SlotsUnassigned;
+            if (!mayWait || !await router.WaitAsync(patience).ConfigureAwait(false)) return AnswerOf(why);
+        }
+
+        return null;
+    }
+
+    private async Task<(ForwardedAnswer?, Refusal?)> ForwardAsync(ClusterPeer peer, ForwardedRequest request, CancellationToken late)
+    {
+        bool isRead = request.Method == "GET";
+        CallKind kind = NumberIn(request, ForwardedRequest.WaitLeftHeader) > 0 ? CallKind.ForwardWait : CallKind.Forward;
+        CallResult result = await router.CallAsync(peer, KeySlot, kind, request.Encode(), isRead, late).ConfigureAwait(false);
+        return result.Outcome == CallOutcome.Answered
+            ? (ForwardedAnswer.Parse(result.Body), null)
+            : (null, ManyCalls.RefusalOf(peer, result, isRead));
+    }
+
+    private static async Task<(ForwardedAnswer?, Refusal?)> ReadAsync(IShard own, ForwardedRequest request, CancellationToken late)
+    {
+        ulong known = NumberIn(request, "If-None-Match");
+        var terms = new ReadTerms
+        {
+            Level = ReadLevel.Linearizable,
+            Condition = known == 0 ? null : new Condition { NoneOf = new[] { known } },
+            Wait = TimeSpan.FromMilliseconds(NumberIn(request, ForwardedRequest.WaitLeftHeader)),
+        };
+        using ReadAnswer read = known == 0
+            ? await own.ReadAsync(Own, Key, terms.Level).ConfigureAwait(false)
+            : await own.ReadAsync(Own, Key, terms, late).ConfigureAwait(false);
+        if (read.Refusal is { } refusal) return (null, refusal);
+        if (!read.IsFound) return (AnswerOf(HttpStatusCode.NotFound, read.Revision), null);
+        return read.Revision == known
+            ? (AnswerOf(HttpStatusCode.NotModified, known), null)
+            : (AnswerOf(HttpStatusCode.OK, read.Revision, read.Value.ToArray()), null);
+    }
+
+    private static async Task<(ForwardedAnswer?, Refusal?)> WriteAsync(IShard own, ForwardedRequest request)
+    {
+        ulong known = NumberIn(request, "If-Match");
+        Condition condition = known == 0 ? new Condition { MustNotExist = true } : new Condition { AnyOf = new[] { known } };
+        var command = new CommandDraft(CommandKind.Put, Key.Length, request.Body.Length, new WriteOptions { Condition = condition });
+        Key.CopyTo(command.Key);
+        request.Body.CopyTo(command.Value);
+        command.Seal();
+        WriteAnswer answer = await own.WriteAsync(Own, command.Bytes).ConfigureAwait(false);
+        if (answer.Refusal is { } refusal) return (null, refusal);
+        return (AnswerOf(answer.Status == ApplyStatus.Done ? HttpStatusCode.OK : HttpStatusCode.PreconditionFailed, answer.Revision), null);
+    }
+
+    /// <summary>Returns the revision or the time in a header; 0 if there is none.</summary>
+    private static ulong NumberIn(ForwardedRequest request, string header)
+    {
+        string? text = request.Headers.FirstOrDefault(one => one.Key == header).Value?.Trim('"');
+        return ulong.TryParse(text, CultureInfo.InvariantCulture, out ulong number) ? number : 0;
+    }
+
+    private static ForwardedAnswer AnswerOf(HttpStatusCode status, ulong revision, byte[]? value = null) =>
+        new((int)status, [new(ForwardedAnswer.RevisionHeader, revision.ToString(CultureInfo.InvariantCulture))], value);
+
+    private static ForwardedAnswer AnswerOf(Declined why)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(body))
+        {
+            json.WriteStartObject();
+            json.WriteString("code", why.Problem.Code);
+            json.WriteString("detail", why.Detail);
+            json.WriteEndObject();
+        }
+
+        return new ForwardedAnswer(why.Problem.Status, [], body.WrittenMemory);
+    }
+}

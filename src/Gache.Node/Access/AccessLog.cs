@@ -1,0 +1,83 @@
+using System.Net;
+using Gache.Node.Clients;
+using Microsoft.Extensions.Logging;
+
+namespace Gache.Node.Access;
+
+/// <summary>
+/// Counts refusals, and writes a log line for each change of rights, for each request of an operator, and for refusals. It never shows a
+/// token.
+/// </summary>
+internal sealed partial class AccessLog(ILogger log, LoggedKeys keys, TimeProvider time)
+{
+    /// <summary>The most lines about refusals in one second. The others are only counted (P10).</summary>
+    public const int MaxLinesASecond = 5;
+
+    private readonly Lock gate = new();
+    private long logins;
+    private long forbidden;
+    private long anonymous;
+    private long second;
+    private int lines;
+
+    /// <summary>The number of requests that were refused because of a missing or wrong login.</summary>
+    public long Logins => Interlocked.Read(ref logins);
+
+    /// <summary>The number of requests that were refused because of a missing right.</summary>
+    public long Forbidden => Interlocked.Read(ref forbidden);
+
+    /// <summary>The number of requests without a login.</summary>
+    public long Anonymous => Interlocked.Read(ref anonymous);
+
+    /// <summary>Counts a request without a login.</summary>
+    public void CountAnonymous() => Interlocked.Increment(ref anonymous);
+
+    /// <summary>Records a refused command of the Redis protocol.</summary>
+    /// <param name="grant">The rights of the client.</param>
+    /// <param name="address">The client's address.</param>
+    /// <param name="command">The name of the command.</param>
+    /// <param name="key">Its first key; empty if it has none.</param>
+    /// <param name="status">The status that HTTP would have: 401 or 403.</param>
+    public void Refused(Grant grant, string address, string command, ReadOnlySpan<byte> key, int status)
+    {
+        if (CountRefusal(status)) Write(grant, address, command, key.IsEmpty ? "-" : KeyNames.Of(key, keys), status, isRefused: true);
+    }
+
+    /// <summary>Counts a refusal with the status 401 or 403.</summary>
+    /// <returns>True if a line about it may be written.</returns>
+    public bool CountRefusal(int status)
+    {
+        Interlocked.Increment(ref status == (int)HttpStatusCode.Unauthorized ? ref logins : ref forbidden);
+        return MayWrite();
+    }
+
+    /// <summary>Writes the line about a refusal, or about a request that is always logged.</summary>
+    public void Write(Grant? grant, string address, string method, string target, int status, bool isRefused)
+    {
+        (string user, string token) = (NameOf(grant), grant?.Token ?? "");
+        if (isRefused) LogRefused(log, user, token, address, method, target, status);
+        else LogDone(log, user, token, address, method, target, status);
+    }
+
+    /// <summary>Returns the name of a client, for log lines.</summary>
+    public static string NameOf(Grant? grant) => grant is null ? "unknown" : grant.Token.Length > 0 ? grant.Name : $"({grant.Name})";
+
+    private bool MayWrite()
+    {
+        lock (gate)
+        {
+            long now = time.GetUtcNow().ToUnixTimeSeconds();
+            if (now != second) (second, lines) = (now, 0);
+            return ++lines <= MaxLinesASecond;
+        }
+    }
+
+    [LoggerMessage(EventId = 413, Level = LogLevel.Information,
+        Message = "access: {User} (token '{Token}', from {Address}): {Method} {Target} {Status}")]
+    private static partial void LogDone(ILogger log, string user, string token, string address, string method, string target, int status);
+
+    [LoggerMessage(EventId = 414, Level = LogLevel.Warning,
+        Message = "access refused: {User} (token '{Token}', from {Address}): {Method} {Target} {Status}")]
+    private static partial void LogRefused(
+        ILogger log, string user, string token, string address, string method, string target, int status);
+}

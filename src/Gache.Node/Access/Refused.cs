@@ -1,0 +1,59 @@
+using Gache.Node.Problems;
+using Gache.Replication.Node;
+
+namespace Gache.Node.Access;
+
+/// <summary>The answers to clients that lack the rights for a request. They never say whether a key exists.</summary>
+internal static class Refused
+{
+    /// <summary>Says that a login is not valid, or not any more. Unknown, revoked and expired tokens get the same answer.</summary>
+    public static readonly Declined Ended = new(
+        ProblemTable.LoginUnknown,
+        "no user has this name and this token: the token was mistyped, revoked or replaced, or it has expired. "
+        + "An administrator makes a new one with ./gache access token NAME");
+
+    private static readonly Declined Changed = new(
+        ProblemTable.AccessChanged,
+        "the rights of this user changed while the request was under way: send it again, and it is judged by the new ones");
+
+    private static readonly Declined Required = new(
+        ProblemTable.LoginRequired,
+        "this request needs a login: use curl -u NAME with the token as password, or the header Authorization: Bearer TOKEN. "
+        + "An administrator makes a user with ./gache access add NAME");
+
+    /// <summary>Returns the answer to a request whose permit ended while it was under way.</summary>
+    public static Declined OfEnded(Permit permit) => Grant.HasLogin(permit) ? Changed : Ended;
+
+    /// <summary>Returns the answer to a client that lacks rights for a key, or for the keys with a prefix.</summary>
+    public static Declined OfKeys(Grant grant, Rights rights) => Of(grant, rights switch
+    {
+        Rights.Read => "may not read all of these keys: it needs --read with their prefix",
+        Rights.Write => "may not write all of these keys: it needs --write with their prefix",
+        _ => "may not both read and write these keys: it needs --read and --write with their prefix",
+    });
+
+    /// <summary>Returns the answer to a client that lacks a role.</summary>
+    public static Declined OfRole(Grant grant, Rights role) => Of(grant, role switch
+    {
+        Rights.Observe => "may not look at the cluster: it needs --observe",
+        Rights.Operate => "may not change the cluster: it needs --operate",
+        Rights.Read | Rights.Observe => "may not copy all keys: it needs --read '' and --observe",
+        _ => "is no administrator: it needs --admin",
+    });
+
+    /// <summary>Makes a waiting request end when its right ends, and not only when its client has gone.</summary>
+    /// <param name="permit">The right.</param>
+    /// <param name="gone">Cancelled when the client has gone. On return it is also cancelled when the right ends.</param>
+    /// <returns>The object to dispose after the wait; null if the right cannot end.</returns>
+    public static CancellationTokenSource? LinkTo(this Permit permit, ref CancellationToken gone)
+    {
+        if (!permit.Ended.CanBeCanceled) return null;
+        var both = CancellationTokenSource.CreateLinkedTokenSource(gone, permit.Ended);
+        gone = both.Token;
+        return both;
+    }
+
+    private static Declined Of(Grant grant, string words) => grant.HasEnded ? Ended
+        : grant.IsAnonymous ? Required
+        : new Declined(ProblemTable.Forbidden, $"the user '{grant.Name}' {words}; an administrator changes that with ./gache access add");
+}

@@ -1,0 +1,274 @@
+using Gache.Cluster.Watches;
+using Gache.Commands.Channels;
+using Gache.Node.Routing;
+using Gache.Primitives;
+using Gache.Replication.History;
+using Gache.Store;
+using Gache.Store.Changes;
+using Microsoft.Extensions.Logging;
+
+namespace Gache.Node.Channels;
+
+/// <summary>The subscriptions of a node. It reads the histories of all shards, and queues their messages. Any thread may use it.</summary>
+internal sealed partial class ChannelHub
+{
+    private const string NoShard = "CLUSTERDOWN a shard does not answer, so messages could be missed; nothing was subscribed";
+    private const string NoMemory = "OOM this node has too many subscriptions; nothing was subscribed";
+    private const string TooManyPatterns = "ERR this node has too many patterns: use channels, or patterns with * only at the end";
+    private const long MaxBytes = 128 << 20; // of all subscriptions, and again of all waiting messages
+
+    private readonly Lock gate = new();
+    private readonly Router router;
+    private readonly Func<NodeWatches?> watches;
+    private readonly ILogger log;
+    private readonly ByteBudget subscriptionBytes;
+    private readonly MessageQueues queues;
+    private readonly OwnSubscribers reports;
+    private readonly Source messages = new(WatchFilter.Messages);
+    private readonly Source changes = new(WatchFilter.OfPrefix([]));
+    private KeyspaceEvents events = KeyspaceEvents.Off;
+
+    /// <summary>Creates the hub. It watches nothing before the first subscription.</summary>
+    /// <param name="router">Finds and calls other nodes.</param>
+    /// <param name="watches">Returns the node's watches; null while it starts.</param>
+    /// <param name="counts">This node's counts of all subscribers.</param>
+    /// <param name="memory">The node's memory for requests.</param>
+    /// <param name="log">Is told of subscribers that are disconnected.</param>
+    public ChannelHub(Router router, Func<NodeWatches?> watches, SubscriberCounts counts, ByteBudget memory, ILogger log)
+    {
+        (this.router, this.watches, this.log, reports) = (router, watches, log, new OwnSubscribers(router, counts));
+        subscriptionBytes = memory.Part(Math.Min(MaxBytes, memory.LargestPartBytes / 2));
+        queues = new MessageQueues(memory.Part(MaxBytes));
+    }
+
+    /// <summary>The keyspace notifications for the subscribers of this node.</summary>
+    public KeyspaceEvents Events
+    {
+        get => events;
+        set
+        {
+            lock (gate) events = value;
+            Adjust();
+        }
+    }
+
+    /// <summary>The numbers of channels and of patterns that have subscribers at this node.</summary>
+    public (int Channels, int Patterns) TopicCounts => (queues.Channels, queues.Patterns);
+
+    /// <summary>Subscribes a client. It gets every message that is published after this call, and none from before it.</summary>
+    /// <param name="subscriber">The client.</param>
+    /// <param name="topics">The topics. Those that the client has already stay as they are.</param>
+    /// <param name="gone">Cancelled when the client must get its reply.</param>
+    /// <returns>The error, or null.</returns>
+    public async Task<string?> SubscribeAsync(Subscriber subscriber, byte[][] topics, CancellationToken gone)
+    {
+        int ofChanges = topics.Any(KeyspaceEvents.MayReach) ? 1 : 0;
+        Count(1, ofChanges); // keeps the feeds running while this call waits
+        try
+        {
+            Adjust();
+            ChangeFeed?[] needed;
+            lock (gate) needed = [messages.Feed, ofChanges > 0 ? changes.Feed : null];
+            Task<SlotPlace[]?> finding = FindPlacesAsync(needed, gone);
+            await ((Task)finding.WaitAsync(gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await router.Yield();
+            if (!finding.IsCompleted || await finding.ConfigureAwait(false) is not { } since) return NoShard;
+            if (Add(subscriber, topics, since, needed) is { } error) return error;
+        }
+        finally
+        {
+            Count(-1, -ofChanges);
+            Adjust();
+        }
+
+        await reports.ReportAsync().ConfigureAwait(false);
+        return null;
+    }
+
+    /// <summary>Ends subscriptions at once. The task completes when the leaders count them no more.</summary>
+    /// <param name="subscriber">The client.</param>
+    /// <param name="topics">The topics; null for all that the client has.</param>
+    public Task UnsubscribeAsync(Subscriber subscriber, IEnumerable<byte[]>? topics = null)
+    {
+        lock (gate)
+        {
+            foreach (byte[] topic in topics ?? [.. subscriber.Subscriptions.Keys])
+            {
+                if (!subscriber.Subscriptions.Remove(topic, out Subscription? removed)) continue;
+                queues.Remove(removed);
+                subscriptionBytes.Return(removed.Bytes);
+                Count(removed, -1);
+            }
+
+            if (subscriber.Count == 0) queues.Drop(subscriber);
+        }
+
+        Adjust();
+        return reports.ReportAsync();
+    }
+
+    /// <summary>Releases the message that a client took last, and returns the number of those that wait.</summary>
+    public int ReleaseAndCount(Subscriber subscriber)
+    {
+        lock (gate)
+        {
+            queues.Release(subscriber);
+            return subscriber.Waiting.Count;
+        }
+    }
+
+    /// <summary>Takes the next message of a client, and skips those of ended subscriptions. Returns false if none waits.</summary>
+    public bool TryTake(Subscriber subscriber, out Delivery delivery)
+    {
+        lock (gate)
+        {
+            while (queues.TryTake(subscriber, out delivery))
+                if (subscriber.Subscriptions.GetValueOrDefault(delivery.Subscription.Topic) == delivery.Subscription) return true;
+
+            return false;
+        }
+    }
+
+    /// <summary>Waits until the feeds run, and then returns the places of all slots; null if some shard does not answer.</summary>
+    private async Task<SlotPlace[]?> FindPlacesAsync(ChangeFeed?[] feeds, CancellationToken gone)
+    {
+        foreach (ChangeFeed feed in feeds.OfType<ChangeFeed>())
+            if (!await feed.WhenStartedAsync().ConfigureAwait(false)) return null;
+
+        for (var patience = new Patience(router.Time); !gone.IsCancellationRequested;)
+        {
+            if (await watches()!.FindPlacesAsync(WatchFilter.Messages, gone).ConfigureAwait(false) is { } places) return places;
+            if (!await router.WaitAsync(patience).ConfigureAwait(false)) break;
+        }
+
+        return null;
+    }
+
+    private string? Add(Subscriber subscriber, byte[][] topics, SlotPlace[] since, ChangeFeed?[] feeds)
+    {
+        lock (gate)
+        {
+            bool haveFeedsEnded = feeds[0] is null || feeds[0] != messages.Feed || (feeds[1] is not null && feeds[1] != changes.Feed);
+            if (haveFeedsEnded) return NoShard;
+            Subscription[] added = [.. topics.Distinct(ByteKeys.Instance).Where(topic => !subscriber.Subscriptions.ContainsKey(topic))
+                .Select(topic => new Subscription(subscriber, topic, since))];
+            if (!queues.HasSpaceFor(added.Select(static one => one.Topic))) return TooManyPatterns;
+            if (!subscriptionBytes.TryTake(added.Sum(static one => (long)one.Bytes))) return NoMemory;
+            foreach (Subscription one in added)
+            {
+                subscriber.Subscriptions.Add(one.Topic, one);
+                queues.Add(one);
+                Count(one, 1);
+            }
+
+            return null;
+        }
+    }
+
+    private void Count(Subscription subscription, int change)
+    {
+        subscription.Subscriber.CountOf(Topics.KindOf(subscription.Topic)) += change;
+        Count(change, KeyspaceEvents.MayReach(subscription.Topic) ? change : 0);
+        reports.Add(subscription.Topic, change);
+    }
+
+    private void Count(int ofMessages, int ofChanges)
+    {
+        lock (gate) (messages.Users, changes.Users) = (messages.Users + ofMessages, changes.Users + ofChanges);
+    }
+
+    /// <summary>Starts the feeds that are needed, and stops the others.</summary>
+    private void Adjust()
+    {
+        foreach (Source source in (ReadOnlySpan<Source>)[messages, changes])
+        {
+            ChangeFeed? before, after;
+            lock (gate)
+            {
+                bool isNeeded = source.Users > 0 && (source == messages || events.IsOn);
+                before = source.Feed;
+                after = source.Feed = isNeeded ? before ?? new ChangeFeed((feed, batch) => Take(source, feed, batch)) : null;
+            }
+
+            if (before == after) continue;
+            if (after is null) before!.Stop();
+            else _ = RunAsync(source, after);
+        }
+    }
+
+    /// <summary>Runs a feed. If it ends by itself, its subscribers would miss messages, so they are disconnected.</summary>
+    private async Task RunAsync(Source source, ChangeFeed feed)
+    {
+        WatchEnd end = await feed.RunAsync(router, watches, source.Filter).ConfigureAwait(false);
+        Subscriber[] lost;
+        lock (gate)
+        {
+            if (source.Feed != feed) return;
+            source.Feed = null;
+            foreach (Subscription one in queues.All)
+                if (source == messages || KeyspaceEvents.MayReach(one.Topic)) queues.CutOff(one.Subscriber);
+
+            lost = TakeChanged();
+        }
+
+        if (lost.Length > 0 && end != WatchEnd.ShuttingDown)
+            FeedEnded(log, lost.Length, end == WatchEnd.Compacted ? "it has fallen too far behind a shard" : "it does not hear a shard");
+
+        foreach (Subscriber one in lost) one.Disconnect();
+    }
+
+    private void Take(Source source, ChangeFeed feed, WatchBatch batch)
+    {
+        Subscriber[] changed;
+        lock (gate)
+        {
+            while (source.Feed == feed && batch.TryTake(out WatchedChange change))
+            {
+                if (change.Kind != KeyChangeKind.Message)
+                {
+                    if (change.Collection is not null || PackedValue.Is(change.Value)) continue; // no event fits: the command is unknown
+                    foreach (ChannelMessage one in events.Of(change.Kind, change.Key)) queues.Deliver(one, change.Slot, change.Revision);
+                }
+                else if (change.Key[ReservedKeys.Messages.Length..] is var topic && queues.MayHaveReceiver(topic))
+                {
+                    queues.Deliver(new ChannelMessage(topic.ToArray(), change.Value.ToArray(), key: null), change.Slot, change.Revision);
+                }
+            }
+
+            changed = TakeChanged();
+        }
+
+        foreach (Subscriber one in changed)
+        {
+            if (one.IsCutOff) one.Disconnect();
+            else one.Wake();
+        }
+
+        if (changed.Where(static one => one.IsCutOff).Distinct().Count() is var slow and > 0) TooSlow(log, slow);
+    }
+
+    private Subscriber[] TakeChanged()
+    {
+        Subscriber[] changed = [.. queues.Changed];
+        queues.Changed.Clear();
+        return changed;
+    }
+
+    [LoggerMessage(EventId = 561, Level = LogLevel.Warning,
+        Message = "{Count} subscribers were disconnected, because this node cannot get all messages: {Why}. They can subscribe again")]
+    private static partial void FeedEnded(ILogger log, int count, string why);
+
+    [LoggerMessage(EventId = 562, Level = LogLevel.Warning,
+        Message = "{Count} subscribers were disconnected, because they read their messages too slowly. They can subscribe again")]
+    private static partial void TooSlow(ILogger log, int count);
+
+    /// <summary>A kind of changes, and the feed that reads them while subscriptions need it.</summary>
+    private sealed class Source(WatchFilter filter)
+    {
+        public WatchFilter Filter => filter;
+
+        public int Users { get; set; }
+
+        public ChangeFeed? Feed { get; set; }
+    }
+}

@@ -1,0 +1,137 @@
+using Gache.Commands;
+using Gache.Commands.Channels;
+using Gache.Primitives;
+
+namespace Gache.Node.Channels;
+
+/// <summary>Finds the subscriptions of a message, and queues it for them within a budget (P10). The hub's lock guards it.</summary>
+/// <param name="budget">Limits the memory of all messages that wait.</param>
+internal sealed class MessageQueues(ByteBudget budget)
+{
+    /// <summary>A subscriber for which more bytes than this wait is disconnected, as in Redis.</summary>
+    public const long MaxBytesOfOne = 32 << 20;
+
+    /// <summary>The bound on the weights of all patterns. Every message is compared with each, which then takes milliseconds.</summary>
+    private const int MaxPatternWeight = 1 << 20;
+
+    private const int WeightOfPattern = 32;
+    private const int WeightOfBacktracking = 64; // for each byte of a pattern that goes on after a star
+    private const int KeptDeliveries = 256;
+
+    private readonly Dictionary<byte[], Dictionary<Subscriber, Subscription>> channels = new(ByteKeys.Instance);
+    private readonly Dictionary<byte[], Dictionary<Subscriber, Subscription>> patterns = new(ByteKeys.Instance);
+    private readonly HashSet<Subscriber> behind = []; // those that hold messages
+    private long patternWeight;
+
+    /// <summary>The subscribers that have got a message, or were cut off. The caller tells them and empties the list.</summary>
+    public List<Subscriber> Changed { get; } = [];
+
+    /// <summary>The number of channels with subscribers.</summary>
+    public int Channels => channels.Count;
+
+    /// <summary>The number of patterns with subscribers.</summary>
+    public int Patterns => patterns.Count;
+
+    /// <summary>All subscriptions.</summary>
+    public IEnumerable<Subscription> All => channels.Values.Concat(patterns.Values).SelectMany(static ofTopic => ofTopic.Values);
+
+    /// <summary>Returns true if the patterns among these topics are few and simple enough to be added.</summary>
+    public bool HasSpaceFor(IEnumerable<byte[]> topics) =>
+        patternWeight + topics.Where(topic => !patterns.ContainsKey(topic)).Sum(WeightOf) <= MaxPatternWeight;
+
+    /// <summary>Adds a subscription.</summary>
+    public void Add(Subscription added)
+    {
+        Dictionary<byte[], Dictionary<Subscriber, Subscription>> topics = TableOf(added);
+        if (!topics.TryGetValue(added.Topic, out Dictionary<Subscriber, Subscription>? ofTopic)) topics.Add(added.Topic, ofTopic = []);
+        if (ofTopic.Count == 0) patternWeight += WeightOf(added.Topic);
+        ofTopic.Add(added.Subscriber, added);
+    }
+
+    /// <summary>Removes a subscription. Its waiting messages are skipped.</summary>
+    public void Remove(Subscription removed)
+    {
+        Dictionary<byte[], Dictionary<Subscriber, Subscription>> topics = TableOf(removed);
+        if (!topics[removed.Topic].Remove(removed.Subscriber) || topics[removed.Topic].Count > 0) return;
+        topics.Remove(removed.Topic);
+        patternWeight -= WeightOf(removed.Topic);
+    }
+
+    /// <summary>Returns true if a message on this topic may have a receiver.</summary>
+    public bool MayHaveReceiver(ReadOnlySpan<byte> topic) =>
+        patterns.Count > 0 || channels.GetAlternateLookup<ReadOnlySpan<byte>>().ContainsKey(topic);
+
+    /// <summary>Queues a message for all subscriptions that began before it.</summary>
+    public void Deliver(ChannelMessage message, int slot, ulong revision)
+    {
+        if (channels.TryGetValue(message.Topic, out Dictionary<Subscriber, Subscription>? exact)) Queue(exact);
+        if (Topics.KindOf(message.Topic) == TopicKind.Channel)
+        {
+            foreach ((byte[] pattern, Dictionary<Subscriber, Subscription> matching) in patterns)
+                if (Glob.IsMatch(Topics.NameOf(pattern), Topics.NameOf(message.Topic))) Queue(matching);
+        }
+
+        void Queue(Dictionary<Subscriber, Subscription> subscriptions)
+        {
+            foreach (Subscription one in subscriptions.Values)
+                if (!one.Subscriber.IsCutOff && one.Includes(slot, revision)) Enqueue(new Delivery(message, one));
+        }
+    }
+
+    /// <summary>Releases the last message of a subscriber, and takes the next one. Returns false if none waits.</summary>
+    public bool TryTake(Subscriber subscriber, out Delivery delivery)
+    {
+        Release(subscriber);
+        subscriber.Sending = subscriber.Waiting.TryDequeue(out delivery) ? delivery.Message : null;
+        return subscriber.Sending is not null;
+    }
+
+    /// <summary>Releases the message that a subscriber took last, because it is written.</summary>
+    public void Release(Subscriber subscriber)
+    {
+        if (subscriber.Sending is not { } message) return;
+        (subscriber.Sending, subscriber.WaitingBytes) = (null, subscriber.WaitingBytes - message.Bytes);
+        budget.Return(Delivery.Bytes + (--message.Holders == 0 ? message.Bytes : 0));
+        if (subscriber.Waiting.Count > 0) return;
+        behind.Remove(subscriber);
+        if (subscriber.Waiting.Capacity > KeptDeliveries) subscriber.Waiting.TrimExcess();
+    }
+
+    /// <summary>Drops the messages of a subscriber, and queues no more. Its connection must end.</summary>
+    public void CutOff(Subscriber subscriber)
+    {
+        if (subscriber.IsCutOff) return;
+        subscriber.IsCutOff = true;
+        Changed.Add(subscriber);
+        Drop(subscriber);
+    }
+
+    /// <summary>Drops the messages of a subscriber.</summary>
+    public void Drop(Subscriber subscriber)
+    {
+        while (subscriber.Waiting.Count > 0) TryTake(subscriber, out _);
+        Release(subscriber);
+    }
+
+    private static long WeightOf(byte[] topic) => Topics.KindOf(topic) != TopicKind.Pattern ? 0
+        : WeightOfPattern + (topic.Length * (topic.AsSpan().TrimEnd((byte)'*').Contains((byte)'*') ? WeightOfBacktracking : 1));
+
+    private void Enqueue(Delivery delivery)
+    {
+        (ChannelMessage message, Subscriber subscriber) = (delivery.Message, delivery.Subscription.Subscriber);
+
+        // The slowest make space, before the first receiver gets a message. So one message always fits.
+        while (message.Holders == 0 && budget.Taken + message.Bytes > budget.LimitBytes && behind.Count > 0)
+            CutOff(behind.MaxBy(static one => one.WaitingBytes)!);
+
+        if (subscriber.IsCutOff) return;
+        budget.Take(Delivery.Bytes + (message.Holders++ == 0 ? message.Bytes : 0));
+        subscriber.Waiting.Enqueue(delivery);
+        behind.Add(subscriber);
+        if (subscriber.Waiting.Count == 1) Changed.Add(subscriber);
+        if ((subscriber.WaitingBytes += message.Bytes) > MaxBytesOfOne) CutOff(subscriber);
+    }
+
+    private Dictionary<byte[], Dictionary<Subscriber, Subscription>> TableOf(Subscription subscription) =>
+        Topics.KindOf(subscription.Topic) == TopicKind.Pattern ? patterns : channels;
+}

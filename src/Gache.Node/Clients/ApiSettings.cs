@@ -1,0 +1,113 @@
+using Gache.Log.Files;
+using Gache.Node.Access;
+using Gache.Node.Steps;
+using Gache.Primitives;
+
+namespace Gache.Node.Clients;
+
+/// <summary>The options with which a node serves clients, in any protocol.</summary>
+internal sealed record ApiSettings
+{
+    /// <summary>The highest <see cref="BufferBytes"/>.</summary>
+    public const int LargestBufferBytes = 64 * 1024;
+
+    /// <summary>The largest value in bytes, 1 to 8 MiB.</summary>
+    public int MaxValueBytes { get; init; } = 1024 * 1024;
+
+    /// <summary>The memory for all bodies, answers and calls of other nodes. The budget of each kind is a part of it (P10).</summary>
+    public ByteBudget Memory { get; init; } = new(long.MaxValue);
+
+    /// <summary>
+    /// The bytes that a connection buffers in each direction without a budget. Answers are written in pieces of this size.
+    /// </summary>
+    public int BufferBytes { get; init; } = LargestBufferBytes;
+
+    /// <summary>
+    /// The largest batch, and the largest command of the Redis protocol, in bytes. It leaves room for others in its budget.
+    /// </summary>
+    public int MaxRequestBytes => (int)Math.Min(ManyLimits.MaxBatchBytes, Memory.LargestPartBytes / 4 * 3);
+
+    /// <summary>The largest reply of the Redis protocol, in bytes. Its values and the reply itself must both fit into one budget.</summary>
+    public int MaxReplyBytes => (int)Math.Min(ManyLimits.MaxBatchBytes, Memory.LargestPartBytes / 5 * 2);
+
+    /// <summary>
+    /// The bytes that the bodies of all running batches may take together. Transactions have the same limit of their own (P10).
+    /// </summary>
+    public long BatchBodiesBytes { get; init; } = BodyLimits.MaxBytesOfAll;
+
+    /// <summary>The most reading transactions that may run at once (P10).</summary>
+    public int ReadingTransactions { get; init; } = ManyLimits.MaxReadingTransactions;
+
+    /// <summary>Where clients and other nodes reach this API, <c>host:port</c>.</summary>
+    public required string AdvertisedApi { get; init; }
+
+    /// <summary>
+    /// DNS names by which browsers may reach the node, in addition to localhost and the advertised host. In lower case, without port.
+    /// </summary>
+    public IReadOnlyList<string> AllowedHosts { get; init; } = [];
+
+    /// <summary>Origins whose pages may call this node, as in <c>http://example.org:8080</c>; <c>*</c> for all.</summary>
+    public IReadOnlyList<string> AllowedOrigins { get; init; } = [];
+
+    /// <summary>How this node checks the logins of its clients; null if everybody may do everything.</summary>
+    public AccessOptions? Access { get; init; }
+
+    /// <summary>How requests get to the owner of their key.</summary>
+    public RoutingMode Routing { get; init; } = RoutingMode.Redirect;
+
+    /// <summary>
+    /// True if clients of the Redis protocol are sent to the owner of a key with MOVED. Otherwise their commands are forwarded.
+    /// </summary>
+    public bool MovesRedisClients { get; init; }
+
+    /// <summary>How this node appears to clients of the Redis protocol.</summary>
+    public RedisMode RedisMode { get; init; }
+
+    /// <summary>True if clients of the Redis protocol may empty database 0.</summary>
+    public bool AllowsRedisFlush { get; init; }
+
+    /// <summary>The keyspace notifications with which the node starts.</summary>
+    public Channels.KeyspaceEvents KeyspaceEvents { get; init; } = Channels.KeyspaceEvents.Off;
+
+    /// <summary>True if other nodes can join this one, or if it belongs to a cluster.</summary>
+    public bool IsJoinable { get; init; }
+
+    /// <summary>True if clients of the Redis protocol see a cluster, if they have the right to.</summary>
+    public bool ShowsRedisCluster => RedisMode == RedisMode.Cluster || (RedisMode == RedisMode.Auto && IsJoinable);
+
+    /// <summary>How long another node may take to answer a request that this node forwarded.</summary>
+    public TimeSpan ForwardTimeout { get; init; } = TimeSpan.FromSeconds(6);
+
+    /// <summary>How long a request waits for a slot without owner or leader.</summary>
+    public TimeSpan LeaderTimeout { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a command of the Redis protocol may take before its client gets an error. Clients wait a little longer.</summary>
+    public TimeSpan RedisPatience { get; init; } = TimeSpan.FromSeconds(4);
+
+    /// <summary>True if every request is logged.</summary>
+    public bool IsAccessLogged { get; init; }
+
+    /// <summary>Requests that take longer than this are logged; zero logs none.</summary>
+    public TimeSpan SlowRequest { get; init; }
+
+    /// <summary>Where spans of traced requests are sent; null sends none.</summary>
+    public Uri? OtlpEndpoint { get; init; }
+
+    /// <summary>How long the last spans may take to be sent at a stop. A collector that is gone must not hold up the stop.</summary>
+    public TimeSpan LastSpansTimeout { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>How log lines about requests show a key.</summary>
+    public LoggedKeys LoggedKeys { get; init; }
+
+    /// <summary>Returns what <c>/readyz</c> warns of because of the node's options and key files.</summary>
+    public Func<IReadOnlyList<string>> Warnings { get; init; } = static () => [];
+
+    /// <summary>Creates a file without a name in a member's folder, for a backup that is read slowly; null without a disk.</summary>
+    public Func<NodeId, IFile>? CreateSpoolFile { get; init; }
+
+    /// <summary>The program's version.</summary>
+    public string Version { get; init; } = "0";
+
+    /// <summary>The scheme and the address with which the URLs of this node begin.</summary>
+    public string Origin => $"{(Access is null ? "http" : "https")}://{AdvertisedApi}";
+}

@@ -1,0 +1,35 @@
+using Gache.Cluster.Calls;
+using Gache.Node.Access;
+using Gache.Node.Routing;
+using Gache.Replication.Node;
+
+namespace Gache.Node.Commands.Blocked;
+
+/// <summary>Lets the blocking commands of other nodes wait at this node's replica (<see cref="CallKind.AwaitItems"/>).</summary>
+/// <remarks>The body is a request with one call (<see cref="RequestWire"/>). The answer is empty unless the command was woken.</remarks>
+/// <param name="shard">Returns the shard, or null while the node starts.</param>
+/// <param name="router">Leaves the step's thread.</param>
+/// <param name="parts">Logs faults.</param>
+internal sealed class WaitHandler(Func<IShard?> shard, Router router, CommandParts parts) : ICallHandler
+{
+    private static readonly byte[] Woken = [1];
+
+    /// <inheritdoc/>
+    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer) =>
+        Handle(from, kind, body, answer, CancellationToken.None);
+
+    /// <inheritdoc/>
+    public void Handle(
+        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
+        _ = AnswerAsync(body, answer, abandoned);
+
+    private async Task AnswerAsync(ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
+    {
+        bool isWoken = RequestWire.ReadRequest(body, parts.Scripts) is { Calls: [var call] }
+            && CommandWait.Of(call, parts) is { } wait
+            && shard()?.ItemWaits is { } waits
+            && await waits.WaitAsync(Grant.Forwarded, wait, abandoned).ConfigureAwait(false);
+        if (!isWoken) await router.Yield(); // a former leader ends all its waits at once
+        answer(isWoken ? Woken : default);
+    }
+}

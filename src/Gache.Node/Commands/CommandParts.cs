@@ -1,0 +1,34 @@
+using Gache.Commands.Channels;
+using Gache.Commands.Scripts;
+using Gache.Primitives;
+using Microsoft.Extensions.Logging;
+
+namespace Gache.Node.Commands;
+
+/// <summary>What a node has for the commands of its own clients, and for those that other nodes forward.</summary>
+/// <param name="memory">The node's memory for requests.</param>
+/// <param name="log">Gets the faults of commands.</param>
+internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
+{
+    private const long MaxScriptBytes = 64 << 20;
+    private const long MaxCompilingBytes = 128 << 20;
+
+    /// <summary>Scripts stay in memory, so they get only this part of it.</summary>
+    private const int ShareOfScripts = 8;
+
+    /// <summary>The scripts that this node has compiled.</summary>
+    public ScriptCache Scripts { get; } =
+        new(memory.Part(Math.Min(MaxScriptBytes, memory.LimitBytes / ShareOfScripts)), memory.Part(MaxCompilingBytes));
+
+    /// <summary>The subscribers at all nodes.</summary>
+    public SubscriberCounts Subscribers { get; } = new();
+
+    /// <summary>Chooses members for commands such as <c>SPOP</c>.</summary>
+    public Random Random { get; init; } = Random.Shared;
+
+    /// <summary>Logs a fault in a command's function.</summary>
+    public void Failed(Exception fault) => CommandFailed(log, fault);
+
+    [LoggerMessage(EventId = 560, Level = LogLevel.Error, Message = "a command met a fault in gache and was undone. Please report this")]
+    private static partial void CommandFailed(ILogger log, Exception fault);
+}

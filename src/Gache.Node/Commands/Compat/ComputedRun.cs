@@ -1,0 +1,253 @@
+using Gache.Commands;
+using Gache.Node.Routing;
+using Gache.Node.Steps;
+using Gache.Primitives;
+using Gache.Replication.Node;
+using Gache.Replication.Proposals;
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Transactions;
+
+namespace Gache.Node.Commands.Compat;
+
+/// <summary>
+/// Executes calls at a shard that cannot rehearse them. The client's node reads the keys, runs the same functions on copies, and proposes
+/// one transaction that compares the revisions that it read. It repeats only if that comparison failed.
+/// </summary>
+/// <param name="router">Finds and calls the leaders.</param>
+/// <param name="timeout">How long a leader may take.</param>
+/// <param name="runner">Runs the parts of a call that is split.</param>
+internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner runner)
+{
+    /// <summary>The most tries while other clients change the same keys.</summary>
+    public const int MaxTries = 64;
+
+    private const int TriesAtOnce = 4;
+    private const string Busy = "TRYAGAIN others are changing these keys all the time; nothing was done";
+
+    private const string CrossSlot = "CROSSSLOT Keys in request don't hash to the same slot: give them the same {tag}, "
+        + "or allow all keys of a shard with ./gache cluster upgrade";
+
+    private const string NeedsUpgrade = "ERR scripts, channels and the databases 1 to 15 need feature level 3. "
+        + "When all nodes run this version, run ./gache cluster upgrade";
+
+    private const string ExpiryTooFar = "ERR invalid expire time: 10 years are the longest before ./gache cluster upgrade, "
+        + "and in a transaction that takes very long; nothing was done";
+
+    private static readonly string TooLarge =
+        $"ERR before ./gache cluster upgrade a transaction has at most {TxnCommand.MaxOperations} keys and {TxnCommand.MaxBytes} bytes";
+
+    private readonly BatchRun batch = new(new ManyWork(router, timeout).RunAsync, router, followsLeader: true);
+    private readonly KeyTurns turns = new(next => router.Yield().OnCompleted(next));
+
+    /// <summary>
+    /// Returns true if calls should come here without a try at the leader: this node's own shard is below level 3, and the calls lose
+    /// nothing but their receipt by it.
+    /// </summary>
+    public static bool IsQuicker(IShard own, List<CommandCall> calls) =>
+        own.Status is { FeatureLevel: > 0 and < FeatureLevels.Third, HasCaughtUp: true } && calls.TrueForAll(static call =>
+            call is { IsTransaction: false, NeedsLeader: false, Watched.Count: 0, Commands: [var one] } && (one.Row.Name == "GET"
+                || one.Row.Plain?.Encode(one.Args, new PlainOptions(call.Options.MaxValueBytes)) is not null));
+
+    /// <summary>Returns true for a call that is computed here if it is too long for the leader: a transaction on strings.</summary>
+    /// <remarks>Released versions allow thousands of changes to one large string in it, which a long request does not.</remarks>
+    public static bool TakesLong(CommandCall call) => call is { IsTransaction: true, IsOnOneSlot: true, NeedsLeader: false }
+        && call.Commands.All(static one => one.Row.Group == CommandGroup.Strings);
+
+    /// <summary>Executes the first steps: reads, or plain writes, or one other call.</summary>
+    /// <returns>The results of these steps.</returns>
+    public async Task<StepEnd[]> RunAsync(IShard own, Step[] steps, CancellationToken gone)
+    {
+        CommandCall first = steps[0].Call!;
+        if (first.NeedsLeader) return [StepEnd.Error(NeedsUpgrade)];
+        steps = [.. steps.TakeWhile(static step => !step.Call!.NeedsLeader)];
+        if (first is { IsReadOnly: true, IsTransaction: false }) return await ReadAsync(own, steps, gone).ConfigureAwait(false);
+        KeyStep[] writes = [.. steps.Select(PlainWriteOf).TakeWhile(static write => write is not null).OfType<KeyStep>()];
+        if (writes.Length > 0)
+        {
+            await batch.RunAsync(own, writes, () => !gone.IsCancellationRequested, gone: gone).ConfigureAwait(false);
+            return [.. writes.Select((write, i) => EndOf(write, steps[i].Call!))];
+        }
+
+        if (!IsRemoval(first) || FitsOneTxn(first))
+            return [first.IsOnOneSlot ? await ComputeAsync(own, steps[0], TooLarge, gone).ConfigureAwait(false) : StepEnd.Error(CrossSlot)];
+
+        IEnumerable<int[]> parts = SplitCall.BySlot(first).SelectMany(static keys => keys.Chunk(TxnCommand.MaxOperations));
+        return [await SplitCall.RunAsync(runner, own, steps[0], [.. parts.Select(Enumerable.ToList)], gone).ConfigureAwait(false)];
+    }
+
+    /// <summary>Executes a transaction on one slot that takes too long for the leader's step.</summary>
+    public Task<StepEnd> RunLongAsync(IShard own, Step step, CancellationToken gone) =>
+        ComputeAsync(own, step, RedisErrors.TooMuchWork, gone);
+
+    private static bool IsRemoval(CommandCall call) => !call.IsTransaction && call.Commands[0].Row.Name is "DEL" or "UNLINK";
+
+    private static bool FitsOneTxn(CommandCall removal) =>
+        removal.IsOnOneSlot && removal.Commands[0].Args.Count - 1 <= TxnCommand.MaxOperations;
+
+    /// <summary>Returns the write of a call that needs no read; null for any other call.</summary>
+    private KeyStep? PlainWriteOf(Step step)
+    {
+        if (step.Call is not { IsTransaction: false, Watched.Count: 0, Commands: [var one] } call) return null;
+        var options = new PlainOptions(call.Options.MaxValueBytes, (ulong)router.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        if (one.Row.Plain?.Encode(one.Args, options) is { } write) return new KeyStep(new Step(step.Permit, write, one.Args[1]));
+        if (!IsRemoval(call) || !FitsOneTxn(call)) return null;
+        var removals = new TxnCommand([], [.. call.Keys().Select(static key => new TxnOperation(TxnOperationKind.Delete, key))], []);
+        return new KeyStep(new Step(step.Permit, removals.Encode(), default));
+    }
+
+    private static StepEnd EndOf(KeyStep write, CommandCall call)
+    {
+        if (!write.IsDone || write.Error is not null) return StepEnd.Error(write.Error ?? RedisErrors.Late);
+        WriteAnswer answer = write.Result.Answer;
+        var bytes = new ByteWriter(32);
+        var reply = new RespWriter(bytes) { IsVersion3 = call.Options.IsVersion3 };
+        if (write.Key.IsEmpty) reply.Number(TxnAnswer.Parse(answer.Body)?.Results.Count(static one => one.Existed) ?? 0);
+        else call.Commands[0].Row.Plain!.Reply(reply, new ApplyResult(answer.Status, answer.Revision, answer.Existed, answer.Number));
+        return new StepEnd(StepEndKind.Replied, Value: bytes.WrittenMemory) { HasChanged = answer.Status == ApplyStatus.Done };
+    }
+
+    /// <summary>Reads the keys of the first calls that only read, all at once, and then runs the calls.</summary>
+    private async Task<StepEnd[]> ReadAsync(IShard own, Step[] steps, CancellationToken gone)
+    {
+        List<KeyStep[]> reads = [];
+        for (int count = 0; reads.Count < steps.Length && steps[reads.Count].Call is { IsReadOnly: true, IsTransaction: false } call;)
+        {
+            KeyStep[] ofCall = [.. KeyStep.ReadsOf(steps[reads.Count].Permit, call, call.Keys())];
+            if ((count += ofCall.Length) > ManyLimits.LinesAtOnce && reads.Count > 0) break;
+            reads.Add(ofCall);
+        }
+
+        using var share = new BudgetShare(runner.Replies);
+        int maxBytes = steps[0].Call!.Options.MaxReplyBytes;
+        KeyStep[] all = [.. reads.SelectMany(static one => one)];
+        string? stopped = await RunAsync(own, all, share, (maxBytes, RedisErrors.ReplyTooLarge(maxBytes)), gone).ConfigureAwait(false);
+        List<StepEnd> ends = [];
+        foreach (KeyStep[] ofCall in reads)
+        {
+            bool isOpen = Array.Exists(ofCall, static read => !read.IsDone);
+            if (isOpen && ends.Count > 0) break;
+            var keys = new ComputedKeys(router.Time);
+            foreach (KeyStep read in ofCall) keys.Know(read);
+            string? error = isOpen ? stopped ?? RedisErrors.Late : ErrorOf(ofCall);
+            ends.Add(error is null ? Execute(steps[ends.Count].Call!, keys, share) : StepEnd.Error(error));
+        }
+
+        return [.. ends];
+    }
+
+    private async Task<StepEnd> ComputeAsync(IShard own, Step step, string tooLarge, CancellationToken gone)
+    {
+        using var share = new BudgetShare(runner.Replies);
+        int? turn = null; // taken only for a change that another client's could prevent
+        try
+        {
+            for (int tries = 0; tries < MaxTries; tries++)
+            {
+                // Pauses of different lengths let some of many competing clients succeed.
+                var pause = TimeSpan.FromMilliseconds(1 + (router.Time.GetTimestamp() % 7));
+                if (tries >= TriesAtOnce) await Task.Delay(pause, router.Time, CancellationToken.None).ConfigureAwait(false);
+                share.Become(0);
+                var keys = new ComputedKeys(router.Time);
+                (StepEnd end, string? error) = await ReadAndExecuteAsync(own, step, keys, share, tooLarge, gone).ConfigureAwait(false);
+                if (error is not null) return StepEnd.Error(error);
+                if ((end.HasWatchedChanged && step.Call!.IsTransaction) || keys.ToTxn() is not { } txn) return end;
+                if (Math.Max(txn.Compare.Count, txn.Then.Count) > TxnCommand.MaxOperations || txn.Bytes > TxnCommand.MaxBytes)
+                    return StepEnd.Error(tooLarge);
+
+                if (turn is null && txn.Then.Count > 0 && txn.Compare.Count > 0)
+                {
+                    int key = (int)Crc32C.Compute(txn.Then[0].Key.Span);
+                    ValueTask<bool> taking = turns.TakeAsync(key, timeout / 2, router.Time);
+                    bool isFirst = taking.IsCompleted;
+                    if (!await taking.ConfigureAwait(false)) break;
+                    turn = key;
+                    if (!isFirst) continue; // another command has changed the key meanwhile
+                }
+
+                if (await TryCommitAsync(own, step.Permit, txn, end, gone).ConfigureAwait(false) is { } decided) return decided;
+            }
+
+            return StepEnd.Error(Busy);
+        }
+        finally
+        {
+            if (turn is { } taken) turns.Give(taken);
+        }
+    }
+
+    /// <summary>Proposes the transaction of a call. Returns null if another client has changed a key since it was read.</summary>
+    private async Task<StepEnd?> TryCommitAsync(IShard own, Permit permit, TxnCommand txn, StepEnd end, CancellationToken gone)
+    {
+        if (gone.IsCancellationRequested) return StepEnd.Error(RedisErrors.Late);
+        var write = new KeyStep(new Step(permit, txn.Encode(), default));
+        await batch.RunAsync(own, [write], () => !gone.IsCancellationRequested, gone: gone).ConfigureAwait(false);
+        if ((write.IsDone ? write.Error : RedisErrors.Late) is { } error)
+            return StepEnd.Error(txn.Then.Count == 0 && RedisErrors.IsUnknown(error) ? RedisErrors.Late : error);
+
+        return TxnAnswer.Parse(write.Result.Answer.Body) is { Succeeded: true } ? end with { HasChanged = txn.Then.Count > 0 } : null;
+    }
+
+    /// <summary>Runs a call, and reads keys until all that it needs are known.</summary>
+    private async Task<(StepEnd End, string? Error)> ReadAndExecuteAsync(
+        IShard own, Step step, ComputedKeys keys, BudgetShare share, string tooLarge, CancellationToken gone)
+    {
+        while (true)
+        {
+            StepEnd end = Execute(step.Call!, keys, share);
+            if (keys.IsRefused) return (end, Replies.ErrorOf(end.Value.Span));
+            if (keys.Unread.Count == 0) return (end, null);
+            if (keys.Unread.Count > TxnCommand.MaxOperations) return (end, tooLarge);
+            KeyStep[] reads = [.. KeyStep.ReadsOf(step.Permit, step.Call!, keys.Unread)];
+            long leftBytes = TxnCommand.MaxBytes - keys.ReadBytes;
+            string? stopped = await RunAsync(own, reads, share, (leftBytes, tooLarge), gone).ConfigureAwait(false);
+            if ((ErrorOf(reads) ?? stopped) is { } error) return (end, error);
+            foreach (KeyStep read in reads) keys.Know(read);
+        }
+    }
+
+    /// <summary>Runs a call on the keys that are known.</summary>
+    private static StepEnd Execute(CommandCall call, ComputedKeys keys, BudgetShare values)
+    {
+        using var share = new BudgetShare(values.Budget);
+        var reply = new ReplyBuffer(share, keys);
+        reply.BeginReply(0, call.Options.MaxReplyBytes);
+        keys.Restart();
+        bool hasWatchedChanged = call.Execute(new CommandContext(keys, reply));
+        string? error = !keys.IsRefused ? null
+            : keys.IsExpiryTooFar ? ExpiryTooFar
+            : reply.State == ReplyState.TooLarge ? RedisErrors.ReplyTooLarge(call.Options.MaxReplyBytes)
+            : reply.State == ReplyState.NoMemory ? RedisErrors.TooManyValues
+            : RedisErrors.TooMuchWork;
+        return error is null
+            ? new StepEnd(StepEndKind.Replied, Value: reply.Written) { HasWatchedChanged = hasWatchedChanged }
+            : StepEnd.Error(error);
+    }
+
+    private static string? ErrorOf(KeyStep[] reads) =>
+        reads.Select(static read => read.Error).FirstOrDefault(static error => error is not null);
+
+    /// <summary>Reads keys, as many at once as fit into one call. Memory is reserved for their values before more are read (P10).</summary>
+    /// <returns>Why some reads stay open; null if none does.</returns>
+    private async Task<string?> RunAsync(
+        IShard own, KeyStep[] reads, BudgetShare share, (long Bytes, string Error) limit, CancellationToken gone)
+    {
+        long before = share.Bytes;
+        string? stopped = null;
+        bool areJoined = reads.Length > 1 && reads[^1].Give().IsJoined;
+        foreach (KeyStep[] some in reads.Chunk(areJoined ? reads.Length : ManyLimits.LinesAtOnce))
+            if (stopped is null) await batch.RunAsync(own, some, MayGoOn, gone: gone).ConfigureAwait(false);
+
+        return stopped;
+
+        bool MayGoOn()
+        {
+            long bytes = reads.Sum(static read => read.Trim());
+            stopped = bytes > limit.Bytes ? limit.Error
+                : bytes > BudgetShare.SmallBytes && !share.TryGrow(before + bytes - share.Bytes) ? RedisErrors.TooManyValues
+                : gone.IsCancellationRequested ? RedisErrors.Late
+                : null;
+            return stopped is null;
+        }
+    }
+}

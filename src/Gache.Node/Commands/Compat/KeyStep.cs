@@ -1,0 +1,40 @@
+using Gache.Commands;
+using Gache.Node.Steps;
+using Gache.Primitives;
+using Gache.Replication.Node;
+
+namespace Gache.Node.Commands.Compat;
+
+/// <summary>A plain read or write, as leaders of all versions take it.</summary>
+internal sealed class KeyStep : BatchStep
+{
+    /// <summary>Creates the step.</summary>
+    public KeyStep(Step step) => Begin(step, step.Slot);
+
+    /// <inheritdoc/>
+    public override bool KeepsOrderInShard => true;
+
+    /// <summary>The error with which the step ended; null if it was carried out, or declined by apply.</summary>
+    public string? Error => Failure is { } failure ? RedisErrors.Of(failure)
+        : Result.Kind == StepEndKind.TooLarge ? RedisErrors.JoinedTooLarge
+        : null;
+
+    /// <summary>Drops a value that is not needed: a leader sends it all the same, unless reads are joined.</summary>
+    /// <returns>The bytes that the step holds.</returns>
+    public long Trim()
+    {
+        if (Step.SkipsValue) Result = Result with { Value = default };
+        return Result.Value.Length;
+    }
+
+    /// <summary>Returns reads for keys of a call. If all keys of the call are in one slot, the reads see one state.</summary>
+    public static IEnumerable<KeyStep> ReadsOf(Permit permit, CommandCall call, IEnumerable<ReadOnlyMemory<byte>> keys)
+    {
+        HashSet<ReadOnlyMemory<byte>> needValues = new(ByteKeys.Instance);
+        foreach ((CommandRow row, RespArgs args) in call.Commands)
+            foreach (int i in row.IgnoresValues ? default : row.Keys.In(args)) needValues.Add(args[i]);
+
+        return keys.Select((key, i) => new KeyStep(
+            new Step(permit, null, key) { IsJoined = i > 0 && call.IsOnOneSlot, SkipsValue = !needValues.Contains(key) }));
+    }
+}

@@ -1,0 +1,73 @@
+using Gache.Commands;
+using Gache.Node.Problems;
+using Gache.Node.Steps;
+using Gache.Replication;
+
+namespace Gache.Node.Commands;
+
+/// <summary>The errors that a node gives to Redis clients, beside those of the commands themselves (<see cref="CommandErrors"/>).</summary>
+internal static class RedisErrors
+{
+    public const string CrossSlot = "CROSSSLOT Keys in request don't hash to the same slot, and their slots are in different shards: "
+        + "give them the same {tag}, or use them in separate commands outside a transaction";
+
+    public const string TooMuchWork = "ERR these commands take too long together; nothing was done. "
+        + "Send fewer, or work on a large collection in parts. RENAME is quick between keys with the same {tag}";
+
+    public const string NoMemoryDetail = "this node holds too many large values at once; nothing was changed";
+    public const string TooManyValues = $"TRYAGAIN {NoMemoryDetail}";
+    public const string LateDetail = "the node did not get to this command in time; nothing was changed";
+    public const string Late = $"TRYAGAIN {LateDetail}";
+    public const string NoLogin = "NOAUTH Authentication required. Log in with AUTH NAME TOKEN";
+
+    /// <summary>
+    /// The beginning of the error for a command with an unknown outcome. No client repeats a command automatically after this error.
+    /// </summary>
+    public const string Unknown = "ERR outcome unknown: read the key before you repeat";
+
+    /// <summary>
+    /// Stands before <see cref="Unknown"/> for a command with a condition. phpredis returns false both for <c>ERR</c> and for a condition
+    /// that does not hold, but it throws for this word.
+    /// </summary>
+    public const string BeforeUnknownCondition = "UNKNOWN ";
+
+    public const string TooManyRunning = "TRYAGAIN this node is running too many large commands at once";
+    public const string Starting = "LOADING the node is starting";
+    public const string OnlyForwards = "ERR this node has no shard, it only forwards commands on keys: ask another node";
+
+    public static string ReplyTooLarge(int mostBytes) => $"ERR a reply has at most {mostBytes} bytes: ask for less at once";
+
+    public static readonly string JoinedTooLarge = "ERR the keys of a command are read together, so they and their values have at most "
+        + $"{ManyLimits.MaxJoinedBytes} bytes: ask for fewer";
+
+    public const string TooManyChanges = "ERR a command or a transaction stores at most 8 MiB; nothing was done";
+
+    /// <summary>Returns true if an error says that the command may have been carried out.</summary>
+    public static bool IsUnknown(string error) => error.StartsWith(Unknown, StringComparison.Ordinal);
+
+    /// <summary>Returns an error as the client of this command gets it.</summary>
+    public static string For(CommandRow? command, in RespArgs args, string error) =>
+        IsUnknown(error) && command?.HasCondition?.Invoke(args) is true ? BeforeUnknownCondition + error : error;
+
+    /// <summary>Returns the error for a command that was refused.</summary>
+    public static string Of(Declined refused) => Of(refused.Problem, refused.Detail);
+
+    /// <summary>Returns the error for a command that was not carried out, or whose outcome is unknown.</summary>
+    /// <param name="problem">The kind of error, as HTTP clients get it.</param>
+    /// <param name="detail">What happened.</param>
+    public static string Of(Problem problem, string detail) => problem.Code switch
+    {
+        _ when problem.Outcome == Outcomes.Unknown =>
+            $"{Unknown} ({detail.Replace($". {Refusal.AdviceIfUnknown}", "", StringComparison.Ordinal)})",
+        "memory-full" => "OOM command not allowed when used memory > 'maxmemory'.",
+        "disk-full" => $"MISCONF {detail}",
+        "login-required" or "login-unknown" => $"NOAUTH {detail}",
+        "forbidden" or "clear-text" => $"NOPERM {detail}",
+        "not-serving" or "access-unknown" => $"LOADING {detail}",
+        "no-leader" or "slots-unassigned" or "shutting-down" => $"CLUSTERDOWN {detail}",
+        "not-a-number" => CommandErrors.NotANumber,
+        "out-of-range" => CommandErrors.Overflow,
+        _ when problem.IsRetryable => $"TRYAGAIN {detail}",
+        _ => $"ERR {detail}",
+    };
+}

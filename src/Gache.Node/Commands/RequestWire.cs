@@ -1,0 +1,286 @@
+using Gache.Cluster.Calls;
+using Gache.Commands;
+using Gache.Commands.Scripts;
+using Gache.Node.Steps;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Store;
+using Gache.Store.Effects;
+
+namespace Gache.Node.Commands;
+
+/// <summary>A request as a leader receives it.</summary>
+/// <param name="Calls">The calls.</param>
+/// <param name="Term">The only term in which they may run; 0 for any.</param>
+/// <param name="Receipt">The id under which the sender looks for the outcome in its log; null if it does not.</param>
+internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Term, ReceiptId? Receipt)
+{
+    /// <summary>True for one call that has taken too long for the leader's step.</summary>
+    public bool IsLong { get; init; }
+
+    /// <summary>True if the leader does not know a script. The calls cannot run then.</summary>
+    public bool LacksScripts => Calls.Any(static call => call.Commands.Any(static one => one.Script?.Error is not null));
+}
+
+/// <summary>Encodes the body of <see cref="CallKind.Commands"/>, its answer, and its receipt in the log.</summary>
+/// <remarks>
+/// Numbers are little-endian, and a blob has its length first (4 bytes). A request is the term (8) and the receipt's id (8, 8), or zeros;
+/// then whether it is long (1), a list of scripts, and the number of calls (2). A list is the number of its blobs (4), and these. A call
+/// is its flags (1), the largest value and reply (4, 4), perhaps an arrival (8), perhaps two lists of the caller's prefixes, the number of
+/// watched keys (2) with a blob and a version (8, 8) for each, and the number of commands (2). A command is its database (1), the number
+/// of its arguments (4), and a blob for each. A script is named by its hash.
+/// Answers and receipts have for each call the kind of its result (1). A reply follows with flags (1) and a blob, and a refusal with its
+/// code (1) and a blob.
+/// </remarks>
+internal static class RequestWire
+{
+    /// <summary>The most bytes of one call, and of one reply. With the calls before them they fit into a call between nodes.</summary>
+    public const int MaxCallBytes = ManyLimits.MaxJoinedBytes;
+
+    private const byte FirstFlag = 1; // of a call: version 3. Of a reply: it has changed keys
+    private const byte SecondFlag = 2; // of a call: a transaction. Of a reply: a watched key has changed
+    private const byte RightsFlag = 4; // of a call: it has the caller's prefixes
+    private const byte ArrivalFlag = 8; // of a call: it has waited
+    private const int MaxReceiptBytesOfReads = 64 * 1024; // a read can run again, so its reply need not fill the log
+    private const int BytesOfEnd = 2 + sizeof(uint);
+
+    /// <summary>The result of a call that surely had no effect, although a leader may have seen it.</summary>
+    public static readonly StepEnd NoEffect = StepEnd.Refused(
+        new Refusal(RefusalCode.Superseded, "leadership changed, and the command had no effect. Try again"));
+
+    private static readonly StepEnd ReplyLost = StepEnd.Refused(
+        new Refusal(RefusalCode.LeadershipLost, "the command was carried out, but its long reply was lost with the leader"));
+
+    /// <summary>The answer of a leader that lacks a script. It has executed nothing.</summary>
+    public static ReadOnlyMemory<byte> ScriptsWanted { get; } = new[] { byte.MaxValue };
+
+    /// <summary>Encodes a request.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="texts">The scripts whose texts go along; null for none.</param>
+    public static ReadOnlyMemory<byte> Encode(ForwardedCalls request, IReadOnlyCollection<Script>? texts = null)
+    {
+        var writer = new ByteWriter(32 + request.Calls.Sum(static call => 16 + (5 * call.Commands.Count) + call.Bytes));
+        writer.WriteUInt64(request.Term);
+        writer.WriteUInt64(request.Receipt?.Process ?? 0);
+        writer.WriteUInt64(request.Receipt?.Number ?? 0);
+        writer.WriteBoolean(request.IsLong);
+        WriteList(writer, texts is { Count: > 0 } ? [.. texts.Select(static script => script.Text)] : []);
+        writer.WriteUInt16((ushort)request.Calls.Count);
+        foreach (CommandCall call in request.Calls)
+        {
+            KeyRights? rights = call.Options.Rights;
+            int parts = (rights is null ? 0 : RightsFlag) | (call.Options.Arrival == 0 ? 0 : ArrivalFlag);
+            writer.WriteByte((byte)(Flags(call.Options.IsVersion3, call.IsTransaction) | parts));
+            writer.WriteUInt32((uint)call.Options.MaxValueBytes);
+            writer.WriteUInt32((uint)call.Options.MaxReplyBytes);
+            if (call.Options.Arrival != 0) writer.WriteUInt64((ulong)call.Options.Arrival);
+            if (rights is not null)
+            {
+                WriteList(writer, rights.Read);
+                WriteList(writer, rights.Write);
+            }
+
+            writer.WriteUInt16((ushort)call.Watched.Count);
+            foreach ((ReadOnlyMemory<byte> key, KeyVersion version) in call.Watched)
+            {
+                writer.WriteBlob(key.Span);
+                writer.WriteUInt64(version.Revision);
+                writer.WriteUInt64(version.Due);
+            }
+
+            writer.WriteUInt16((ushort)call.Commands.Count);
+            foreach (Invocation command in call.Commands)
+            {
+                RespArgs args = command.Args;
+                writer.WriteByte((byte)command.Database);
+                writer.WriteUInt32((uint)args.Count);
+                for (int i = 0; i < args.Count; i++) writer.WriteBlob(i == 1 && command.Script is { } script ? script.Hash : args.Span(i));
+            }
+        }
+
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>Reads a request. Returns null if it is malformed, or has a command that this version does not know.</summary>
+    /// <param name="bytes">The request. The arguments of the calls are parts of it.</param>
+    /// <param name="cache">Has scripts, and takes those of the request.</param>
+    public static ForwardedCalls? ReadRequest(ReadOnlyMemory<byte> bytes, ScriptCache cache)
+    {
+        var reader = new ByteReader(bytes.Span);
+        ulong term = reader.ReadUInt64();
+        var receipt = new ReceiptId(reader.ReadUInt64(), reader.ReadUInt64());
+        bool isLong = reader.ReadBoolean();
+        var scripts = new KnownScripts(cache, ReadList(ref reader));
+        int count = reader.ReadUInt16();
+        if (count is 0 or > ManyLimits.LinesAtOnce) return null;
+        var calls = new CommandCall[count];
+        for (int i = 0; i < count; i++)
+        {
+            if (ReadCall(ref reader, bytes, scripts) is not { } call) return null;
+            calls[i] = call;
+        }
+
+        return reader.Remaining == 0 ? new ForwardedCalls(calls, term, receipt.Number == 0 ? null : receipt) { IsLong = isLong } : null;
+    }
+
+    /// <summary>Returns the size of a receipt that has no replies.</summary>
+    public static int LeastBytesOfEnds(int count) => count * BytesOfEnd;
+
+    /// <summary>Encodes the results of calls as an answer.</summary>
+    public static ReadOnlyMemory<byte> Encode(StepEnd[] ends) => Encode(ends, int.MaxValue, int.MaxValue);
+
+    /// <summary>Encodes the results of calls for the log. Replies that do not fit are left out, and so are long ones of reads.</summary>
+    /// <param name="ends">The results.</param>
+    /// <param name="capacity">The most bytes; at least <see cref="LeastBytesOfEnds"/>.</param>
+    public static ReadOnlyMemory<byte> EncodeReceipt(StepEnd[] ends, int capacity) => Encode(ends, capacity, MaxReceiptBytesOfReads);
+
+    private static ReadOnlyMemory<byte> Encode(StepEnd[] ends, int capacity, int capacityOfReads)
+    {
+        var writer = new ByteWriter(Math.Min(ends.Sum(SizeOf), capacityOfReads));
+        int free = capacity - LeastBytesOfEnds(ends.Length);
+        foreach (StepEnd whole in ends)
+        {
+            int bytes = SizeOf(whole) - BytesOfEnd;
+            bool fits = bytes <= free && (whole.HasChanged || bytes <= capacityOfReads);
+            if (fits) (free, capacityOfReads) = (free - bytes, whole.HasChanged ? capacityOfReads : capacityOfReads - bytes);
+            StepEnd end = fits || whole.Kind != StepEndKind.Replied ? whole : whole.HasChanged ? ReplyLost : NoEffect;
+            writer.WriteByte((byte)end.Kind);
+            if (end.Answer.Refusal is { } refusal)
+            {
+                writer.WriteByte((byte)refusal.Code);
+                writer.WriteText(fits ? refusal.Detail : "");
+            }
+            else if (end.Kind == StepEndKind.Replied)
+            {
+                writer.WriteByte(Flags(end.HasChanged, end.HasWatchedChanged));
+                writer.WriteBlob(end.Value.Span);
+            }
+        }
+
+        return writer.WrittenMemory;
+
+        static int SizeOf(StepEnd end) =>
+            BytesOfEnd + end.Value.Length + System.Text.Encoding.UTF8.GetByteCount(end.Answer.Refusal?.Detail ?? "");
+    }
+
+    /// <summary>Encodes the refusal of a whole request, whose calls are not known.</summary>
+    public static ReadOnlyMemory<byte> Encode(Refusal refusal) => Encode([StepEnd.Refused(refusal)]);
+
+    /// <summary>Reads the results of <paramref name="count"/> calls. Returns null if they are malformed.</summary>
+    public static StepEnd[]? ReadEnds(ReadOnlyMemory<byte> bytes, int count)
+    {
+        var reader = new ByteReader(bytes.Span);
+        var ends = new StepEnd[count];
+        for (int i = 0; i < count; i++)
+        {
+            var kind = (StepEndKind)reader.ReadByte();
+            byte second = kind is StepEndKind.Refused or StepEndKind.Replied ? reader.ReadByte() : default;
+            if (kind == StepEndKind.Refused)
+            {
+                string detail = reader.ReadText();
+                if (detail.Length == 0) detail = "the reply was lost with the leader";
+                ends[i] = StepEnd.Refused(new Refusal((RefusalCode)second, detail));
+                if (i > 0 || reader.Remaining > 0) continue;
+                Array.Fill(ends, ends[0]); // the whole request was refused
+                break;
+            }
+
+            if (kind is not (StepEndKind.Replied or StepEndKind.Deferred) && !new StepEnd(kind).IsHandedBack) return null;
+            ends[i] = new StepEnd(kind, Value: kind == StepEndKind.Replied ? ReadPart(ref reader, bytes) : default)
+            {
+                HasChanged = (second & FirstFlag) != 0, HasWatchedChanged = (second & SecondFlag) != 0,
+            };
+        }
+
+        return reader.IsValid && reader.Remaining == 0 ? ends : null;
+    }
+
+    private static byte Flags(bool first, bool second) => (byte)((first ? FirstFlag : 0) | (second ? SecondFlag : 0));
+
+    private static ReadOnlyMemory<byte> ReadPart(ref ByteReader reader, ReadOnlyMemory<byte> bytes)
+    {
+        int length = reader.ReadBlob().Length;
+        return reader.IsValid ? bytes.Slice(bytes.Length - reader.Remaining - length, length) : default;
+    }
+
+    private static void WriteList(ByteWriter writer, IReadOnlyList<byte[]> blobs)
+    {
+        writer.WriteUInt32((uint)blobs.Count);
+        for (int i = 0; i < blobs.Count; i++) writer.WriteBlob(blobs[i]);
+    }
+
+    private static byte[][] ReadList(ref ByteReader reader)
+    {
+        int count = Bounded(reader.ReadUInt32(), reader);
+        byte[][] blobs = count == 0 ? [] : new byte[count][];
+        for (int i = 0; i < blobs.Length; i++) blobs[i] = reader.ReadBlob().ToArray();
+        return blobs;
+    }
+
+    private static bool IsKey(int length) => length is > 0 and <= StoreLimits.MaxKeyBytes;
+
+    private static CommandCall? ReadCall(ref ByteReader reader, ReadOnlyMemory<byte> bytes, in KnownScripts scripts)
+    {
+        byte flags = reader.ReadByte();
+        int maxValueBytes = (int)Math.Min(reader.ReadUInt32(), StoreLimits.MaxValueBytes);
+        var options = new CallOptions((flags & FirstFlag) != 0, maxValueBytes, (int)Math.Min(reader.ReadUInt32(), MaxCallBytes));
+        if ((flags & ArrivalFlag) != 0) options = options with { Arrival = (long)reader.ReadUInt64() };
+        if ((flags & RightsFlag) != 0) options = options with { Rights = new KeyRights(ReadList(ref reader), ReadList(ref reader)) };
+        WatchedKey[] watched = Bounded(reader.ReadUInt16(), reader) is var keys and > 0 ? new WatchedKey[keys] : [];
+        for (int i = 0; i < watched.Length; i++)
+        {
+            watched[i] = new WatchedKey(ReadPart(ref reader, bytes), new KeyVersion(reader.ReadUInt64(), reader.ReadUInt64()));
+            if (!IsKey(watched[i].Key.Length)) return null;
+        }
+
+        var commands = new Invocation[Bounded(reader.ReadUInt16(), reader)];
+        for (int i = 0; i < commands.Length; i++)
+        {
+            if (ReadCommand(ref reader, bytes) is not { } command) return null;
+            bool hasScript = command.Row.Script != ScriptArgument.None;
+            commands[i] = hasScript ? command with { Script = scripts.Find(command.Args.Span(1)) } : command;
+        }
+
+        var call = new CommandCall(commands, watched) { Options = options, IsTransaction = (flags & SecondFlag) != 0 };
+        bool isValid = flags < 2 * ArrivalFlag && call.Slot >= 0 && (call.IsTransaction || commands.Length == 1);
+        return reader.IsValid && isValid ? call : null;
+    }
+
+    /// <summary>Limits a number of items that follow. Each has at least four bytes, so a wrong number cannot take much memory.</summary>
+    private static int Bounded(uint count, in ByteReader reader) => (int)Math.Min(count, (reader.Remaining / sizeof(uint)) + 1);
+
+    private static Invocation? ReadCommand(ref ByteReader reader, ReadOnlyMemory<byte> bytes)
+    {
+        int database = reader.ReadByte();
+        var places = new ArgPlace[Bounded(reader.ReadUInt32(), reader)];
+        for (int i = 0; i < places.Length; i++)
+        {
+            int length = reader.ReadBlob().Length;
+            places[i] = new ArgPlace(bytes.Length - reader.Remaining - length, length);
+        }
+
+        var args = new RespArgs(bytes, places, 0, places.Length);
+        if (!reader.IsValid || places.Length == 0 || database >= Databases.Count) return null;
+        if (CommandTable.Find(args.Span(0)) is not { } row || !row.Takes(args.Count)) return null;
+        foreach (int i in row.Keys.In(args))
+            if (CommandErrors.OfKey(database, places[i].Length) is not null) return null;
+
+        return new Invocation(row, args) { Database = database };
+    }
+
+    /// <summary>The scripts of one request. It holds those that came as texts, because the cache may have no memory for them.</summary>
+    private readonly struct KnownScripts
+    {
+        private readonly ScriptCache cache;
+        private readonly Dictionary<byte[], Script>? sent;
+
+        public KnownScripts(ScriptCache cache, byte[][] texts)
+        {
+            this.cache = cache;
+            foreach (byte[] text in texts)
+                if (cache.Load(text) is { Error: null } script) (sent ??= new(ByteKeys.Instance))[script.Hash] = script;
+        }
+
+        public Script Find(ReadOnlySpan<byte> hash) => sent?.GetValueOrDefault(hash.ToArray()) ?? cache.Find(hash) ?? Script.Missing;
+    }
+}

@@ -1,0 +1,176 @@
+using Gache.Commands;
+using Gache.Node.Commands.Blocked;
+using Gache.Node.Steps;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Reads;
+using Gache.Replication.Requests;
+using Gache.Replication.Waiting;
+using Gache.Store.Effects;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Commands;
+
+/// <summary>The calls that one connection has for one shard. The replica runs them in its step, in their order (P14).</summary>
+internal sealed class ShardRequest : StoreRequest
+{
+    /// <summary>No further call begins once the replies have this many bytes. The client must read them first.</summary>
+    private const int EnoughReplyBytes = 512 * 1024;
+
+    private static readonly Refusal NotServed = new(
+        RefusalCode.NotServed, "this shard does not serve the slot of a key, or the slot is moving", RetryAfter: TimeSpan.FromSeconds(1));
+
+    private static readonly Refusal TooManyValues = new(RefusalCode.Overloaded, RedisErrors.NoMemoryDetail);
+
+    private readonly IReadOnlyList<CommandCall> calls;
+    private readonly BudgetShare share;
+    private readonly StepEnd[] ends;
+    private ItemWaits? waits;
+
+    /// <summary>Creates the request.</summary>
+    /// <param name="calls">The calls.</param>
+    /// <param name="share">Grows with the replies.</param>
+    /// <param name="level">The promise if all calls only read.</param>
+    /// <param name="term">The only term in which the calls may run; 0 for any.</param>
+    /// <param name="isLong">True for one call that has taken too long for the step.</param>
+    /// <param name="abandoned">Cancelled when the calls must not begin any more.</param>
+    public ShardRequest(
+        IReadOnlyList<CommandCall> calls, BudgetShare share, ReadLevel level, ulong term, bool isLong, CancellationToken abandoned)
+    {
+        (this.calls, this.share, ends) = (calls, share, new StepEnd[calls.Count]);
+        (IsReadOnly, IsLong, Level, Term, Abandoned) = (!isLong, isLong, level, term, abandoned);
+        for (int i = 0; i < calls.Count; i++) (IsReadOnly, Bytes) = (IsReadOnly && calls[i].IsReadOnly, Bytes + calls[i].Bytes);
+    }
+
+    /// <summary>The calls.</summary>
+    public IReadOnlyList<CommandCall> Calls => calls;
+
+    /// <summary>Slots that the shard must not serve, although its log says so (P9); null for none.</summary>
+    public SlotSet? Outdated { get; init; }
+
+    /// <summary>The id under which the member that forwarded the request looks for its outcome; null if none does.</summary>
+    public ReceiptId? Receipt { get; init; }
+
+    /// <summary>The refusal of a call whose reply finds no memory.</summary>
+    public Refusal NoMemory { get; init; } = TooManyValues;
+
+    /// <summary>Has the subscribers, and logs faults.</summary>
+    public required CommandParts Parts { get; init; }
+
+    /// <inheritdoc/>
+    public override int Count => calls.Count;
+
+    /// <inheritdoc/>
+    public override int Bytes { get; }
+
+    /// <summary>Runs the request at this node's replica.</summary>
+    /// <returns>A result for each call. The task completes on the thread that ran the step.</returns>
+    public async ValueTask<StepEnd[]> RunAsync(IShard own, Permit permit)
+    {
+        waits = own.ItemWaits;
+        await own.RunAsync(permit, this).ConfigureAwait(false);
+        if (calls[0].Options.Arrival != 0) waits?.EndTurn(calls[0].Options.Arrival);
+        if (Refusal is not { } refusal) return ends;
+
+        // If the outcome is unknown, that concerns only the calls that have changed keys.
+        StepEnd refused = StepEnd.Refused(refusal);
+        for (int i = 0; i < ends.Length; i++) ends[i] = !refused.IsUnknown || ends[i].HasChanged ? refused : RequestWire.NoEffect;
+        return ends;
+    }
+
+    /// <inheritdoc/>
+    public override bool Run(AppliedKeys keys, Refusal? noSpace)
+    {
+        Array.Clear(ends); // all are deferred at first
+        var replies = new ReplyBuffer(share, keys);
+        var context = new CommandContext(keys, replies) { Subscribers = Parts.Subscribers, Random = Parts.Random };
+        Rehearsal? receipts = Receipt is null ? null : keys as Rehearsal;
+        receipts?.ReserveReceipt(RequestWire.LeastBytesOfEnds(calls.Count));
+        int count = 0;
+        bool goesOn = true;
+        while (goesOn && count < calls.Count && (count == 0 || !(keys.IsFull || replies.Length >= EnoughReplyBytes)))
+        {
+            ends[count] = Execute(calls[count], keys, context, replies, noSpace);
+            goesOn = !ends[count].IsHandedBack && !ends[count].MayGoElsewhere; // later calls must not overtake this one
+            count++;
+        }
+
+        // The buffer may have moved. An old one must not stay in memory.
+        for (int i = 0; i < count; i++)
+        {
+            if (ends[i] is { Kind: StepEndKind.Replied } end)
+                ends[i] = end with { Value = replies.Written.Slice((int)end.Answer.Number, end.Value.Length) };
+        }
+
+        receipts?.ReserveReceipt(0);
+        if (receipts is not null && Array.Exists(ends, static end => end.HasChanged))
+            receipts.AddReceipt(Receipt!.Value, RequestWire.EncodeReceipt(ends, receipts.ReceiptCapacity).Span);
+
+        return ends[0].Kind != StepEndKind.Deferred;
+    }
+
+    /// <summary>Executes a call. The number in the answer of a reply is its position in the buffer.</summary>
+    private StepEnd Execute(CommandCall call, AppliedKeys keys, CommandContext context, ReplyBuffer replies, Refusal? noSpace)
+    {
+        int from = replies.Length, maxBytes = call.Options.MaxReplyBytes;
+        bool hasWatchedChanged = false;
+        context.Refusal = null;
+        replies.BeginReply(from, maxBytes);
+        keys.BeginCommand(call.Slot, Outdated);
+        try
+        {
+            if (MustStandInLine(call, keys)) context.Reply.Raw(BlockingRun.InLine);
+            else if (keys.Verdict == CommandEnd.Done) hasWatchedChanged = call.Execute(context);
+        }
+        catch (Exception fault) when (fault is not InvariantBrokenException)
+        {
+            if (!keys.IsRefused) Parts.Failed(fault); // after a refusal, a function misses its own changes
+            keys.Refuse(CommandEnd.Failed);
+        }
+
+        CommandEnd end = keys.EndCommand(out bool hasChanged);
+        if (end != CommandEnd.Done)
+        {
+            (StepEnd refused, string? error) = RefusalOf(call, end, context.Refusal, replies.State, from, noSpace);
+            replies.BeginReply(from, maxBytes);
+            if (error is null) return refused;
+            context.Reply.Error(error);
+            if (replies.State != ReplyState.Complete) return WithoutMemory(from);
+            hasWatchedChanged = false;
+        }
+
+        keys.Spend(replies.Length - from);
+        return new StepEnd(StepEndKind.Replied, new(null, Number: from), replies.Written[from..])
+        {
+            HasChanged = hasChanged, HasWatchedChanged = hasWatchedChanged,
+        };
+    }
+
+    /// <summary>Returns true for the first try of a blocking command that would take the item of an older one.</summary>
+    private bool MustStandInLine(CommandCall call, AppliedKeys keys) =>
+        call.Options.Arrival == 0 && !IsLong && waits is { IsEmpty: false } && CommandWait.Of(call, Parts) is { } wait
+        && waits.MustStandInLine(wait, keys);
+
+    /// <summary>Ends a call whose reply finds no memory. If earlier replies hold some, the call waits until they are sent.</summary>
+    private StepEnd WithoutMemory(int earlierBytes) => earlierBytes > 0 ? default : StepEnd.Refused(NoMemory);
+
+    private (StepEnd End, string? Error) RefusalOf(
+        CommandCall call, CommandEnd end, string? own, ReplyState reply, int from, Refusal? noSpace) =>
+        end switch
+        {
+            CommandEnd.Moving or CommandEnd.OtherShard when call.CanBeSplit => (new StepEnd(StepEndKind.MustSplit), null),
+            CommandEnd.NotServed or CommandEnd.Moving => (StepEnd.Refused(NotServed), null),
+            CommandEnd.OtherShard => (default, RedisErrors.CrossSlot),
+            CommandEnd.TooMuchWork when Compat.ComputedRun.TakesLong(call) => (new StepEnd(StepEndKind.MustCompute), null),
+            CommandEnd.TooMuchWork when !IsLong => (new StepEnd(StepEndKind.MustRunLong), null),
+            _ when own is not null => (default, own),
+            CommandEnd.TooMuchWork => (default, RedisErrors.TooMuchWork),
+            CommandEnd.TooLarge => (default, RedisErrors.TooManyChanges),
+            CommandEnd.EntryFull => (default, null),
+            CommandEnd.NoSpace => (StepEnd.Refused(noSpace!), null),
+            _ when reply == ReplyState.TooLarge => (default, RedisErrors.ReplyTooLarge(call.Options.MaxReplyBytes)),
+            _ when reply == ReplyState.NoMemory => (WithoutMemory(from), null),
+            _ => (default, "ERR the command met a fault in gache, and has changed nothing. The log of the shard's leader tells more"),
+        };
+}

@@ -1,0 +1,107 @@
+using Gache.Commands;
+using Gache.Node.Routing;
+using Gache.Node.Steps;
+using Gache.Primitives;
+using Gache.Replication.Node;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Commands;
+
+/// <summary>Splits a command such as MGET or DEL whose keys belong to several shards, and merges the replies.</summary>
+/// <remarks>Each part is atomic. A part is a list of indexes of the command's arguments.</remarks>
+internal static class SplitCall
+{
+    /// <summary>Splits a call by the leaders that this node knows. Returns null if it needs no split, or allows none.</summary>
+    public static List<int>[]? ByLeader(Router router, IShard own, CommandCall call)
+    {
+        if (Planted.IsInFlow(PlantedFault.KeysOfSlotReadApart) && call is { IsReadOnly: true, Commands: [{ Args.Count: > 2 } one] })
+            return [.. Enumerable.Range(1, one.Args.Count - 1).Select(static i => new List<int> { i })];
+
+        if (!call.CanBeSplit || router.Cluster is null) return null;
+        while (true)
+        {
+            // If a leader changes meanwhile, the keys of one shard may be in two parts, and the call would not be atomic there.
+            var basis = router.Basis(own);
+            List<int>[] parts = GroupKeys(call, slot => NodeOf(router.Find(own, slot)));
+            if (parts.Length == 1) return null;
+            if (basis == router.Basis(own)) return parts;
+        }
+
+        static NodeId? NodeOf(SlotLeader leader) => leader.Nowhere is null ? leader.Peer?.Node ?? default(NodeId) : null;
+    }
+
+    /// <summary>Splits a call by slots. That is right whatever this node knows of the shards.</summary>
+    public static List<int>[] BySlot(CommandCall call) => GroupKeys(call, static slot => slot);
+
+    /// <summary>Executes the parts of a call.</summary>
+    /// <returns>The result of the whole call.</returns>
+    public static async Task<StepEnd> RunAsync(CommandRunner runner, IShard own, Step whole, List<int>[] parts, CancellationToken gone)
+    {
+        CommandCall call = whole.Call!;
+        CommandStep[] steps = [.. parts.Select(part => new CommandStep().Begin(whole.Permit, PartOf(call, part), isPart: true))];
+        using var share = new BudgetShare(runner.Replies);
+        string? stopped = null;
+        await runner.RunAsync(own, steps, () => (stopped = Reserve(steps, share, call.Options, gone)) is null, gone).ConfigureAwait(false);
+
+        // If there are several errors, the client must get the one that says that the command may have had an effect.
+        string[] errors = [.. steps.Select(step => step.IsDone ? step.Error : stopped ?? RedisErrors.Late).OfType<string>()];
+        string? error = Array.Find(errors, RedisErrors.IsUnknown) ?? errors.FirstOrDefault() ?? (call.IsReadOnly ? stopped : null);
+        bool hasChanged = Array.Exists(steps, static step => step.Result.HasChanged);
+        if (error is not null && !RedisErrors.IsUnknown(error) && hasChanged)
+            error = $"{RedisErrors.Unknown} (it was carried out for some of the keys; for others: {error})";
+
+        return (error is null ? new StepEnd(StepEndKind.Replied, Value: Merge(call, parts, steps)) : StepEnd.Error(error)) with
+        {
+            HasChanged = hasChanged,
+            HasWatchedChanged = Array.Exists(steps, static step => step.Result.HasWatchedChanged),
+        };
+    }
+
+    /// <summary>Reserves memory for the replies so far and for their merged copy (P10). Returns the error, or null.</summary>
+    private static string? Reserve(CommandStep[] steps, BudgetShare share, CallOptions options, CancellationToken gone)
+    {
+        long bytes = steps.Sum(static step => (long)step.Result.Value.Length);
+        return bytes > options.MaxReplyBytes ? RedisErrors.ReplyTooLarge(options.MaxReplyBytes)
+            : bytes > BudgetShare.SmallBytes && !share.TryGrow((2 * bytes) - share.Bytes) ? RedisErrors.TooManyValues
+            : gone.IsCancellationRequested ? RedisErrors.Late
+            : null;
+    }
+
+    private static List<int>[] GroupKeys<TPlace>(CommandCall call, Func<int, TPlace> placeOf)
+    {
+        Invocation command = call.Commands[0];
+        var places = new Dictionary<int, TPlace>(); // asked once, so that the keys of a slot stay together
+        IEnumerable<int> keys = Enumerable.Range(1, command.Args.Count - 1);
+        return [.. keys.GroupBy(i => PlaceOf(Slot.Of(command.KeyAt(i).Span))).Select(static group => group.ToList())];
+
+        TPlace PlaceOf(int slot) => places.TryGetValue(slot, out TPlace? known) ? known : places[slot] = placeOf(slot);
+    }
+
+    private static CommandCall PartOf(CommandCall call, List<int> part)
+    {
+        Invocation whole = call.Commands[0];
+        WatchedKey[] watched = [.. call.Watched.Where(one => part.Exists(i => whole.KeyAt(i).Span.SequenceEqual(one.Key.Span)))];
+        return new CommandCall([whole with { Args = whole.Args.Only(part) }], watched) { Options = call.Options };
+    }
+
+    private static ReadOnlyMemory<byte> Merge(CommandCall call, List<int>[] parts, CommandStep[] steps)
+    {
+        (CommandRow row, RespArgs args) = call.Commands[0];
+        var elements = new ReadOnlyMemory<byte>[row.Merge == ReplyMerge.ByKey ? args.Count : 0];
+        long sum = 0;
+        for (int i = 0; i < parts.Length; i++)
+        {
+            ReadOnlyMemory<byte> all = steps[i].Result.Value;
+            ReadOnlySpan<byte> rest = all.Span;
+            sum += Replies.TakeHead(ref rest);
+            for (int at = 0; at < parts[i].Count && elements.Length > 0; at++)
+                elements[parts[i][at]] = all.Slice(all.Length - rest.Length, Replies.Take(ref rest).Length);
+        }
+
+        var merged = new ByteWriter(32 + elements.Sum(static element => element.Length));
+        if (row.Merge == ReplyMerge.Sum) new RespWriter(merged).Number(sum);
+        else new RespWriter(merged).Array((int)sum);
+        foreach (ReadOnlyMemory<byte> element in elements) merged.WriteBytes(element.Span);
+        return merged.WrittenMemory;
+    }
+}

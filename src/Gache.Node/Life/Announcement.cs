@@ -1,0 +1,191 @@
+using Gache.Node.Life.Bootstrap;
+using Gache.Replication;
+using Gache.Replication.Membership;
+using Gache.Replication.Node.Founding;
+using Gache.Replication.Node.Recovery;
+using Gache.Replication.Transport;
+using Microsoft.Extensions.Logging;
+
+namespace Gache.Node.Life;
+
+/// <summary>Tells the nodes of the list, and all known members, the present address of a returning member.</summary>
+/// <remarks>
+/// One listed node of another shard does not end a member: an old answer of DNS, or one stray node, would take down a healthy shard. See
+/// DESIGN.md, "Coming back".
+/// </remarks>
+/// <param name="options">The node's start options.</param>
+/// <param name="listed">Asks the nodes of the list.</param>
+/// <param name="who">The member.</param>
+/// <param name="process">The number of this process (<see cref="PeerIdentity.Nonce"/>).</param>
+/// <param name="request">The request that tells the member's addresses.</param>
+/// <param name="logger">The logger for events.</param>
+internal sealed class Announcement(
+    ShardNodeOptions options, ListedNodes listed, FolderIdentity who, ulong process, JoinRequest request, ILogger logger)
+{
+    /// <summary>
+    /// How long a member of several waits for its own shard before it accepts that the whole list is of another shard. The nodes may be
+    /// started one after the other.
+    /// </summary>
+    internal static readonly TimeSpan LongestWaitForOwnShard = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan AnnounceEvery = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(3);
+
+    private readonly long began = options.Time.GetTimestamp();
+    private bool isHinted = options.JoinAddresses.Count > 0; // true until a listed node confirms that the list is of this shard
+    private string strangers = "";
+    private volatile Alarm? alarm;
+
+    /// <summary>
+    /// The lost shards that this node's shard has replaced. Their members are not reported as strangers, and are not asked.
+    /// </summary>
+    public IReadOnlyList<SucceededShard> Succeeded { get; init; } = [];
+
+    /// <summary>Why the shard may not know where this member is; null if it knows.</summary>
+    public Alarm? Alarm => alarm;
+
+    /// <summary>
+    /// Tells everybody until the shard knows the member's addresses. Repeats this while the member hears no leader, because its address may
+    /// have been lost.
+    /// </summary>
+    /// <param name="status">Returns the member's present status, or null once this node is another member.</param>
+    /// <param name="cancel">Ends the announcement at once.</param>
+    /// <exception cref="ForeignFolderException">The list belongs to another shard, or this folder is a copy.</exception>
+    public async Task RunAsync(Func<ReplicaStatus?> status, CancellationToken cancel)
+    {
+        bool isTold = false;
+        while (status() is { } now)
+        {
+            if (!isTold || !now.IsLeaderHeard) isTold = await AnnounceAsync(now, cancel, isLost: isTold).ConfigureAwait(false);
+            await Task.Delay(isTold ? CheckEvery : AnnounceEvery, options.Time, cancel).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Tells all of them once.</summary>
+    /// <param name="status">The member's present status.</param>
+    /// <param name="cancel">Ends the announcement at once.</param>
+    /// <param name="isLost">
+    /// True if the shard knew the address before, and the member hears no leader now. Then all are told, whatever the configuration says.
+    /// </param>
+    /// <returns>True when there is nothing left to tell.</returns>
+    /// <exception cref="ForeignFolderException">The list belongs to another shard, or this folder is a copy.</exception>
+    public async Task<bool> AnnounceAsync(ReplicaStatus status, CancellationToken cancel, bool isLost = false)
+    {
+        bool isKnown =
+            status.Members.Any(m => m.Node == who.Node && m.RaftAddress == request.RaftAddress && m.ApiAddress == request.ApiAddress);
+        if (isKnown && !isHinted && !isLost)
+        {
+            Say(null);
+            return true;
+        }
+
+        IReadOnlyList<ListedEntry> heard = await listed.AskAsync(options.JoinAddresses, cancel).ConfigureAwait(false);
+        List<string> said = [.. heard.Where(entry => entry.Answers.Count == 0).Select(entry => $"{entry.Address}: the name is not known")];
+        List<string> foreign = [];
+        if (FindOriginal(heard, status) is { } original) throw ForeignFolderException.OfCopy(options.Folder, who, original);
+        ListedAnswer[] others = [.. heard.SelectMany(entry => entry.Answers).Where(answer => answer.Report?.Node != who.Node)];
+        foreach (ListedAnswer answer in others)
+            said.Add($"{answer.Address}: {await AnnounceToAsync(answer, foreign, cancel).ConfigureAwait(false)}");
+
+        bool isAnothers = others.Length > 0 && foreign.Count == others.Length && heard.All(entry => entry.Answers.Count > 0);
+        if (isHinted && isAnothers && IsOwnShardGone(status))
+        {
+            throw new ForeignFolderException(
+                $"the data folder {options.Folder} belongs to shard {who.Shard}, but {string.Join(", and ", foreign)}. "
+                + "To join that shard, start with an empty data folder. "
+                + "If the node there has lost its data, empty its data folder "
+                + "and start it with --raft-join and the address of a member of its old shard");
+        }
+
+        LogForeignNodes(foreign);
+
+        // Its own shard is alive, so the list is out of date; remember that for times without a leader.
+        if (isAnothers && status.IsLeaderHeard) isHinted = false;
+
+        IEnumerable<string> members = isKnown && !isLost ? [] : status.Members.Where(m => m.Node != who.Node).Select(m => m.ApiAddress);
+        foreach (string address in members.Except(others.Select(answer => answer.Address)))
+            said.Add($"{address}: {Understand(await options.JoinClient.AskAsync(address, request, cancel).ConfigureAwait(false))}");
+
+        Say(isKnown || IsAlone(status) ? null // as the only member, it commits its own address
+            : said.Count == 0 ? "this node knows no address of another member: give one with --raft-join" : string.Join("; ", said));
+        return isKnown && isLost;
+    }
+
+    /// <summary>Returns the address of another process of the same member if this one is the copy; null if it is not.</summary>
+    /// <remarks>
+    /// The original is at the address that the shard knows. Somebody may have started the copy while the original was down. If that address
+    /// is not in the list, the first process in the list counts as the original: the machines may all be made from an image that contains a
+    /// node's folder.
+    /// </remarks>
+    private string? FindOriginal(IEnumerable<ListedEntry> heard, ReplicaStatus status)
+    {
+        // A lone member commits any address of its own, so the address proves nothing. A copy that does not serve yet will find this
+        // process and end.
+        bool isAlone = IsAlone(status);
+        string? known = isAlone ? null : status.Members.FirstOrDefault(member => member.Node == who.Node)?.ApiAddress;
+        ListedAnswer[] all = [.. heard.SelectMany(entry => entry.Answers)
+            .Where(answer => answer.Report?.Node == who.Node && (!isAlone || answer.Report.IsLeaderHeard || IsThisProcess(answer.Report)))];
+        ListedAnswer? original = Array.Find(all, answer => known is not null && BootstrapRule.Same(answer.Report!.ApiAddress, known));
+        original ??= Array.Find(all, known is not null && BootstrapRule.Same(known, options.ApiAddress) ? HasMoved : static _ => true);
+        return original is null || IsThisProcess(original.Report!) ? null : original.Address;
+
+        // The member may have moved since this folder was written.
+        bool HasMoved(ListedAnswer answer) =>
+            answer.Report is { } report
+            && report.Members.Any(member => member.Node == who.Node && BootstrapRule.Same(member.ApiAddress, report.ApiAddress))
+            && (report.LastTerm, report.LastIndex).CompareTo((status.LastTerm, status.LastIndex)) > 0;
+    }
+
+    // Earlier versions do not report their process.
+    private bool IsThisProcess(FolderReport report) =>
+        report.Process != 0 ? report.Process == process : BootstrapRule.Same(report.ApiAddress, options.ApiAddress);
+
+    private bool IsAlone(ReplicaStatus status) => status.Members.Count == 1 && status.Members[0].Node == who.Node;
+
+    private bool IsOwnShardGone(ReplicaStatus status) =>
+        IsAlone(status) || (!status.IsLeaderHeard && options.Time.GetElapsedTime(began) >= LongestWaitForOwnShard);
+
+    private async Task<string> AnnounceToAsync(ListedAnswer answer, List<string> foreign, CancellationToken cancel)
+    {
+        if (answer.Silence is { } silence) return silence;
+        FolderReport report = answer.Report!;
+        if (report.IsEmpty) return "its data folder is empty";
+        if (Succeeded.Any(old => old.Shard == report.Shard)) return $"it belongs to shard {report.Shard}, which this shard has replaced";
+        if (!report.Shard.IsNone && report.Shard != who.Shard)
+        {
+            foreign.Add($"{answer.Address} belongs to shard {report.Shard}");
+            return $"it belongs to shard {report.Shard}";
+        }
+
+        JoinAnswer? said = await options.JoinClient.AskAsync(answer.Address, request, cancel).ConfigureAwait(false);
+
+        // An earlier version.
+        if (report.Shard.IsNone && said is { Verdict: JoinRefusal.WrongShard }) foreign.Add($"{answer.Address} says: {said.Detail}");
+        return Understand(said);
+    }
+
+    private string Understand(JoinAnswer? answer)
+    {
+        if (answer is not { Refusal: null, Verdict: JoinRefusal.None }) return answer?.Detail ?? "nobody answers";
+        isHinted = false;
+        return "it received the address";
+    }
+
+    private void LogForeignNodes(List<string> foreign)
+    {
+        string now = string.Join(", and ", foreign);
+        if (now.Length > 0 && now != strangers) logger.StrangersListed(who.Shard, now);
+        if (now.Length > 0) strangers = now;
+    }
+
+    private void Say(string? why)
+    {
+        string? now = why is null
+            ? null
+            : $"the shard does not know yet that this member is at {request.RaftAddress} (API {request.ApiAddress}): {why}. "
+                + "This node keeps telling it. "
+                + "If most members have moved, start each with --raft-join and the new addresses (-p) of the others";
+        if (now is not null && now != alarm?.Text) logger.NotKnownYet(now);
+        alarm = now is null ? null : new Alarm(AlarmCode.AddressNotAnnounced, now);
+    }
+}

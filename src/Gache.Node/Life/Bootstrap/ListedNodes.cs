@@ -1,0 +1,40 @@
+using Gache.Replication.Node.Founding;
+
+namespace Gache.Node.Life.Bootstrap;
+
+/// <summary>Asks all nodes in a list of addresses what their folders hold, at the same time.</summary>
+internal sealed class ListedNodes(IJoinClient client)
+{
+    /// <summary>
+    /// The most addresses that a name may have. A name with more counts as unknown, because no shard has so many members.
+    /// </summary>
+    public const int MaxAddressesOfAName = 32;
+
+    /// <summary>Resolves the names and asks each node once. Changes nothing there.</summary>
+    public Task<IReadOnlyList<ListedEntry>> AskAsync(IEnumerable<string> entries, CancellationToken cancel) =>
+        AskAllAsync(entries, (_, address) => client.ReportAsync(address, cancel), cancel);
+
+    /// <summary>
+    /// Resolves the names and asks each node once for its consent. The founder's own address is only asked for a report, to see who answers
+    /// there.
+    /// </summary>
+    public Task<IReadOnlyList<ListedEntry>> AskConsentAsync(
+        IEnumerable<string> entries, FoundingConsent wanted, CancellationToken cancel) =>
+        AskAllAsync(
+            entries, (entry, address) => string.Equals(entry, wanted.ApiAddress, StringComparison.OrdinalIgnoreCase)
+                ? client.ReportAsync(address, cancel) : client.AskConsentAsync(address, wanted, cancel), cancel);
+
+    private async Task<IReadOnlyList<ListedEntry>> AskAllAsync(
+        IEnumerable<string> entries, Func<string, string, Task<FolderReport?>> ask, CancellationToken cancel) =>
+        await Task.WhenAll(entries.Select(entry => AskEntryAsync(entry, ask, cancel))).ConfigureAwait(false);
+
+    private async Task<ListedEntry> AskEntryAsync(string entry, Func<string, string, Task<FolderReport?>> ask, CancellationToken cancel)
+    {
+        IReadOnlyList<string> addresses = await client.ResolveAsync(entry, cancel).ConfigureAwait(false);
+        if (addresses.Count > MaxAddressesOfAName) addresses = [];
+        return new ListedEntry(
+            entry,
+            await Task.WhenAll(addresses.Select(async address =>
+                new ListedAnswer(address, await ask(entry, address).ConfigureAwait(false)))).ConfigureAwait(false));
+    }
+}

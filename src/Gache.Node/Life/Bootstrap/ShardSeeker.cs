@@ -1,0 +1,242 @@
+using Gache.Node.Life.Recovery;
+using Gache.Primitives;
+using Gache.Raft.Membership;
+using Gache.Replication;
+using Gache.Replication.Membership;
+using Gache.Replication.Node.Founding;
+using Gache.Replication.Transport;
+using Microsoft.Extensions.Logging;
+
+namespace Gache.Node.Life.Bootstrap;
+
+/// <summary>Brings a node without a shard into one. The node joins a shard, or founds one if no other node objects (P8).</summary>
+internal sealed class ShardSeeker
+{
+    /// <summary>Members of an existing shard that know this node's address dial it within this time.</summary>
+    public static readonly TimeSpan Listen = TimeSpan.FromMilliseconds(1500);
+
+    private readonly ShardNodeOptions options;
+    private readonly DataFolder folder;
+    private readonly WaitingReason waiting;
+    private readonly ILogger logger;
+    private readonly ListedNodes listed;
+    private readonly Lock founding = new(); // held while this node agrees to a founding or founds itself, so that it never does both
+    private volatile bool hasHeardOfShard;
+    private volatile FoundingConsent? consent;
+    private volatile string? objection = "it has just started";
+
+    // A member of some shard that dialled this address to find another member, while this node was in no shard.
+    private volatile PeerIdentity? met;
+
+    public ShardSeeker(ShardNodeOptions options, DataFolder folder, WaitingReason waiting, ILogger logger)
+    {
+        (this.options, this.folder, this.waiting, this.logger) = (options, folder, waiting, logger);
+        listed = new ListedNodes(options.JoinClient);
+        hasHeardOfShard = !folder.IsEmpty;
+        consent = hasHeardOfShard ? null : folder.ReadConsent(); // a consent means nothing to a node that is, or was, in a shard
+    }
+
+    /// <summary>Returns how this node itself heard of a shard; null if it did not.</summary>
+    public string? SignOfShard =>
+        hasHeardOfShard ? "this node belonged to a shard before"
+        : met is { } member
+            ? $"member {member.Node} of shard {member.Shard} looks for another member at this address ({options.RaftAddress})"
+        : null;
+
+    /// <summary>Notes that this node is in a shard. From here on it agrees to no founding.</summary>
+    public void NoteShard() => hasHeardOfShard = true;
+
+    /// <summary>Notes a member of some shard that looks for another member at this address.</summary>
+    public void Meet(PeerIdentity dialler) => met ??= dialler;
+
+    /// <summary>Why this node agrees to no founding at the moment; null if nothing prevents it.</summary>
+    public string? Objection => SignOfShard ?? objection;
+
+    /// <summary>This node's consent to a founding by another node; null if it gave none.</summary>
+    public FoundingConsent? Consent => consent;
+
+    /// <summary>Agrees that another node founds a shard, if nothing speaks against it.</summary>
+    /// <param name="wanted">The founding.</param>
+    /// <param name="report">Returns this node's report.</param>
+    /// <returns>The report, with the consent if it was given.</returns>
+    public FolderReport Agree(FoundingConsent wanted, Func<FolderReport> report)
+    {
+        lock (founding)
+        {
+            // The first node of a list agrees to no other founder that uses its address.
+            FolderReport now = report();
+            if (now is not { IsEmpty: true, Objection: null, Consent: null, First: { } first }) return now;
+            if (!BootstrapRule.Same(first, wanted.ApiAddress) || BootstrapRule.Same(first, options.ApiAddress)) return now;
+            folder.WriteConsent(wanted);
+            consent = wanted;
+        }
+
+        logger.Agreed(wanted.Founder, wanted.ApiAddress, wanted.Shard);
+        return report();
+    }
+
+    /// <summary>Founds a shard without asking other nodes.</summary>
+    /// <returns>This node's identity, or null if this address belongs to another shard.</returns>
+    public async Task<FolderIdentity?> BootstrapAsync(PeerIdentity self, CancellationToken stop)
+    {
+        waiting.Text = "listening for an existing shard before founding one";
+
+        // Wait for two things at once: calls from an existing shard that knows this address, and the cluster's permit.
+        ShardId shard = folder.ReadFounding() ?? ShardId.New(options.Random);
+        Task<FoundingPermit> asked = PermitAsync(shard, stop);
+        if (options.RaftAddress is not null) await AwakeDelay.WaitAsync(Listen, options.Time, stop).ConfigureAwait(false);
+        if (met is not null) return null;
+        FoundingPermit permit = await asked.ConfigureAwait(false);
+        return met is null ? Found(self, shard, permit) : null;
+    }
+
+    /// <summary>Writes to the folder that a join has begun, before any other node is asked (P8).</summary>
+    public FolderJoining BeginJoin(FolderJoining joining)
+    {
+        // A crash just before the identity was written left this log behind. Nobody was answered from it, and this join may lead to another
+        // shard, so take a new id.
+        if (!hasHeardOfShard && folder.HasLog(joining.Node)) joining = joining with { Node = NodeId.New(options.Random) };
+        folder.WriteJoining(joining);
+        return joining;
+    }
+
+    /// <summary>Joins a shard, or founds one if this node is the first of its list and all others agree.</summary>
+    /// <param name="self">This node, with the id of the join that has begun.</param>
+    /// <param name="known">The API addresses to ask.</param>
+    /// <param name="was">
+    /// The shard that this node must join again, or the one that replaced it: an address may belong to another cluster by now. None if it
+    /// may join any.
+    /// </param>
+    /// <param name="stop">Cancelled when the node stops.</param>
+    /// <returns>This node's identity, and true if it founded the shard.</returns>
+    public async Task<(FolderIdentity Who, bool HasCreated)> JoinAsync(
+        PeerIdentity self, IReadOnlyList<string> known, ShardId was, CancellationToken stop)
+    {
+        var request = new JoinRequest(self.RaftAddress, self.Node, self.ApiAddress, default, default) { Slots = options.Slots };
+        Task listening = AwakeDelay.WaitAsync(Listen, options.Time, stop);
+
+        // A former member creates no shard. Its file may be years old, and damage to it must not prevent the join.
+        ShardId shard = (hasHeardOfShard ? null : folder.ReadFounding()) ?? ShardId.New(options.Random);
+        var rule = new BootstrapRule(self.ApiAddress, self.Node, shard);
+        FoundingPermit? permit = null;
+        while (true)
+        {
+            // Members of an existing shard had their time to dial this address. Everybody is asked again after that.
+            bool hasListened = listening.IsCompleted;
+            DateTimeOffset asked = options.Time.GetUtcNow();
+            IReadOnlyList<ListedEntry> heard = await listed.AskAsync(options.JoinAddresses, stop).ConfigureAwait(false);
+            IReadOnlyList<ListedEntry> others = await listed.AskAsync(OtherAddresses(known), stop).ConfigureAwait(false);
+            BootstrapDecision decision = rule.Decide(heard, others, Veto());
+            objection = !hasListened ? "it first waits for calls from an existing shard that knows its address"
+                : decision.At is [string full, ..] ? $"the data folder of the node at {full} may have data" : null;
+
+            // This permit will be old when all agree again; the cluster grants the same shard its slots only once.
+            if (decision.Action != BootstrapAction.Create) permit = null;
+            if (decision.Action == BootstrapAction.Create && hasListened && permit is not null)
+            {
+                // Durable before anybody agrees to this id, so that a crash changes nothing.
+                if (folder.ReadFounding() != shard) folder.WriteFounding(shard);
+                var wanted = new FoundingConsent(shard, self.Node, self.ApiAddress);
+                heard = await listed.AskConsentAsync(options.JoinAddresses, wanted, stop).ConfigureAwait(false);
+                decision = rule.Decide(heard, others, Veto(), isConsentAsked: true);
+                if (decision.Action == BootstrapAction.Create && TryBeginBootstrap()) return (Found(self, shard, permit), true);
+            }
+
+            string words = decision.Text;
+            foreach (string address in decision.At)
+            {
+                FolderReport member = heard.Concat(others)
+                    .SelectMany(entry => entry.Answers)
+                    .First(one => one.Address == address && one.Silence is null).Report!;
+                if (!was.IsNone && member.Shard != was && (member.Stopped is not null || member.Succeeds.All(old => old.Shard != was)))
+                {
+                    words += $"the node there is no member of shard {was}, to which this node belonged. "
+                        + "To join it nevertheless, start with an empty data folder; ";
+                    continue;
+                }
+
+                JoinAnswer? answer = await options.JoinClient.AskAsync(address, request, stop).ConfigureAwait(false);
+                if (answer is { Refusal: null, Verdict: JoinRefusal.None })
+                    return (Join(self.Node, answer, member.ByClockOfAsker(asked, options.Time.GetUtcNow())), false);
+
+                if (answer is { Verdict: JoinRefusal.WrongShard })
+                    throw new ForeignFolderException(
+                        $"this node cannot join at {address} with the data folder {options.Folder}: {answer.Detail}");
+                words += $"asked {address} to accept this node: {answer?.Detail ?? "nobody answers"}; ";
+            }
+
+            waiting.Report(decision.Action == BootstrapAction.Create
+                ? "the data folders of all other nodes are empty; listening for an existing shard before founding one"
+                : $"{words}this node keeps trying");
+            // this may take long, so ask everybody once more
+            if (decision.Action == BootstrapAction.Create && hasListened && permit is null)
+                permit = await PermitAsync(shard, stop).ConfigureAwait(false);
+            else await Task.Delay(TimeSpan.FromMilliseconds(250), options.Time, stop).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Returns false if this node heard of another shard at the last moment. Otherwise it agrees to no other founding from here on.
+    /// </summary>
+    private bool TryBeginBootstrap()
+    {
+        lock (founding)
+        {
+            if (Veto() is not null) return false;
+            hasHeardOfShard = true;
+            return true;
+        }
+    }
+
+    private FolderIdentity Found(PeerIdentity self, ShardId shard, FoundingPermit permit)
+    {
+        hasHeardOfShard = true;
+        var who = new FolderIdentity(self.Node, shard, permit.Cluster);
+        var member = new Member(who.Node, self.RaftAddress, self.ApiAddress);
+        var alone = new Configuration([member], [member.Id]);
+        ReplicaStart.Found(options.Files, folder, who, alone, permit.FirstCommand, options.Log, options.Random, options.BootstrapLevel);
+        folder.WriteIdentity(who);
+        return who;
+    }
+
+    private FolderIdentity Join(NodeId self, JoinAnswer answer, FolderReport member)
+    {
+        hasHeardOfShard = true;
+        var who = new FolderIdentity(self, answer.Shard, answer.Cluster);
+        ReplicaStart.CreateLog(options.Files, folder, who, options.Log);
+
+        // All members must judge alike whether another shard continues instead of this one.
+        DateTimeOffset now = options.Time.GetUtcNow();
+        FolderReport known = member.ByClockOfAsker(now, now);
+        var recoveries = new RecoveryFiles(folder);
+        recoveries.WriteSucceeded(who.Shard, known.Succeeds);
+        recoveries.WriteLeaderTimes(who.Shard, known.Leader);
+        folder.WriteIdentity(who);
+        return who;
+    }
+
+    /// <summary>
+    /// Asks the cluster for a permit, if there is a cluster. Writes the shard's id first, so that after a crash the same shard asks again
+    /// and gets its slots only once.
+    /// </summary>
+    private Task<FoundingPermit> PermitAsync(ShardId shard, CancellationToken stop)
+    {
+        if (options.Founding is not { } cluster) return Task.FromResult(new FoundingPermit(ClusterId.New(options.Random), null));
+        folder.WriteFounding(shard);
+        waiting.Text = "waiting until the cluster lets this node found a shard";
+        return cluster(shard, stop);
+    }
+
+    /// <summary>Returns why this node must not found a shard, whatever the others say about their folders; null if it may.</summary>
+    private string? Veto() =>
+        SignOfShard
+            ?? (consent is { } given
+                ? $"this node agreed that node {given.Founder} at {given.ApiAddress} founds shard {given.Shard}"
+                : null);
+
+    /// <summary>
+    /// Returns other addresses where a shard may be: those that an earlier start learned, and that of a member that dialled.
+    /// </summary>
+    private IEnumerable<string> OtherAddresses(IReadOnlyList<string> known) =>
+        known.Concat(met is { ApiAddress.Length: > 0 } member ? [member.ApiAddress] : []).Except(options.JoinAddresses);
+}

@@ -1,0 +1,472 @@
+using Gache.Log;
+using Gache.Log.Files;
+using Gache.Node.Life.Bootstrap;
+using Gache.Node.Life.Recovery;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Membership;
+using Gache.Replication.Node.Founding;
+using Gache.Replication.Node.Recovery;
+using Gache.Replication.Transport;
+using Microsoft.Extensions.Logging;
+
+namespace Gache.Node.Life;
+
+/// <summary>Does the work of each <see cref="NodeState"/>, and takes the node from one state to the next.</summary>
+internal sealed class NodeLife : IAsyncDisposable
+{
+    private readonly ShardNodeOptions options;
+    private readonly ILogger logger;
+    private readonly NodeStateMachine states;
+    private readonly CancellationTokenSource stopping = new();
+    private readonly TaskCompletionSource<NodeEnd> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock gate = new(); // held while a member is opened or begun, and while its lineage changes
+    private PeerIdentity? claimant; // a member of another shard that dialled before this node had a replica
+    private volatile ShardLineage? lineage;
+    private volatile PeerIdentity identity;
+    private Task work = Task.CompletedTask;
+    private Task watching = Task.CompletedTask;
+
+    /// <summary>Reads the folder. Nothing else happens before <see cref="Listen"/> and <see cref="Start"/>.</summary>
+    public NodeLife(ShardNodeOptions options)
+    {
+        this.options = options;
+        logger = options.Loggers.CreateLogger("gache.replica");
+        Folder = new DataFolder(options.Files, options.Folder);
+        Waiting = new WaitingReason(options.Time, logger);
+        Seeker = new ShardSeeker(options, Folder, Waiting, logger);
+        ulong nonce = (ulong)options.Random.NextInt64(1, long.MaxValue);
+        FolderIdentity? who = Folder.ReadIdentity();
+        RecoveryRun? recovery = null;
+        if (who is not null && new RecoveryFiles(Folder).IsWanted(who))
+            recovery = new RecoveryRun(options, Folder, who, nonce, Waiting.Report, logger);
+        else if (who is not null && Folder.IsRemoved(who.Node))
+            throw new MemberRemovedException(RemovedMember.Words(who.Node, who.Shard));
+        BeganSilent = who is not null && Folder.ReadMute(who.Node) != 0;
+        states = new NodeStateMachine(recovery);
+        if (who is null || recovery is not null)
+            who = new FolderIdentity(Folder.ReadJoining()?.Node ?? NodeId.New(options.Random), default, default);
+        identity = new PeerIdentity(who.Node, who.Shard, who.Cluster, nonce, options.RaftAddress ?? "", options.ApiAddress)
+        {
+            FeatureLevel = options.KnownLevel,
+        };
+    }
+
+    /// <summary>The data folder.</summary>
+    public DataFolder Folder { get; }
+
+    /// <summary>Says what a node without a replica waits for.</summary>
+    public WaitingReason Waiting { get; }
+
+    /// <summary>Brings a node without a shard into one.</summary>
+    public ShardSeeker Seeker { get; }
+
+    /// <summary>The transport, after <see cref="Listen"/>.</summary>
+    public ITransport Transport { get; private set; } = null!;
+
+    /// <summary>True if the member had lost data before this process began.</summary>
+    public bool BeganSilent { get; }
+
+    /// <summary>The node's present identity.</summary>
+    public PeerIdentity Identity => identity;
+
+    /// <summary>The lineage of the last member that was opened; null before the first.</summary>
+    public ShardLineage? Lineage => lineage;
+
+    /// <summary>The lost shards that the node's shard has replaced.</summary>
+    public IReadOnlyList<SucceededShard> Succeeded => lineage?.Succeeded ?? [];
+
+    /// <summary>The present phase.</summary>
+    public NodeStateMachine.Phase Phase => states.Current;
+
+    /// <summary>The present state. A stop and an end can follow every other state.</summary>
+    public NodeState State =>
+        ended.Task.IsCompleted ? NodeState.Ended
+        : stopping.IsCancellationRequested ? NodeState.Stopping
+        : Phase.Member is { } member ? NodeStateMachine.OfMember(member.Replica.Status)
+        : Phase.State;
+
+    /// <summary>Completes when the node must end by itself.</summary>
+    public Task<NodeEnd> Ended => ended.Task;
+
+    /// <summary>Returns the end of a node that a failure causes.</summary>
+    public static NodeEnd EndOf(Exception failure) => failure switch
+    {
+        LogDamagedException or LogFormatException => new NodeEnd(NodeEndReason.Damaged, failure.Message),
+        FoundingRefusedException or NodeMisconfiguredException => new NodeEnd(NodeEndReason.Misconfigured, failure.Message),
+        LogForeignException or ForeignFolderException => new NodeEnd(NodeEndReason.FolderNotUsable, failure.Message),
+        FileFailedException or LogFailedException => new NodeEnd(NodeEndReason.DiskFailed, failure.Message),
+        _ => new NodeEnd(NodeEndReason.Broken, $"{failure.GetType().Name}: {failure.Message}"),
+    };
+
+    /// <summary>Opens the transport. Its events may arrive before this returns.</summary>
+    public void Listen(ITransportEvents events) => Transport = options.Transport(identity, events);
+
+    /// <summary>Leaves <see cref="NodeState.Starting"/> for the state that the folder and the options ask for.</summary>
+    public void Start()
+    {
+        if (Phase.Recovery is { } recovery) Run(RecoverAsync(recovery));
+        else if (Folder.ReadIdentity() is { } who) Resume(who);
+        else if (Folder.ReadJoining() is { } joining) ResumeJoin(joining, Folder.ReadFormerShard());
+        else if (options.JoinAddresses.Count > 0) ResumeJoin(new FolderJoining(identity.Node, []), default);
+        else if (Folder.FindOrphan(options.Log) is { } orphan) throw Orphaned(orphan);
+        else if (options.RoutesOnly) RouteOnly();
+        else Run(BootstrapAsync());
+    }
+
+    /// <summary>Ends the node because of a failure.</summary>
+    public void Fail(Exception failure) => ended.TrySetResult(EndOf(failure));
+
+    /// <summary>Remembers that a member's shard took over slots of a lost shard.</summary>
+    public void RememberAdopted(ShardLineage own, ShardId lost)
+    {
+        lock (gate)
+        {
+            if (identity.Node != own.Who.Node || !own.TryRemember(lost)) return;
+        }
+
+        options.Changed();
+    }
+
+    /// <summary>
+    /// Handles a member of another shard that looks for one of its own members at this address. A node that is about to create a shard,
+    /// or is still its only voter, must not serve then. The operator meant the existing shard.
+    /// </summary>
+    public void NoteClaim(PeerIdentity dialler)
+    {
+        Interlocked.Exchange(ref claimant, dialler); // first, so that a member that begins meanwhile sees it
+        if (Phase.Member is { } member)
+        {
+            Interlocked.Exchange(ref claimant, null);
+            FenceIfAlone(member, dialler);
+            return;
+        }
+
+        Seeker.Meet(dialler);
+        if (options.JoinAddresses.Count > 0) return; // the seeker creates no shard now, and asks the caller's address as well
+        string advice = ClaimOf(dialler);
+        if (states.TryNoteClaim(advice)) logger.AddressBelongsToAnotherShard(advice);
+    }
+
+    /// <summary>Cancels the work of the present state, and stops a running member in good order.</summary>
+    public Task StopAsync(TimeSpan within)
+    {
+        stopping.Cancel();
+        return Phase.Member is { } member && !ended.Task.IsCompleted ? member.StopAsync(within) : Task.CompletedTask;
+    }
+
+    /// <summary>Closes the transport and the member.</summary>
+    public void Close()
+    {
+        Transport.Dispose();
+        Phase.Member?.Dispose();
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await stopping.CancelAsync().ConfigureAwait(false);
+        await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Close();
+        stopping.Dispose();
+    }
+
+    private void RouteOnly()
+    {
+        states.Enter(NodeState.RoutingOnly);
+        Waiting.Text = "it only forwards requests (it has no --cluster-slot and no --raft-join)";
+    }
+
+    private async Task BootstrapAsync()
+    {
+        states.Enter(NodeState.Bootstrapping);
+        if (await Seeker.BootstrapAsync(identity, stopping.Token).ConfigureAwait(false) is not { } who)
+        {
+            states.Enter(NodeState.Blocked); // the node keeps running, and reports why it does not serve
+            return;
+        }
+
+        Begin(Open(who));
+        logger.Founded(who.Shard, who.Cluster, who.Node);
+    }
+
+    private void ResumeJoin(FolderJoining joining, ShardId former)
+    {
+        states.Enter(former.IsNone ? NodeState.Joining : NodeState.Rejoining);
+        Run(JoinAsync(joining with { ApiAddresses = WithListed(joining.ApiAddresses) }, former));
+    }
+
+    /// <summary>Joins a shard, or creates one with the nodes of the list. After a stop, the folder makes the next start continue.</summary>
+    /// <param name="joining">The join.</param>
+    /// <param name="former">The shard of which the node was a member until now. It joins no other one.</param>
+    private async Task JoinAsync(FolderJoining joining, ShardId former)
+    {
+        joining = Seeker.BeginJoin(joining);
+        identity = identity with { Node = joining.Node, Shard = default, Cluster = default };
+        Transport.SetIdentity(identity);
+        (FolderIdentity who, bool hasCreated) =
+            await Seeker.JoinAsync(identity, joining.ApiAddresses, former, stopping.Token).ConfigureAwait(false);
+        Begin(Open(who));
+        if (hasCreated) logger.Founded(who.Shard, who.Cluster, who.Node);
+        else logger.Joined(who.Shard, who.Cluster, who.Node);
+    }
+
+    /// <summary>Makes a new shard from the folder's data. After a stop, the next start begins the recovery again.</summary>
+    private async Task RecoverAsync(RecoveryRun recovery)
+    {
+        RunningMember member = Open(await recovery.RunAsync(stopping.Token).ConfigureAwait(false));
+        Begin(member);
+        await AnnounceAsync(member).ConfigureAwait(false);
+    }
+
+    /// <summary>Continues with the data in the folder.</summary>
+    private void Resume(FolderIdentity who)
+    {
+        if (new RecoveryFiles(Folder).ReadSuccessor(who.Shard) is { } successor)
+        {
+            EnterRetired(successor);
+            string[] members = [.. MembersFile.Read(Folder, who.Node)?.Configuration.Members.Select(one => one.ApiAddress) ?? []];
+            Run(AwaitReturnAsync(CreateLineage(who), successor, members));
+            return;
+        }
+
+        RunningMember member = Open(who);
+        bool knowsOtherAddresses =
+            member.Replica.Status.Members.Any(one => one.ApiAddress != options.ApiAddress || one.RaftAddress != identity.RaftAddress);
+        if (knowsOtherAddresses || options.FindSuccessor is not null)
+        {
+            states.Enter(NodeState.Checking);
+            Run(CheckAsync(member));
+            return;
+        }
+
+        Begin(member);
+        Run(AnnounceAsync(member));
+    }
+
+    /// <summary>Begins the member, unless another shard replaced its own while the node was away.</summary>
+    private async Task CheckAsync(RunningMember member)
+    {
+        string[] members = member.ApiAddresses;
+        Successor? successor;
+        bool mayBegin = false;
+        try
+        {
+            successor = await FindSuccessorAsync(member).ConfigureAwait(false);
+            if (successor is null) await ListenAtNewAddressAsync(member.Replica.Status).ConfigureAwait(false);
+            mayBegin = successor is null;
+        }
+        finally
+        {
+            if (!mayBegin) member.Dispose();
+        }
+
+        if (successor is null)
+        {
+            Begin(member);
+            await AnnounceAsync(member).ConfigureAwait(false);
+            return;
+        }
+
+        Retire(successor);
+        await AwaitReturnAsync(member.Lineage, successor, members).ConfigureAwait(false);
+    }
+
+    private async Task<Successor?> FindSuccessorAsync(RunningMember member)
+    {
+        SuccessorWatch watch = member.Lineage.Successors;
+        Waiting.Text = "asking the other members whether the shard was recovered without this node";
+        Claimant? other = options.FindSuccessor is { } find ? await find(member.Who.Shard, stopping.Token).ConfigureAwait(false) : null;
+        if (other is not null && !watch.Outlived.Contains(other.Shard)) watch.Met(other.ApiAddress);
+        return await watch.CheckFirstAsync(member.Replica.Status, stopping.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Listens as before a bootstrap, if the only voter of a shard has another raft address than before, as after a restore. Members of
+    /// another shard may be looking for one of theirs at this address, and so may their clients. This node must not answer them.
+    /// </summary>
+    private async Task ListenAtNewAddressAsync(ReplicaStatus status)
+    {
+        if (options.RaftAddress is null || status.Members.Where(member => member.Role != "learner").ToArray() is not [{ } only]) return;
+        if (only.Node != identity.Node || only.RaftAddress == options.RaftAddress) return;
+        Waiting.Text = "listening whether this address belongs to another shard";
+        await AwakeDelay.WaitAsync(ShardSeeker.Listen, options.Time, stopping.Token).ConfigureAwait(false);
+    }
+
+    private ShardLineage CreateLineage(FolderIdentity who) => new(options, Folder, who, identity.Nonce, Waiting.Report, logger);
+
+    private RunningMember Open(FolderIdentity who)
+    {
+        Seeker.NoteShard();
+        lock (gate)
+        {
+            ShardLineage own = CreateLineage(who);
+            lineage = own; // before the identity: whoever hears of the shard also hears which lost ones it has replaced
+            identity = identity with { Node = who.Node, Shard = who.Shard, Cluster = who.Cluster };
+            return new RunningMember(options, Folder, own, identity, Transport, lost => RememberAdopted(own, lost), OnEnd, logger);
+        }
+
+        void OnEnd(RunningMember member, NodeEnd how) => _ = options.Threads.RunAsync(() => HandleEnd(member, how));
+    }
+
+    private void Begin(RunningMember member)
+    {
+        PredecessorWatch? predecessors = member.Lineage.Predecessors;
+        lock (gate)
+        {
+            // Requests reach the replica as soon as the state changes, so it must know before what it has to refuse.
+            if (predecessors?.Stopped is { } why) member.Replica.StopWrites(why);
+            TakeClaim();
+            states.EnterMember(member);
+            Transport.SetIdentity(identity);
+            TakeClaim(); // of a node that has called meanwhile, and saw no replica
+            member.Start();
+        }
+
+        watching = Task.WhenAll(
+            WatchForSuccessorAsync(member),
+            predecessors is null ? Task.CompletedTask : EndOnFailureAsync(predecessors.RunAsync(() => ReplicaOf(member), stopping.Token)));
+
+        void TakeClaim()
+        {
+            if (Interlocked.Exchange(ref claimant, null) is { } dialler && Succeeded.All(old => old.Shard != dialler.Shard))
+                FenceIfAlone(member, dialler);
+        }
+    }
+
+    /// <summary>Returns a member's replica; null once the member has left.</summary>
+    private Replica? ReplicaOf(RunningMember member) => Phase.Member == member ? member.Replica : null;
+
+    private Task AnnounceAsync(RunningMember member)
+    {
+        FolderIdentity who = member.Who;
+        var request = new JoinRequest(identity.RaftAddress, who.Node, identity.ApiAddress, who.Cluster, who.Shard);
+        var listed = new ListedNodes(options.JoinClient);
+        member.Announcement = new Announcement(options, listed, who, identity.Nonce, request, logger) { Succeeded = Succeeded };
+        return member.Announcement.RunAsync(() => ReplicaOf(member)?.Status, stopping.Token);
+    }
+
+    private async Task WatchForSuccessorAsync(RunningMember member)
+    {
+        Task<Successor?> watch = member.Lineage.Successors.RunAsync(() => ReplicaOf(member)?.Status, stopping.Token);
+        await EndOnFailureAsync(watch).ConfigureAwait(false);
+        if (!watch.IsCompletedSuccessfully || watch.Result is not { } successor) return;
+        await EndOnFailureAsync(options.Threads.RunAsync(() => RetireAsync(member, successor)).Unwrap()).ConfigureAwait(false);
+    }
+
+    private Task RetireAsync(RunningMember member, Successor successor)
+    {
+        string[] members = member.ApiAddresses;
+        if (!states.TryLeave(member, NodeState.Retiring)) return Task.CompletedTask; // it rejoins meanwhile
+        Retire(successor);
+        member.Dispose();
+        Transport.SetPeers([]);
+        return work = AwaitReturnAsync(member.Lineage, successor, members);
+    }
+
+    private void Retire(Successor successor)
+    {
+        new RecoveryFiles(Folder).WriteSuccessor(identity.Shard, successor);
+        EnterRetired(successor);
+    }
+
+    private void EnterRetired(Successor successor)
+    {
+        (ShardId shard, string api) = (successor.Shard, successor.ApiAddress);
+        string what = successor.IsAdopter
+            ? $"shard {identity.Shard} was declared lost, and shard {shard} at {api} has taken slots of it over"
+            : $"shard {identity.Shard} was recovered without this node and continues as shard {shard} at {api}";
+        string advice = $"{what}. To join it, move {Folder.Location} away and start this node with --raft-join {api}. "
+            + "That folder may have data that no other node has. "
+            + $"To see it, stop this node and run ./gache cluster recover --raft-dir {Folder.Location} --apart NEW";
+        states.EnterRetired(successor, advice);
+        logger.WasSucceeded(advice);
+    }
+
+    /// <summary>
+    /// Lets a retired member return if its shard continues after all: others of its members still served when the other shard was
+    /// recovered, and were cut off from it.
+    /// </summary>
+    /// <param name="own">The member's lineage.</param>
+    /// <param name="successor">The other shard.</param>
+    /// <param name="members">The API addresses of all members of its shard.</param>
+    private async Task AwaitReturnAsync(ShardLineage own, Successor successor, string[] members)
+    {
+        await own.Successors.AwaitReturnAsync(successor, members, stopping.Token).ConfigureAwait(false);
+        new RecoveryFiles(Folder).EndSuccessor();
+        states.Enter(NodeState.Checking);
+        logger.Returns(own.Who.Shard, successor.Shard);
+        await CheckAsync(Open(own.Who)).ConfigureAwait(false);
+    }
+
+    /// <summary>Handles the end of a replica. The node ends with it, or rejoins its shard.</summary>
+    private void HandleEnd(RunningMember member, NodeEnd how)
+    {
+        try
+        {
+            if (how.Reason == NodeEndReason.Removed) Folder.WriteRemoved(member.Who.Node); // if this fails, it is told again later
+            if (how.Reason == NodeEndReason.Rejoin) Rejoin(member, how);
+            else ended.TrySetResult(how);
+        }
+        catch (Exception failure)
+        {
+            Fail(failure);
+        }
+    }
+
+    private void Rejoin(RunningMember member, NodeEnd how)
+    {
+        // The folder is an old copy if nobody asked for a voter at this address.
+        MemberStatus? place = member.Replica.Status.Members.FirstOrDefault(one => one.Node == member.Who.Node);
+        if (options.JoinAddresses.Count == 0 && place is not null && place.RaftAddress != identity.RaftAddress)
+            throw ForeignFolderException.OfReplaced(Folder.Location, place, how.ApiAddresses);
+
+        if (!states.TryLeave(member, NodeState.Rejoining)) return; // it retires meanwhile
+        logger.BeginsAnew(how.Detail, options.Folder);
+        var joining = new FolderJoining(NodeId.New(options.Random), WithListed(how.ApiAddresses));
+        Folder.BeginAnew(joining);
+        member.Dispose();
+        Transport.SetPeers([]);
+        Run(JoinAsync(joining, member.Who.Shard));
+    }
+
+    private void FenceIfAlone(RunningMember member, PeerIdentity dialler)
+    {
+        string advice = ClaimOf(dialler);
+        member.Replica.StandBackIfAlone(advice, () => logger.AddressBelongsToAnotherShard(advice));
+    }
+
+    private string ClaimOf(PeerIdentity dialler) =>
+        $"this address ({identity.RaftAddress}) belongs to shard {dialler.Shard}: "
+        + $"its member {dialler.Node} at {dialler.RaftAddress} looks for another member here. "
+        + "If that member is out of use, stop it: this node then serves. "
+        + $"To rejoin its shard instead, start this node with --raft-join {dialler.ApiAddress} and an empty data folder";
+
+    private LogDamagedException Orphaned(NodeId node) => new(
+        Folder.IdentityPath,
+        0,
+        $"the file is missing, but the folder has the data of node {node}, so no new shard is founded there. "
+        + "Restore the file from a copy of the folder, "
+        + $"or make a database from that data with ./gache cluster recover --raft-dir {options.Folder} --apart NEW");
+
+    private List<string> WithListed(IEnumerable<string> known) => [.. options.JoinAddresses.Union(known)];
+
+    private void Run(Task next) => work = EndOnFailureAsync(next);
+
+    private async Task EndOnFailureAsync(Task task)
+    {
+        try
+        {
+            await task.ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            // The node was stopped.
+        }
+        catch (Exception failure)
+        {
+            Fail(failure);
+        }
+    }
+}

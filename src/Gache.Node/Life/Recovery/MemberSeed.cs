@@ -1,0 +1,74 @@
+using Gache.Log;
+using Gache.Log.Files;
+using Gache.Log.Snapshots;
+using Gache.Primitives;
+using Gache.Raft.Log;
+using Gache.Raft.Membership;
+using Gache.Store;
+using Gache.Store.Snapshots;
+
+namespace Gache.Node.Life.Recovery;
+
+/// <summary>
+/// Writes the data with which the only member of a new shard begins: a snapshot of a state, and an empty log that continues from there.
+/// </summary>
+internal static class MemberSeed
+{
+    /// <summary>Writes snapshot and log. The caller writes the identity afterwards, so that a crash leaves no half member.</summary>
+    /// <param name="files">The file system.</param>
+    /// <param name="folder">The data folder. The folders of the member must exist and be empty.</param>
+    /// <param name="who">The new identity.</param>
+    /// <param name="own">The new member.</param>
+    /// <param name="term">The term in which the log begins.</param>
+    /// <param name="store">The state.</param>
+    /// <param name="logOptions">The sizes of the log.</param>
+    /// <exception cref="FileFailedException">The disk failed or is full.</exception>
+    /// <exception cref="LogFailedException">The same.</exception>
+    public static void Write(
+        IFileSystem files, DataFolder folder, FolderIdentity who, Member own, ulong term, KeyValueStore store, LogOptions logOptions)
+    {
+        var mark = new SnapshotMark(store.AppliedIndex, term, new Configuration([own], [own.Id]));
+        WriteSnapshot(files, folder, who, mark, store);
+        WriteLog(files, folder, who, mark, logOptions);
+    }
+
+    private static void WriteSnapshot(IFileSystem files, DataFolder folder, FolderIdentity who, SnapshotMark mark, KeyValueStore store)
+    {
+        var snapshots = new SnapshotFolder(files, folder.SnapshotsOf(who.Node), who.Shard);
+        SnapshotCapture capture = store.BeginSnapshot();
+        try
+        {
+            using SnapshotWriter writer = snapshots.Write(new SnapshotFileHead(
+                who.Shard, mark, capture.Head.FeatureLevel, capture.Head.Checksum, capture.Head.StoreTimeMilliseconds));
+            var head = new ByteWriter();
+            capture.Head.WriteTo(head);
+            writer.AppendAll(head.Written);
+
+            byte[] chunk = new byte[SnapshotCapture.ChunkBytes];
+            while (!capture.IsComplete)
+            {
+                int length = capture.Fill(chunk);
+                if (length > 0) writer.Append(chunk.AsSpan(0, length));
+            }
+
+            writer.Finish();
+        }
+        finally
+        {
+            if (!capture.IsComplete) capture.Abandon();
+        }
+    }
+
+    private static void WriteLog(IFileSystem files, DataFolder folder, FolderIdentity who, SnapshotMark mark, LogOptions logOptions)
+    {
+        using WriteAheadLog log = WriteAheadLog.Open(files, folder.LogOf(who.Node), who.Shard, who.Node, logOptions, out _);
+        log.Submit(new LogWrite { Number = 1, HardState = new HardState(mark.Term, default), Snapshot = mark });
+        while (log.TryTake(out LogBatch batch))
+        {
+            log.Write(batch);
+            log.Sync(batch);
+        }
+
+        log.CloseCleanly();
+    }
+}

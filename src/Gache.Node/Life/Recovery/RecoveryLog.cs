@@ -1,0 +1,38 @@
+using Gache.Primitives;
+using Gache.Store.Slots;
+using Microsoft.Extensions.Logging;
+
+namespace Gache.Node.Life.Recovery;
+
+internal static partial class RecoveryLog
+{
+    [LoggerMessage(
+        EventId = 140, Level = LogLevel.Warning,
+        Message = "shard {Old} was recovered from this data folder. "
+            + "It continues with {Keys} keys as shard {New}, and this is its node {Node}")]
+    public static partial void Recovered(this ILogger log, ShardId old, ShardId @new, NodeId node, long keys);
+
+    [LoggerMessage(
+        EventId = 141, Level = LogLevel.Warning,
+        Message = "gave up slots {Slots}: another shard took them over after this data folder was written")]
+    public static partial void GaveUpSlots(this ILogger log, SlotSet slots);
+
+    [LoggerMessage(
+        EventId = 144, Level = LogLevel.Warning,
+        Message = "the old shard received slots {Slots} after this data folder was written. Their data is lost, and they start empty")]
+    public static partial void GainedEmptySlots(this ILogger log, SlotSet slots);
+
+    [LoggerMessage(EventId = 142, Level = LogLevel.Warning, Message = "{Words}")]
+    public static partial void WasRecoveredBeside(this ILogger log, string words);
+
+    [LoggerMessage(EventId = 145, Level = LogLevel.Error, Message = "{Words}")]
+    public static partial void GaveWay(this ILogger log, string words);
+
+    [LoggerMessage(EventId = 143, Level = LogLevel.Warning, Message = "this node neither votes nor serves: {Words}")]
+    public static partial void WasSucceeded(this ILogger log, string words);
+
+    [LoggerMessage(
+        EventId = 148, Level = LogLevel.Information,
+        Message = "shard {Shard} continues, and shard {Other} gave way to it, so this node takes part again")]
+    public static partial void Returns(this ILogger log, ShardId shard, ShardId other);
+}

@@ -1,0 +1,129 @@
+using Gache.Log.Files;
+using Gache.Node.Life.Recovery;
+using Gache.Primitives;
+using Gache.Raft.Membership;
+using Gache.Replication;
+using Gache.Replication.Transport;
+using Microsoft.Extensions.Logging;
+
+namespace Gache.Node.Life;
+
+/// <summary>A member of a shard with its data loaded: its replica, connected with its folder and with the threads that drive it.</summary>
+internal sealed class RunningMember : IDisposable
+{
+    private readonly ShardNodeOptions options;
+    private readonly ReplicaStart start;
+    private readonly RecoveryFiles recoveries;
+
+    /// <summary>Loads the member's data. The replica does nothing before <see cref="Start"/>.</summary>
+    public RunningMember(
+        ShardNodeOptions options, DataFolder folder, ShardLineage lineage, PeerIdentity identity, ITransport transport,
+        Action<ShardId> rememberAdopted, Action<RunningMember, NodeEnd> end, ILogger logger)
+    {
+        (this.options, Lineage, recoveries) = (options, lineage, new RecoveryFiles(folder));
+        NodeId node = Who.Node;
+        folder.KeepIdentity(Who);
+        start = ReplicaStart.OpenOrStaySilent(options.Files, folder, Who, options.Log, options.Raft, options.Random);
+        RefuseUnreachable();
+        (ulong committed, ulong committedTerm) = recoveries.ReadCommitted(node);
+        start.Core.RememberCommitted(committed, committedTerm);
+        if (recoveries.ReadConflict(node) is { } conflict) start.Core.RememberConflict(conflict.Leader, conflict.Index);
+        if (start.Recovered.Cut is { } cut) logger.TailCut(cut.File, cut.Offset, cut.Bytes);
+        Threads = options.Threads.CreateForMember(Who, start, options);
+        Replica = new Replica(new ReplicaParts
+        {
+            Identity = identity,
+            Core = start.Core,
+            Log = start.Log,
+            Store = start.Store,
+            Snapshots = start.Snapshots,
+            SnapshotBytes = start.SnapshotBytes,
+            Damages = start.Damages,
+            SilentBecause = start.SilentBecause,
+            Submit = Threads.Submit,
+            Pacer = Threads.Pacer,
+            Background = Threads.Background,
+            HandOver = options.Threads.Run,
+            Transport = transport,
+            Time = options.Time,
+            Logger = logger,
+            Options = options.Replica,
+            End = how => end(this, how),
+            Changed = options.Changed,
+            RememberConflict = (leader, index) => recoveries.WriteConflict(node, leader, index),
+            RememberMute = term => folder.WriteMute(node, term),
+            MuteSinceTerm = folder.ReadMute(node),
+            RememberMembers = known => MembersFile.Write(folder, node, known),
+            RememberAdopted = rememberAdopted,
+            FindMissingFile = () => options.Files.Exists(folder.IdentityPath) ? start.Log.FindMissing() : folder.IdentityPath,
+            CreateHistoryFile = () => folder.CreateHistory(node),
+            FreeDiskBytes = () => options.Files.FreeBytes(options.Folder),
+        });
+    }
+
+    /// <summary>The replica.</summary>
+    public Replica Replica { get; }
+
+    /// <summary>The threads that drive the replica.</summary>
+    public IMemberThreads Threads { get; }
+
+    /// <summary>The shards that the member's shard has replaced, and the search for one that replaced it.</summary>
+    public ShardLineage Lineage { get; }
+
+    /// <summary>The member's identity.</summary>
+    public FolderIdentity Who => Lineage.Who;
+
+    /// <summary>Tells the shard this member's addresses; null for a member that has only just joined with them.</summary>
+    public Announcement? Announcement { get; set; }
+
+    /// <summary>The API addresses of all members of the shard.</summary>
+    public string[] ApiAddresses => [.. Replica.Status.Members.Select(member => member.ApiAddress)];
+
+    /// <summary>Starts the threads.</summary>
+    public void Start() => Threads.Start(Replica);
+
+    /// <summary>Hands leadership over, and waits for that at most the given time.</summary>
+    public Task HandOverAsync(TimeSpan within) => WaitAsync(Replica.HandOverAsync((int)(within / ReplicaOptions.Tick)), within);
+
+    /// <summary>
+    /// Lets pending requests commit and hands leadership over. <see cref="Dispose"/> answers what is left after the time.
+    /// </summary>
+    public Task StopAsync(TimeSpan within) => WaitAsync(Replica.StopAsync((int)(within / ReplicaOptions.Tick)), within);
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        bool isClosed = Replica.Close(Threads.CloseTimeout);
+        NoteCommitted();
+        Threads.Dispose();
+        Replica.History.Dispose();
+        if (isClosed) start.Store.Dispose(); // otherwise a step may still read the store; the process is about to end
+    }
+
+    private async Task WaitAsync(Task done, TimeSpan within) =>
+        await options.Threads.AfterAsync(done).WaitAsync(within, options.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private void RefuseUnreachable()
+    {
+        Member[] others = [.. start.Core.Configuration.Members.Where(member => member.Id != Who.Node)];
+        if (options.RaftAddress is not null || others.Length == 0) return;
+        start.Log.Dispose();
+        start.Store.Dispose();
+        throw new NodeMisconfiguredException(
+            $"the data folder {options.Folder} belongs to a shard with {others.Length + 1} members. Without --raft-addr, the others "
+            + $"({string.Join(", ", others.Select(other => other.RaftAddress))}) cannot reach this node. "
+            + "Start it with its old --raft-addr");
+    }
+
+    private void NoteCommitted()
+    {
+        try
+        {
+            recoveries.WriteCommitted(Replica.Status);
+        }
+        catch (FileFailedException)
+        {
+            // The note of a minute ago is still there.
+        }
+    }
+}

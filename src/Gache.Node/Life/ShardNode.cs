@@ -1,0 +1,315 @@
+using Gache.Log;
+using Gache.Log.Files;
+using Gache.Node.Life.Bootstrap;
+using Gache.Node.Life.Recovery;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Membership;
+using Gache.Replication.Node;
+using Gache.Replication.Node.Founding;
+using Gache.Replication.Node.Recovery;
+using Gache.Replication.Proposals;
+using Gache.Replication.Reads;
+using Gache.Replication.Requests;
+using Gache.Replication.Transport;
+using Gache.Replication.Waiting;
+using Gache.Store;
+
+namespace Gache.Node.Life;
+
+/// <summary>
+/// One node of one shard, as its callers see it. It passes requests to the replica, and answers them while there is none.
+/// </summary>
+/// <remarks><see cref="NodeLife"/> decides whether there is a replica.</remarks>
+public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
+{
+    private static readonly ReplicaCounters NothingCounted = new();
+
+    private readonly ShardNodeOptions options;
+    private readonly NodeLife life;
+    private readonly long started;
+
+    /// <summary>Opens the folder and starts to listen. <see cref="Start"/> does the rest.</summary>
+    /// <exception cref="FileFailedException">The folder cannot be used.</exception>
+    /// <exception cref="MemberRemovedException">An operator removed the member that this folder belongs to.</exception>
+    public ShardNode(ShardNodeOptions options)
+    {
+        this.options = options;
+        started = options.Time.GetTimestamp();
+        life = new NodeLife(options);
+        life.Listen(this);
+    }
+
+    /// <summary>The node's present state.</summary>
+    public NodeState State => life.State;
+
+    /// <summary>Completes when the node must end by itself, with the reason.</summary>
+    public Task<NodeEnd> Ended => life.Ended;
+
+    /// <summary>The data folder.</summary>
+    public DataFolder Folder => life.Folder;
+
+    /// <summary>The replica; null until the node belongs to a shard.</summary>
+    public Replica? Replica => life.Phase.Member?.Replica;
+
+    /// <inheritdoc/>
+    public ReplicaCounters Counters => Replica?.Counters ?? NothingCounted;
+
+    /// <inheritdoc/>
+    public StageTimes? Stages => Replica?.Stages;
+
+    /// <inheritdoc/>
+    public LogWriterCounters? LogCounters => life.Phase.Member?.Threads.LogCounters;
+
+    /// <inheritdoc/>
+    public TransportCounters? Peers => (life.Transport as TcpTransport)?.Counters;
+
+    /// <summary>The lost shards that this node's shard has replaced: it was recovered from them, or took over their slots.</summary>
+    public IReadOnlyList<ShardId> Succeeds => HasGivenWay ? [] : [.. life.Succeeded.Select(old => old.Shard)];
+
+    /// <summary>The shards of <see cref="Succeeds"/> whose data this node's shard was recovered from.</summary>
+    public IReadOnlyList<ShardId> RecoveredFrom =>
+        HasGivenWay ? [] : [.. life.Succeeded.Where(old => !old.IsAdopted).Select(old => old.Shard)];
+
+    /// <summary>True if this node's shard takes no more writes, because a shard that it was recovered from is still serving.</summary>
+    public bool HasGivenWay => life.Lineage?.Predecessors?.Stopped is not null;
+
+    /// <summary>
+    /// Notes an API address of a shard that claims to have replaced this node's shard, or one that this node's shard has replaced. The node
+    /// asks there which of them continues.
+    /// </summary>
+    public void MetSuccessor(string apiAddress)
+    {
+        if (life.Phase.Member?.Lineage is not { } own) return;
+        own.Successors.Met(apiAddress);
+        own.Predecessors?.Meet(apiAddress);
+    }
+
+    /// <summary>
+    /// Remembers that this node's shard has replaced a lost one. Other members reported it, and this node did not know it.
+    /// </summary>
+    public void NoteSucceeded(ShardId lost)
+    {
+        if (life.Phase.Member?.Lineage is { } own) life.RememberAdopted(own, lost);
+    }
+
+    /// <inheritdoc/>
+    public ReplicaStatus Status
+    {
+        get
+        {
+            NodeStateMachine.Phase phase = life.Phase;
+            if (phase.Member is not { } member) return StatusOutside(phase);
+            ReplicaStatus status = member.Replica.Status;
+            (Alarm? announced, Alarm? succeeded) = (member.Announcement?.Alarm, member.Lineage.Successors.Alarm);
+            if (announced is null && succeeded is null) return status; // each request reads this, so it must not allocate
+            return status with { Alarms = [.. status.Alarms, .. new[] { announced, succeeded }.OfType<Alarm>()] };
+        }
+    }
+
+    /// <summary>Starts to create a shard, to join one, or to continue with the data in the folder.</summary>
+    /// <exception cref="LogDamagedException">The data is damaged. <see cref="ReplicaStart.Open"/> lists the other exceptions.</exception>
+    public void Start() => life.Start();
+
+    /// <inheritdoc/>
+    public FolderReport Report()
+    {
+        PeerIdentity now = life.Identity; // before the lineage, which is set first
+        (ShardSeeker seeker, ShardLineage? lineage, NodeStateMachine.Phase phase) = (life.Seeker, life.Lineage, life.Phase);
+        ReplicaStatus? status = phase.Member?.Replica.Status;
+        string? first = options.JoinAddresses is [string one, ..] ? one : null;
+        return new FolderReport(now.Node, options.ApiAddress, seeker.SignOfShard is null, now.Shard, first)
+        {
+            Objection = now.Shard.IsNone ? seeker.Objection : null,
+            Consent = seeker.Consent,
+            Process = now.Nonce,
+            Up = options.Time.GetElapsedTime(started),
+            Clock = options.Time.GetUtcNow(),
+            Succeeds = life.Succeeded,
+            Stopped = lineage?.Predecessors?.Stopped,
+            StoppedFor = lineage?.Predecessors?.StoppedFor ?? default,
+            Outlived = lineage?.Successors.Outlived ?? [],
+            Leader = lineage?.Successors.Times ?? LeaderTimes.None,
+            SucceededBy = phase.Successor,
+            Recovers = phase.Recovery?.Claim,
+            IsLeaderHeard = status is { IsLeaderHeard: true },
+            IsSilent = status?.IsSilent ?? life.BeganSilent,
+            Conflict = status?.Conflict,
+            LastTerm = status?.LastTerm ?? 0,
+            LastIndex = status?.LastIndex ?? 0,
+            Members = status is null ? [] : [.. status.Members.Select(member => (member.Node, member.ApiAddress))],
+        };
+    }
+
+    /// <inheritdoc/>
+    public FolderReport Agree(FoundingConsent wanted)
+    {
+        ArgumentNullException.ThrowIfNull(wanted);
+        try
+        {
+            return life.Seeker.Agree(wanted, Report);
+        }
+        catch (Exception failure)
+        {
+            life.Fail(failure);
+            return FolderReport.Unclear;
+        }
+    }
+
+    /// <inheritdoc/>
+    public bool IsFull => Replica is { IsFull: true };
+
+    /// <inheritdoc/>
+    public Together Gather(bool onlyWrites) => Replica?.Gather(onlyWrites) ?? default;
+
+    /// <inheritdoc/>
+    public ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command) =>
+        Replica is { } replica ? replica.WriteAsync(command) : new(new WriteAnswer(Outside()));
+
+    /// <inheritdoc/>
+    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, CancellationToken abandoned) =>
+        Replica is { } replica ? replica.WriteUnlessAbandonedAsync(command, abandoned) : new(new WriteAnswer(Outside()));
+
+    /// <inheritdoc/>
+    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command) =>
+        Replica is { } replica ? replica.WriteThroughFailoverAsync(command) : new(new WriteAnswer(Outside()));
+
+    /// <inheritdoc/>
+    public ValueTask RunAsync(Permit permit, StoreRequest request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        if (Replica is { } replica) return replica.RunAsync(request);
+        request.Refusal = Outside();
+        return default;
+    }
+
+    /// <inheritdoc/>
+    public ReceiptWait? ExpectReceipt(ulong term) => Replica?.ExpectReceipt(term);
+
+    /// <inheritdoc/>
+    public ItemWaits? ItemWaits => Replica?.ItemWaits;
+
+    /// <inheritdoc/>
+    public ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadLevel level) =>
+        Replica is { } replica ? replica.ReadAsync(key, level) : new(new ReadAnswer(Outside()));
+
+    /// <inheritdoc/>
+    public ValueTask ReadAsync(Permit permit, KeyReads reads, ReadLevel level)
+    {
+        ArgumentNullException.ThrowIfNull(reads);
+        if (Replica is { } replica) return replica.ReadAsync(reads, level);
+        reads.Refuse(Outside());
+        return default;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command, TimeSpan wait, CancellationToken gone) =>
+        Replica is { } replica ? replica.WriteAsync(permit, command, wait, gone) : new(new WriteAnswer(Outside()));
+
+    /// <inheritdoc/>
+    public ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadTerms terms, CancellationToken gone) =>
+        Replica is { } replica ? replica.ReadAsync(key, terms, gone) : new(new ReadAnswer(Outside()));
+
+    /// <inheritdoc/>
+    public Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, T> look) =>
+        Replica is { } replica ? replica.InspectLatestAsync(look) : Task.FromResult(new Inspected<T>(default, Outside()));
+
+    /// <inheritdoc/>
+    public async Task<Inspected<T>> InspectOwnAsync<T>(Permit permit, Func<KeyValueStore, ulong, T> look)
+    {
+        if (Replica is not { } replica) return new Inspected<T>(default, Outside());
+        if (!replica.Status.MayServe) return new Inspected<T>(default, NotServing("this node may not serve; its /readyz says why"));
+        try
+        {
+            T seen = await replica.InspectAsync(store => look(store, replica.StoreTimeMilliseconds)).ConfigureAwait(false);
+            return new Inspected<T>(seen, null);
+        }
+        catch (OperationCanceledException)
+        {
+            return new Inspected<T>(default, NotServing("this node is loading a snapshot or stopping. Ask another node"));
+        }
+    }
+
+    /// <inheritdoc/>
+    public Task<JoinAnswer> JoinAsync(JoinRequest request)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        if (!request.Shard.IsNone && request.Shard != life.Identity.Shard && request.ApiAddress is { } api) MetSuccessor(api);
+        if (Replica is { } replica) return replica.JoinAsync(request);
+
+        // Leave out what this node waits for, because two nodes that ask each other would repeat each other's words.
+        Refusal notYet = NotServing(life.Phase.Alarm?.Text ?? $"the node at {options.ApiAddress} belongs to no shard yet");
+        return Task.FromResult(new JoinAnswer(notYet, JoinRefusal.None, notYet.Detail));
+    }
+
+    /// <inheritdoc/>
+    public Task<MemberAnswer> RemoveMemberAsync(NodeId node) =>
+        Replica is { } replica ? replica.RemoveMemberAsync(node) : Task.FromResult(MemberAnswer.Not(Outside()));
+
+    /// <inheritdoc/>
+    public Task<MemberAnswer> TransferLeadershipAsync(NodeId to) =>
+        Replica is { } replica ? replica.TransferLeadershipAsync(to) : Task.FromResult(MemberAnswer.Not(Outside()));
+
+    /// <inheritdoc/>
+    public Task<LevelAnswer> UpgradeAsync() =>
+        Replica is { } replica ? replica.UpgradeAsync() : Task.FromResult(new LevelAnswer(Outside(), 0, 0));
+
+    /// <summary>
+    /// Hands leadership over at once and keeps answering until <see cref="StopAsync"/>. See <see cref="Replica.HandOverAsync"/>.
+    /// </summary>
+    public Task HandOverAsync(TimeSpan within) =>
+        life.Phase.Member is { } member && !life.Ended.IsCompleted ? member.HandOverAsync(within) : Task.CompletedTask;
+
+    /// <summary>Refuses new requests, lets pending ones commit, and hands leadership over.</summary>
+    public Task StopAsync(TimeSpan within) => life.StopAsync(within);
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync() => life.DisposeAsync();
+
+    /// <inheritdoc/>
+    public void MessageArrived(PeerMessage message, NodeId from, ulong order) => Replica?.MessageArrived(message, from, order);
+
+    /// <inheritdoc/>
+    public void PeerConnected(NodeId peer) => Replica?.PeerConnected(peer);
+
+    /// <inheritdoc/>
+    public void PeerDisconnected(NodeId peer) => Replica?.PeerDisconnected(peer);
+
+    /// <inheritdoc/>
+    public string? Judge(PeerIdentity dialler, NodeId expectedReceiver)
+    {
+        PeerIdentity own = life.Identity;
+        bool isOfRecovered = life.Phase.Recovery is { } recovery && recovery.TryMeet(dialler);
+        if (life.Succeeded.Any(old => old.Shard == dialler.Shard)) life.Lineage?.Predecessors?.Meet(dialler.ApiAddress);
+        else if (!isOfRecovered && !dialler.Shard.IsNone && dialler.Shard != own.Shard) life.NoteClaim(dialler);
+        if (Replica is { } replica) return replica.Judge(dialler, expectedReceiver);
+        if (life.Phase.Alarm is { } alarm) return alarm.Text;
+        return own.Shard.IsNone
+            ? $"node {own.Node} at {own.RaftAddress} belongs to no shard yet; node {expectedReceiver} is not here"
+            : $"node {own.Node} at {own.RaftAddress} is still starting";
+    }
+
+    /// <summary>Closes a stopped node at once. <see cref="DisposeAsync"/> also waits for cancelled work, on the thread pool.</summary>
+    internal void Close() => life.Close();
+
+    private static Refusal NotServing(string why) => new(RefusalCode.NotServing, why, RetryAfter: TimeSpan.FromSeconds(1));
+
+    private Refusal Outside() => NotServing(WhyOutside(life.Phase).Text);
+
+    private Alarm WhyOutside(NodeStateMachine.Phase phase)
+    {
+        if (phase.Alarm is { } alarm) return alarm;
+        string waiting = options.FoundingWaits?.Invoke() is { Length: > 0 } forCluster ? forCluster : life.Waiting.Text;
+        return new Alarm(AlarmCode.NoShard, $"this node belongs to no shard yet: {waiting}");
+    }
+
+    private ReplicaStatus StatusOutside(NodeStateMachine.Phase phase)
+    {
+        Alarm why = WhyOutside(phase);
+        return ReplicaStatus.Outside(life.Identity.Node, why.Text, options.Replica.MaxStoreBytes) with
+        {
+            Alarms = [why],
+            Cluster = phase.Recovery?.Cluster ?? default, // known from the folder, even if no node of --cluster-members answers
+        };
+    }
+}

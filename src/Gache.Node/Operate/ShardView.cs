@@ -1,0 +1,175 @@
+using Gache.Cluster;
+using Gache.Cluster.Gossip;
+using Gache.Cluster.Gossip.Records;
+using Gache.Cluster.Slots;
+using Gache.Node.Clients;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Operate;
+
+/// <summary>One shard as <c>/cluster</c> shows it. The replica describes this node's own shard, and gossip describes the others.</summary>
+internal sealed record ShardView
+{
+    /// <summary>The id of the shard.</summary>
+    public required ShardId Shard { get; init; }
+
+    /// <summary>The cluster of the shard.</summary>
+    public required ClusterId Cluster { get; init; }
+
+    /// <summary>Where clients reach the shard: its leader, or another member if no leader is known.</summary>
+    public required string ApiAddress { get; init; }
+
+    /// <summary>The raft address of the same node; empty if it has none.</summary>
+    public required string RaftAddress { get; init; }
+
+    /// <summary>The leader's API address; empty if none is known.</summary>
+    public required string LeaderApi { get; init; }
+
+    /// <summary>The term of the shard.</summary>
+    public required ulong Term { get; init; }
+
+    /// <summary>The feature level of the shard, which says which commands it may use; null if this node does not know it.</summary>
+    public uint? FeatureLevel { get; init; }
+
+    /// <summary>The slots of the shard.</summary>
+    public required IReadOnlyList<SlotRange> Slots { get; init; }
+
+    /// <summary>The members of the shard.</summary>
+    public required IReadOnlyList<MemberView> Members { get; init; }
+
+    /// <summary>Returns all shards, ordered by their first slot.</summary>
+    public static IEnumerable<ShardView> All(ReplicaStatus? status, ClusterNode? cluster, ApiSettings settings)
+    {
+        var all = new List<ShardView>();
+        SlotMap? map = cluster?.Map;
+        if (status is { Shard.IsNone: false }) all.Add(Own(status, cluster, map, settings));
+        foreach (ShardId shard in map?.Shards ?? [])
+        {
+            if (shard != status?.Shard) all.Add(Other(shard, cluster!.View, map!));
+        }
+
+        return all.OrderBy(shard => shard.Slots.Count > 0 ? shard.Slots[0].First : Slot.Count);
+    }
+
+    private static ShardView Own(ReplicaStatus status, ClusterNode? cluster, SlotMap? map, ApiSettings settings)
+    {
+        // Clients reach the shard at its leader. If there is none, show the node that was asked.
+        MemberStatus? known = status.Members.FirstOrDefault(member => member.Node == status.Leader)
+            ?? status.Members.FirstOrDefault(member => member.Node == status.Node);
+        return new ShardView
+        {
+            Shard = status.Shard,
+            Cluster = status.Cluster,
+            ApiAddress = status.LeaderApi ?? known?.ApiAddress ?? settings.AdvertisedApi,
+            RaftAddress = known?.RaftAddress ?? "",
+            LeaderApi = status.LeaderApi ?? "",
+            Term = status.Term,
+            FeatureLevel = status.FeatureLevel,
+            Slots = map?.SlotsOf(status.Shard) ?? [new SlotRange(0, Slot.Count - 1, status.SlotEpoch)],
+            Members = [.. status.Members.Select(member => MemberView.Of(
+                member, cluster?.View.Find(member.Node), member.Node == status.Node ? NodeFill.Of(status, settings.Version) : null))],
+        };
+    }
+
+    private static ShardView Other(ShardId shard, GossipView view, SlotMap map)
+    {
+        // Leave out a dead node if a live one of the shard has its address. The dead one is its earlier identity (before a wiped folder or
+        // a recovery), and gossip forgets it after a while. If a node without the shard has the address, the dead one is still a member: no
+        // node has taken its place yet.
+        HashSet<string> taken =
+            [.. view.Nodes.Where(node => node.IsAlive && node.Record.Shard == shard).Select(node => node.Record.ClusterAddress)];
+        NodeView[] nodes =
+            [.. view.Nodes.Where(node => node.Record.Shard == shard && (node.IsAlive || !taken.Contains(node.Record.ClusterAddress)))];
+        ClusterPeer? leader = map.LeaderOf(shard);
+        NodeView? shown = nodes.FirstOrDefault(node => node.Record.Node == leader?.Node) ?? nodes.FirstOrDefault(node => node.IsAlive)
+            ?? nodes.FirstOrDefault();
+        ulong committed = nodes.Select(node => node.Load?.CommitIndex ?? 0).DefaultIfEmpty().Max();
+        return new ShardView
+        {
+            Shard = shard,
+            Cluster = shown?.Record.Cluster ?? default,
+            ApiAddress = shown?.Record.ApiAddress ?? "",
+            RaftAddress = shown?.Record.RaftAddress ?? "",
+            LeaderApi = leader?.ApiAddress ?? "",
+            Term = nodes.Select(node => node.Record.Term).DefaultIfEmpty().Max(),
+            Slots = map.SlotsOf(shard),
+            Members = [.. nodes.Select(node => MemberView.Of(node, leader, committed))],
+        };
+    }
+}
+
+/// <summary>One member of a shard for <c>/cluster</c>.</summary>
+/// <param name="Node">The id of the member.</param>
+/// <param name="RaftAddress">Its raft address.</param>
+/// <param name="ApiAddress">Its API address.</param>
+/// <param name="ClusterAddress">Its cluster address; empty if it has none.</param>
+/// <param name="Role"><c>leader</c>, <c>voter</c> or <c>learner</c>.</param>
+/// <param name="LagEntries">How many entries the member is behind; null if this node does not know.</param>
+/// <param name="IsReachable">True if the member was heard recently; null if this node does not know.</param>
+internal sealed record MemberView(
+    NodeId Node, string RaftAddress, string ApiAddress, string ClusterAddress, string Role, ulong? LagEntries, bool? IsReachable)
+{
+    /// <summary>True if the leader has not heard the member for a minute.</summary>
+    public bool IsMissing { get; init; }
+
+    /// <summary>How full the member is; null if this node does not know.</summary>
+    public NodeFill? Fill { get; init; }
+
+    /// <summary>The latest feature level that the member's program knows; null if this node does not know.</summary>
+    public uint? FeatureLevel { get; init; }
+
+    /// <summary>Returns a member of this node's own shard. For this node itself, <paramref name="own"/> says how full it is.</summary>
+    public static MemberView Of(MemberStatus member, NodeView? gossip, NodeFill? own)
+    {
+        string cluster = gossip?.Record.ClusterAddress ?? "";
+        return new MemberView(
+            member.Node, member.RaftAddress, member.ApiAddress, cluster, member.Role, member.LagEntries,
+            member.IsReachable ?? gossip?.IsAlive)
+        {
+            IsMissing = member.IsMissing, Fill = own ?? NodeFill.Of(gossip?.Load), FeatureLevel = member.FeatureLevel,
+        };
+    }
+
+    /// <summary>Returns a member of another shard.</summary>
+    public static MemberView Of(NodeView node, ClusterPeer? leader, ulong committed) => new(
+        node.Record.Node,
+        node.Record.RaftAddress,
+        node.Record.ApiAddress,
+        node.Record.ClusterAddress,
+        node.Record.Node == leader?.Node ? "leader" : node.Record.Role is NodeRole.Learner or NodeRole.Outside ? "learner" : "voter",
+        node.Load is { } load ? committed - Math.Min(committed, load.AppliedIndex) : null,
+        node.IsAlive)
+    {
+        Fill = NodeFill.Of(node.Load),
+    };
+}
+
+/// <summary>How full a node is. A node knows all of this about itself. Gossip tells only the keys and the memory of other nodes.</summary>
+/// <param name="Keys">The number of keys in its store.</param>
+/// <param name="StoreBytes">The memory of its store in bytes.</param>
+internal sealed record NodeFill(ulong Keys, ulong StoreBytes)
+{
+    /// <summary>The limit of the store's memory in bytes; null if this node does not know it.</summary>
+    public ulong? MaxStoreBytes { get; init; }
+
+    /// <summary>The free space in bytes where the data folder is; null if this node does not know it.</summary>
+    public long? FreeDiskBytes { get; init; }
+
+    /// <summary>The version of the program; null if this node does not know it.</summary>
+    public string? Version { get; init; }
+
+    /// <summary>True if the node has not applied yet what its shard had committed a second ago; null if this node does not know.</summary>
+    public bool? IsLate { get; init; }
+
+    /// <summary>Returns the figures of this node.</summary>
+    public static NodeFill Of(ReplicaStatus status, string version) => new((ulong)status.KeyCount, (ulong)status.StoreBytes)
+    {
+        MaxStoreBytes = (ulong)status.MaxStoreBytes, FreeDiskBytes = status.FreeDiskBytes, Version = version,
+        IsLate = status.IsLoading || status.AppliedIndex < status.ShardCommitIndexSecondAgo,
+    };
+
+    /// <summary>Returns what gossip tells of another node.</summary>
+    public static NodeFill? Of(LoadRecord? load) => load is null ? null : new NodeFill(load.KeyCount, load.StoreBytes);
+}

@@ -1,0 +1,263 @@
+using Gache.Cluster;
+using Gache.Cluster.Calls;
+using Gache.Cluster.Gossip;
+using Gache.Cluster.Gossip.Records;
+using Gache.Cluster.Routing;
+using Gache.Cluster.Slots;
+using Gache.Node.Problems;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Routing;
+
+/// <summary>Where the leader of a slot's shard is: on this node, at a peer, or unknown at the moment.</summary>
+/// <param name="Peer">The peer to ask.</param>
+/// <param name="Nowhere">Why no node can be asked.</param>
+/// <remarks>If both are null, ask this node.</remarks>
+internal readonly record struct SlotLeader(ClusterPeer? Peer = null, Declined? Nowhere = null);
+
+/// <summary>Finds the leader of a slot, waits for one, and calls it, for every protocol.</summary>
+/// <remarks>Its result is a hint: the asked node decides by its own log. See DESIGN.md, "The router".</remarks>
+internal sealed class Router
+{
+    /// <summary>Stands for the slot of a request that has none, or whose slot does not matter.</summary>
+    public const int NoSlot = -1;
+
+    /// <summary>The most requests that wait for a leader at once. Others get their error immediately.</summary>
+    public const int MaxWaiting = 4_096;
+
+    /// <summary>When a client may try again while a slot moves.</summary>
+    public static readonly TimeSpan MovingRetry = TimeSpan.FromMilliseconds(50);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
+
+    private readonly Action<Action> handOver;
+    private readonly ReadsInFlight reads;
+    private readonly ReadsInFlight waitingReads; // an idle node may always have one, so they are checked less often
+    private readonly Lock gate = new();
+    private List<Action> waiting = [];
+    private ITimer? poll;
+    private ICalls? calls;
+    private Func<ReplicaStatus>? ownStatus;
+
+    /// <summary>Creates the router. It knows no other node before <see cref="Attach"/>.</summary>
+    /// <param name="time">The clock, and the source of delays.</param>
+    /// <param name="handOver">Runs a continuation later. A server passes <see cref="ToThreadPool"/>.</param>
+    /// <param name="callTimeout">How long another node may take to answer a call.</param>
+    public Router(TimeProvider time, Action<Action> handOver, TimeSpan callTimeout)
+    {
+        (Time, this.handOver, CallTimeout) = (time, handOver, callTimeout);
+        reads = new ReadsInFlight(time, 2 * PollInterval, KnownLeaders, IsReplaced);
+        waitingReads = new ReadsInFlight(time, 25 * PollInterval, KnownLeaders, IsReplaced);
+    }
+
+    /// <summary>The node's clock.</summary>
+    public TimeProvider Time { get; }
+
+    /// <summary>The most bytes of a hash or list that this node packs when it carries out a step or a page: <c>--max-value</c>.</summary>
+    public int MaxPackedBytes { get; init; } = Store.StoreLimits.MaxValueBytes;
+
+    /// <summary>How long another node may take to answer a call.</summary>
+    public TimeSpan CallTimeout { get; }
+
+    /// <summary>How long a request waits for a slot without owner or leader.</summary>
+    public TimeSpan LeaderTimeout { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>This node's part in the cluster, or null for a node without a cluster port, which knows only its own shard.</summary>
+    public ClusterNode? Cluster { get; private set; }
+
+    /// <summary>True if this node can call others. A node that is alone or is starting cannot.</summary>
+    public bool CanCall => calls is not null;
+
+    /// <summary>Runs a continuation on the thread pool.</summary>
+    public static void ToThreadPool(Action next) => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), next, preferLocal: false);
+
+    /// <summary>Returns the <see cref="LeaderTimeout"/> that leaves a request time to be carried out and answered.</summary>
+    public static TimeSpan LeaderTimeoutFor(TimeSpan requestTimeout) =>
+        TimeSpan.FromSeconds(Math.Clamp(requestTimeout.TotalSeconds * 3 / 5, 1, 3));
+
+    /// <summary>Connects this node with the others.</summary>
+    /// <param name="cluster">This node's part in the cluster, or null if it has no cluster port.</param>
+    /// <param name="peers">Calls other nodes.</param>
+    /// <param name="status">Returns this node's view of its own shard.</param>
+    public void Attach(ClusterNode? cluster, ICalls? peers, Func<ReplicaStatus> status) =>
+        (ownStatus, Cluster, calls) = (status, cluster, peers);
+
+    /// <summary>Finds the leader of a slot.</summary>
+    public SlotLeader Find(IShard own, int slot) => Find(own.Status, slot);
+
+    /// <summary>Finds the leader of a slot again, after a call. Only a node that <see cref="CanCall"/> may use this.</summary>
+    public SlotLeader FindAgain(int slot) => Find(ownStatus!(), slot);
+
+    /// <summary>Finds the leaders of all shards that are said to own some of these slots, in the order of their first slots.</summary>
+    /// <remarks>Leaves out shards without a known leader.</remarks>
+    public IEnumerable<SlotLeader> FindAll(IShard own, int first, int last)
+    {
+        if (Cluster?.Map is not { } map) yield break;
+        ReplicaStatus status = own.Status;
+        foreach (ShardId shard in map.OwnersOf(first, last))
+        {
+            if (shard == status.Shard && status.Role == ReplicaRole.Leader && Cluster.HasCompared) yield return default;
+            else if (map.LeaderOf(shard) is { } leader && leader.Node != status.Node) yield return new SlotLeader(leader);
+        }
+    }
+
+    /// <summary>Returns the other nodes that lead a shard or may come to, each with true if it leads now.</summary>
+    public IEnumerable<(ClusterPeer Peer, bool IsLeader)> OtherMembers()
+    {
+        if (!CanCall) yield break;
+        ReplicaStatus status = ownStatus!();
+        bool isMember = status.Role != ReplicaRole.Outside;
+        foreach (MemberStatus member in isMember ? status.Members : [])
+            if (member.Node != status.Node && NodeAt(member.ApiAddress) is { } peer) yield return (peer, member.Node == status.Leader);
+
+        foreach (NodeView view in Cluster?.View.Nodes ?? [])
+        {
+            NodeRecord node = view.Record;
+            if (!view.IsAlive || node.Shard.IsNone || node.Node == status.Node || (isMember && node.Shard == status.Shard)) continue;
+            bool isLeader = Cluster!.Map.LeaderOf(node.Shard)?.Node == node.Node;
+            yield return (new ClusterPeer(node.Node, node.ApiAddress, node.ClusterAddress), isLeader);
+        }
+    }
+
+    /// <summary>Finds the shard of a slot. Returns <see cref="RouteKind.Here"/> for this node's own, else that shard's leader.</summary>
+    public SlotRoute RouteOf(int slot, bool isStaleRead = false) => Cluster is { } cluster ? cluster.RouteOf(slot, isStaleRead) : default;
+
+    /// <summary>Returns the API address of the leader of this node's shard; null if this node leads, or if no leader is known.</summary>
+    public static string? OtherLeaderOf(IShard own) => OtherLeaderOf(own.Status);
+
+    /// <summary>Returns true if a slot goes to the leader that this node's replica knows, whichever leader gossip names.</summary>
+    /// <remarks>
+    /// Gossip may give the shard a slot that a follower's log lacks yet. All slots of the shard must go one way, to keep their order (P14).
+    /// A leader that has not compared its slots must still wait. A node outside the shard knows its leader only by gossip.
+    /// </remarks>
+    public static bool GoesToOwnLeader(SlotRoute route, ReplicaStatus status) => route.Kind == RouteKind.Here
+        || (status.Role is not (ReplicaRole.Leader or ReplicaRole.Outside) && route.Shard == status.Shard.ToString());
+
+    /// <summary>Returns the facts from which the router takes the leaders of shards. While they are equal, no leader has changed.</summary>
+    public (ReplicaRole Role, string? OtherLeader, SlotMap? Map, bool? IsComparing) Basis(IShard own) =>
+        (own.Status.Role, OtherLeaderOf(own), Cluster?.Map, Cluster?.IsComparing);
+
+    /// <summary>Returns the last of the slots from this one on that have the same owner, as far as is known.</summary>
+    public int LastLike(int slot) => Cluster?.Map.LastLike(slot) ?? Slot.Count - 1;
+
+    /// <summary>Returns the node of the cluster or of this node's shard with this API address; null if it cannot be called.</summary>
+    public ClusterPeer? NodeAt(string api) => PeerAt(api) ?? MemberAt(api);
+
+    /// <summary>Returns the cluster's node with this API address, or null if none is known.</summary>
+    public ClusterPeer? PeerAt(string api) =>
+        Cluster?.View.FindAt(api)?.Record is { } record ? new ClusterPeer(record.Node, api, record.ClusterAddress) : null;
+
+    /// <summary>Returns why no node can be asked about a slot at the moment.</summary>
+    public Declined WhyNowhere(int slot, SlotRoute route) => route.Kind switch
+    {
+        RouteKind.Unassigned when Cluster!.View.Cluster.IsNone => new Declined(ProblemTable.SlotsUnassigned,
+            $"this node has not found its cluster yet, so it does not know who owns slot {slot}; "
+            + "its /readyz says what it waits for; ask another node"),
+        RouteKind.Unassigned => new Declined(ProblemTable.SlotsUnassigned,
+            $"no shard is known that owns slot {slot}: its nodes have not started yet, wait for their slots, "
+            + "or have been gone for long, or this node has just started and has not heard of them"),
+        RouteKind.NoLeader when route.Shard is { } shard => new Declined(ProblemTable.NoLeader,
+            $"slot {slot} belongs to shard {shard}, which has no known leader: an election is running, or its nodes cannot be reached"),
+        RouteKind.NoLeader => new Declined(ProblemTable.NoLeader,
+            $"this node does not know yet who owns slot {slot}: "
+            + "it has just started, and is still learning this from its log and from other nodes"),
+        _ => new Declined(ProblemTable.SlotMoving, $"slot {slot} is moving from one shard to another; try again", MovingRetry),
+    };
+
+    /// <summary>Waits a moment before the caller looks for an owner or leader again. All waiting requests share one timer.</summary>
+    /// <returns>False if the request has waited as long as it may, or if too many are waiting already.</returns>
+    public async ValueTask<bool> WaitAsync(Patience patience)
+    {
+        if (!patience.MayPoll(LeaderTimeout) || Volatile.Read(ref waiting).Count >= MaxWaiting) return false;
+        await new HandOver(ResumeAtNextPoll);
+        return true;
+    }
+
+    /// <summary>Leaves the caller's thread, which has other requests to answer.</summary>
+    public HandOver Yield() => new(handOver);
+
+    /// <summary>Calls the leader of a slot. The caller does not continue on the thread that delivers answers.</summary>
+    /// <param name="peer">The leader.</param>
+    /// <param name="slot">The slot, or <see cref="NoSlot"/>.</param>
+    /// <param name="kind">The kind of the call.</param>
+    /// <param name="body">The request. Do not change it until the call has ended.</param>
+    /// <param name="isRead">
+    /// True if the caller may repeat the call. It then ends as <see cref="CallOutcome.Unknown"/> as soon as this node knows that another
+    /// node leads the peer's shard.
+    /// </param>
+    /// <param name="gone">Cancelled when the caller no longer needs the answer. The peer is told.</param>
+    /// <param name="timeout">How long the peer may take; null for <see cref="CallTimeout"/>.</param>
+#pragma warning disable CA1068 // Most callers end with the token.
+    public Task<CallResult> CallAsync(
+        ClusterPeer peer, int slot, CallKind kind, ReadOnlyMemory<byte> body, bool isRead, CancellationToken gone, TimeSpan? timeout = null)
+#pragma warning restore CA1068
+    {
+        ReadsInFlight? watched = !isRead ? null : kind is CallKind.ForwardWait or CallKind.AwaitItems ? waitingReads : reads;
+        var call = new LeaderCall(peer.Node, slot, handOver, watched, gone);
+        calls!.Call(peer.ClusterAddress, peer.Node, kind, body, timeout ?? CallTimeout, call.End, call.GivenUp);
+        return call.Task;
+    }
+
+    private static string? OtherLeaderOf(ReplicaStatus status) =>
+        status is { Role: not ReplicaRole.Leader, IsLeaderHeard: true, LeaderApi: { } leader } ? leader : null;
+
+    private SlotLeader Find(ReplicaStatus status, int slot)
+    {
+        SlotRoute route = RouteOf(slot);
+        if (!GoesToOwnLeader(route, status))
+            return route.Kind == RouteKind.Elsewhere ? new SlotLeader(route.Peer) : new SlotLeader(Nowhere: WhyNowhere(slot, route));
+        if (status.Role == ReplicaRole.Leader) return default;
+        if (OtherLeaderOf(status) is { } api && NodeAt(api) is { } leader) return new SlotLeader(leader);
+
+        // Without a cluster, a replica that cannot serve, or whose leader cannot be called, gives the reason itself.
+        bool awaitsElection = status is { Role: not ReplicaRole.Outside, MayServe: true, IsLeaderHeard: false };
+        if (Cluster is null && !awaitsElection) return default;
+        string subject = Cluster is null ? "the shard" : $"slot {slot} belongs to this node's shard, which";
+        return new SlotLeader(Nowhere: new Declined(
+            ProblemTable.NoLeader, $"{subject} has no leader: an election is running, or a majority of its nodes cannot be reached"));
+    }
+
+    /// <summary>Returns the member of this node's shard with this API address and its raft port; null if there is none.</summary>
+    private ClusterPeer? MemberAt(string api) =>
+        CanCall && ownStatus!().Members.FirstOrDefault(member => member.ApiAddress == api && member.RaftAddress.Length > 0) is { } known
+            ? new ClusterPeer(known.Node, api, known.RaftAddress)
+            : null;
+
+    private void ResumeAtNextPoll(Action request)
+    {
+        lock (gate)
+        {
+            waiting.Add(request);
+            poll ??= Time.CreateTimer(static router => ((Router)router!).Poll(), this, PollInterval, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    private void Poll()
+    {
+        List<Action> due;
+        lock (gate)
+        {
+            poll!.Dispose();
+            (due, waiting, poll) = (waiting, [], null);
+        }
+
+        foreach (Action request in due) handOver(request);
+    }
+
+    private (NodeId Own, SlotMap? Others) KnownLeaders() =>
+        (ownStatus!() is { IsLeaderHeard: true } status ? status.Leader : default, Cluster?.Map);
+
+    /// <summary>Returns true if this node knows that another node leads the shard of a peer.</summary>
+    private bool IsReplaced(NodeId peer, int slot)
+    {
+        ReplicaStatus status = ownStatus!();
+        ShardId shard = Cluster is null ? status.Shard
+            : Cluster.View.Find(peer)?.Record.Shard is { IsNone: false } known ? known
+            : slot == NoSlot ? default : Cluster.Map.OwnerOf(slot).Shard;
+        if (shard == status.Shard && status is { Role: not ReplicaRole.Outside, IsLeaderHeard: true }) return status.Leader != peer;
+        return Cluster?.Map.LeaderOf(shard) is { } leader && leader.Node != peer;
+    }
+}

@@ -1,0 +1,112 @@
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Commands;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
+using Gache.Primitives;
+using Gache.Replication.Node;
+using Gache.Replication.Reads;
+using Gache.Store;
+using Gache.Store.Scans;
+
+namespace Gache.Node.Scans;
+
+/// <summary>A request for the next items of a key.</summary>
+/// <param name="Limit">The most items.</param>
+/// <param name="From">Where to continue; null for the first page.</param>
+/// <param name="Level">The promise of the read.</param>
+internal sealed record ItemQuery(int Limit, ItemCursor? From, ReadLevel Level = ReadLevel.Linearizable);
+
+/// <summary>Reads any key page by page, at the leader of its shard.</summary>
+/// <remarks>A page is a transaction of Redis commands that only read. So the formats of items have no second reader.</remarks>
+/// <param name="settings">The limits.</param>
+/// <param name="router">Finds and calls the leaders.</param>
+/// <param name="replies">Limits the memory of replies while they are made.</param>
+/// <param name="parts">Logs faults of commands.</param>
+internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget replies, CommandParts parts)
+{
+    /// <summary>A try ends without a page if it learns the key's type, or if its items are too large. Five reach a single item.</summary>
+    private const int MaxTries = 10;
+
+    private const int FewerItems = 8; // the next try after a reply that was too large asks for this part
+
+    private static readonly Declined NotFound = new(ProblemTable.KeyNotFound, "nothing is stored under this key");
+    private static readonly Declined OtherType =
+        new(ProblemTable.ParameterMalformed, "the cursor is for another type than the key has: begin again without a cursor");
+
+    private readonly CommandRunner runner = new(router, settings.ForwardTimeout, replies, parts);
+
+    /// <summary>Reads a page. It has fewer items than the limit if they take more than about a mebibyte.</summary>
+    /// <returns>The page, or the reason why there is none.</returns>
+    public async Task<(ItemPage? Page, Declined? Why)> ReadAsync(
+        Permit permit, IShard own, byte[] key, ItemQuery query, CancellationToken gone)
+    {
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(gone);
+        ending.CancelAfter(settings.RedisPatience);
+        (ItemCursor? from, int count) = (query.From, query.Limit);
+        for (int tries = 0; tries < MaxTries; tries++)
+        {
+            int maxBytes = count == 1 ? settings.MaxReplyBytes : Math.Min(settings.MaxReplyBytes, ScanQuery.MaxBytesOfPage);
+            Invocation[] reading = from is { } known ? ItemPage.CommandsFor(key, known, count) : [];
+            var call = new CommandCall([ItemPage.Command("TYPE", key), .. reading])
+            {
+                IsTransaction = true, Options = new CallOptions(IsVersion3: false, settings.MaxValueBytes, maxBytes),
+            };
+            CommandStep step = new CommandStep().Begin(permit, call);
+            await RunAsync(own, step, query.Level, ending.Token).ConfigureAwait(false);
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return (null, Refused.OfEnded(permit));
+            if (!step.IsDone) return (null, step.WaitsBecause ?? new(ProblemTable.NoLeader, "no leader of the key's shard has answered"));
+            if (step.Failure is { } failure) return (null, failure);
+            if (step.Error is { } error)
+            {
+                if (count == 1 || error != RedisErrors.ReplyTooLarge(maxBytes)) return (null, DeclinedOf(error));
+                count = Math.Max(1, count / FewerItems);
+                continue;
+            }
+
+            ReadOnlyMemory<byte> rest = step.Result.Value;
+            if (TakeKind(ref rest) is not { } kind) return (null, NotFound);
+            if (from?.Kind == kind) return (ItemPage.Of(rest, from.Value, count, query.Limit), null);
+            if (query.From is not null) return (null, OtherType);
+            from = new ItemCursor(kind);
+        }
+
+        return (null, new Declined(ProblemTable.Overloaded, "other clients change the type of the key all the time"));
+    }
+
+    /// <summary>Takes the head of the transaction's reply, and the reply to <c>TYPE</c>. Returns null for a missing key.</summary>
+    private static ValueKind? TakeKind(ref ReadOnlyMemory<byte> replies)
+    {
+        ReadOnlySpan<byte> rest = replies.Span;
+        Replies.TakeHead(ref rest);
+        ReadOnlySpan<byte> name = Replies.Take(ref rest)[1..^2];
+        replies = replies[^rest.Length..];
+        foreach (ValueKind kind in Enum.GetValues<ValueKind>())
+            if (name.SequenceEqual(kind.Name())) return kind;
+
+        return null;
+    }
+
+    private static Declined DeclinedOf(string error) => error.Split(' ', 2) switch
+    {
+        ["CLUSTERDOWN", var detail] => new(ProblemTable.NoLeader, detail),
+        ["LOADING", var detail] => new(ProblemTable.NotServing, detail),
+        ["TRYAGAIN", var detail] => new(ProblemTable.Overloaded, detail),
+        var words => new(ProblemTable.AnswerTooLarge, words[^1]),
+    };
+
+    private async Task RunAsync(IShard own, CommandStep step, ReadLevel level, CancellationToken ended)
+    {
+        List<CommandStep> steps = [step];
+        LocalRun? local = level == ReadLevel.Stale ? new(router, runner) : null;
+        if (local?.LevelOf(own, steps, mayBeStale: true) is not null)
+        {
+            using var copies = new BudgetShare(replies);
+            await local.RunAsync(own, steps, level, copies, maxHeldBytes: 0).ConfigureAwait(false);
+            await router.Yield(); // this thread has run the replica's step
+        }
+
+        if (!step.IsDone) await runner.RunAsync(own, steps, () => !ended.IsCancellationRequested, ended).ConfigureAwait(false);
+    }
+}

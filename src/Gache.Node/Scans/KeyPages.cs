@@ -1,0 +1,108 @@
+using Gache.Node.Access;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
+using Gache.Node.Steps;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Store.Scans;
+
+namespace Gache.Node.Scans;
+
+/// <summary>
+/// Reads keys in the order of slots, from the shards that own them. It does not wait for a slot without an owner; a caller that can wait
+/// asks again.
+/// </summary>
+/// <remarks>
+/// The first round asks the owners of the next slots, which is often a single shard. It returns all keys that it has, and skips slots of
+/// others. Each further round asks more shards at once. So a few rounds find the next key among a hundred shards, or among slots that are
+/// scattered one by one. A page that one shard fills asks no other.
+/// </remarks>
+internal sealed class KeyPages(Permit permit, ManyWork work, Router places, IShard own, bool isInCluster)
+{
+    /// <summary>Reads until the page is full, all slots are read, or the most rounds are done.</summary>
+    /// <param name="merge">The keys that were read so far.</param>
+    /// <param name="prefix">The beginning of the keys.</param>
+    /// <param name="bounds">The limits of the page.</param>
+    /// <param name="gone">Cancelled when nobody waits for the page any more.</param>
+    /// <returns>The reason why it stopped earlier, or null.</returns>
+    public async Task<WalkStop?> ReadAsync(ScanMerge merge, ReadOnlyMemory<byte> prefix, PageBounds bounds, CancellationToken gone)
+    {
+        for ((int asks, int most) = (0, 1);
+            asks < ManyLimits.MaxAsksOfPage && !merge.IsComplete && !merge.IsFull && !gone.IsCancellationRequested;
+            asks++, most *= 4)
+        {
+            (ScanPosition from, int before) = (merge.Position, merge.Keys.Count);
+            SlotLeader next = places.Find(own, from.Slot);
+            if (next.Nowhere is { } nowhere)
+                return new WalkStop(null, nowhere) { MayPass = nowhere.Problem != ProblemTable.SlotsUnassigned };
+
+            // Values may be large, so only one shard is asked for them at a time, for consecutive slots. A scan without values skips slots
+            // that have no keys.
+            List<SlotLeader> asked = bounds.WithValues || !isInCluster ? [next] : Beside(next, merge, bounds, ref most);
+            (int keys, int bytes) = (bounds.MaxKeys - merge.Keys.Count, bounds.MaxBytes - merge.Bytes);
+            if (asked.Count > 1)
+            {
+                (keys, bytes) =
+                    (Math.Min(keys, (keys * 3 / 2 / asked.Count) + 8), Math.Max(bytes / asked.Count, ManyLimits.LeastBytesOfShard));
+            }
+
+            var query = new ScanQuery(
+                prefix, from, bounds.LastSlot, keys, bytes, bounds.WithValues, PassesForeign: isInCluster && !bounds.WithValues);
+            Task<(ScanPage? Page, Refusal? Refusal)>[] answers = [.. asked.Select(place => work.ScanAsync(permit, own, place.Peer, query))];
+            await Task.WhenAll(answers).ConfigureAwait(false);
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new WalkStop(null, Refused.OfEnded(permit));
+            WalkStop? stop = null;
+            for (int i = 0; i < answers.Length; i++)
+            {
+                (ScanPage? page, Refusal? refusal) = await answers[i].ConfigureAwait(false);
+                if (i == 0 && page?.Passed?.Contains(from.Slot) == true)
+                    refusal = new Refusal(RefusalCode.NotServed, $"slot {from.Slot} is not served by the shard that was asked");
+                if (page is not null) merge.Add(NameOf(asked[i]), from, page);
+                if (i > 0 || refusal is null) continue;
+                bool mayPass = (isInCluster || next.Peer is not null) && StepEnd.Refused(refusal).MayGoElsewhere;
+                stop = new WalkStop(refusal, null) { MayPass = mayPass };
+            }
+
+            if (stop is not null) return stop;
+            if (bounds.WithValues && isInCluster && merge.Keys.Count == before && !merge.IsComplete)
+                await PassEmptyAsync(merge, prefix, bounds, gone).ConfigureAwait(false);
+        }
+
+        return null;
+    }
+
+    /// <summary>Skips to the next slot that has such a key.</summary>
+    private async Task PassEmptyAsync(ScanMerge merge, ReadOnlyMemory<byte> prefix, PageBounds bounds, CancellationToken gone)
+    {
+        var look = new ScanMerge(merge.Position, bounds.LastSlot, 1, bounds.MaxBytes);
+        // If it stopped, the values' owner is asked, and says why.
+        _ = await ReadAsync(look, prefix, bounds with { MaxKeys = 1, WithValues = false }, gone).ConfigureAwait(false);
+        merge.PassTo(look.Keys.Count == 0 ? look.Position : new ScanPosition(look.Position.Slot, default));
+    }
+
+    /// <summary>
+    /// Returns the leaders to ask together: that of the next slot, those of the slots right after it, and then more in each round.
+    /// </summary>
+    private List<SlotLeader> Beside(SlotLeader next, ScanMerge merge, PageBounds bounds, ref int most)
+    {
+        var asked = new List<SlotLeader> { next };
+        int slot = merge.Position.Slot;
+        int near = places.FindAll(own, slot, Math.Min(bounds.LastSlot, slot + ManyLimits.SlotsAhead - 1)).Count();
+        most = Math.Min(Math.Max(most, near), ManyLimits.MaxShardsAtOnce);
+        if (most == 1) return asked;
+        asked.AddRange(
+            places.FindAll(own, slot, bounds.LastSlot).Where(place => NameOf(place) != NameOf(next) && !merge.HasMoreOf(NameOf(place)))
+                .Take(most - 1));
+        return asked;
+    }
+
+    private static NodeId NameOf(SlotLeader place) => place.Peer?.Node ?? default;
+}
+
+/// <summary>The limits of a page.</summary>
+/// <param name="LastSlot">The last slot to read.</param>
+/// <param name="MaxKeys">The most keys.</param>
+/// <param name="MaxBytes">The page ends once its keys and values have this many bytes.</param>
+/// <param name="WithValues">True if values are read.</param>
+internal readonly record struct PageBounds(int LastSlot, int MaxKeys, int MaxBytes, bool WithValues);

@@ -1,0 +1,108 @@
+using Gache.Node.Routing;
+using Gache.Node.Steps;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Proposals;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Scans;
+
+/// <summary>Deletes the keys with a prefix, in slices. Each slice is one entry in the log of the shard that owns the slots.</summary>
+/// <param name="permit">The right to delete them.</param>
+/// <param name="work">Asks the leaders.</param>
+/// <param name="router">Finds the leaders.</param>
+/// <param name="own">This node's shard.</param>
+/// <param name="prefix">The prefix; see <see cref="DeleteRangeCommand.Prefix"/>.</param>
+/// <param name="from">Where to begin.</param>
+/// <param name="lastSlot">The last slot to delete from.</param>
+internal sealed class PrefixDeletion(
+    Permit permit, ManyWork work, Router router, IShard own, ReadOnlyMemory<byte> prefix, ScanPosition from, int lastSlot)
+{
+    private readonly SlotWalk walk = new(permit, router, own, router.Cluster is not null);
+    private readonly KeyPages pages = new(permit, work, router, own, router.Cluster is not null);
+    private readonly Queue<int> slots = new(); // the next slots that have such keys
+    private ScanPosition? scannedTo;
+    private bool wasSliceFull;
+
+    /// <summary>True if the keys are only counted.</summary>
+    public bool IsDryRun { get; init; }
+
+    /// <summary>Where the deletion continues.</summary>
+    public ScanPosition Position { get; private set; } = from;
+
+    /// <summary>The number of keys that were deleted so far.</summary>
+    public long Deleted { get; private set; }
+
+    /// <summary>True once some slots or keys were read or deleted.</summary>
+    public bool HasBegun { get; private set; }
+
+    /// <summary>True if no slot is left.</summary>
+    public bool IsComplete => Position.Slot > lastSlot;
+
+    /// <summary>Finds the next keys if necessary, and deletes one slice of them.</summary>
+    /// <param name="gone">Cancelled when the client has gone. Then nothing more is deleted, because it may have written new keys.</param>
+    /// <returns>The reason why the deletion cannot continue, or null.</returns>
+    public async Task<WalkStop?> ContinueAsync(CancellationToken gone)
+    {
+        while (slots.TryPeek(out int slot) && slot < Position.Slot) slots.Dequeue();
+        if (slots.Count == 0 && !wasSliceFull)
+        {
+            // A slice is a log entry. So find the keys first, and write nothing if there are none.
+            WalkStop? unread = await FindSlotsAsync(gone).ConfigureAwait(false);
+            if (unread is not null || slots.Count == 0 || gone.IsCancellationRequested) return unread;
+        }
+
+        if (slots.TryPeek(out int next) && next > Position.Slot) Position = new ScanPosition(next, default);
+        (Slice? slice, WalkStop? stop) = await walk.AskAsync(Position, leader => DeleteAsync(leader, gone), gone).ConfigureAwait(false);
+        if (slice is null) return stop;
+        Deleted += slice.Keys;
+        (Position, wasSliceFull, HasBegun) = (slice.Next, slice.Keys == DeleteRangeCommand.MaxKeysOfSlice, true);
+        return null;
+    }
+
+    private async Task<WalkStop?> FindSlotsAsync(CancellationToken gone)
+    {
+        if (scannedTo is { } scanned && scanned.Slot > Position.Slot) Position = scanned;
+        var ahead = new ScanMerge(Position, lastSlot, ScanQuery.MaxKeysOfPage, ScanQuery.MaxBytesOfPage);
+        WalkStop? stop = await ScanAsync(ahead, gone).ConfigureAwait(false);
+        HasBegun |= ahead.Keys.Count > 0 || ahead.Position.Slot > Position.Slot;
+        scannedTo = ahead.Position;
+        if (IsDryRun) Deleted += ahead.Keys.Count;
+        else foreach (int slot in ahead.Keys.Select(static key => Slot.Of(key.Key.Span)).Distinct()) slots.Enqueue(slot);
+
+        if (slots.Count == 0) Position = ahead.Position;
+        return stop;
+    }
+
+    /// <summary>Finds the next keys. If a slot without an owner comes before any key, waits a moment for its owner.</summary>
+    private async Task<WalkStop?> ScanAsync(ScanMerge ahead, CancellationToken gone)
+    {
+        var bounds = new PageBounds(lastSlot, ScanQuery.MaxKeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false);
+        var patience = new Patience(router.Time);
+        while (true)
+        {
+            WalkStop? stop = await pages.ReadAsync(ahead, prefix, bounds, gone).ConfigureAwait(false);
+            if (stop is null || ahead.Keys.Count > 0) return null;
+            if (!stop.MayPass || !await router.WaitAsync(patience).ConfigureAwait(false)) return stop;
+        }
+    }
+
+    /// <summary>
+    /// Deletes a slice. Never asks for slots of another shard: one that was started from old data would delete its own old keys there,
+    /// and the present ones would stay.
+    /// </summary>
+    private async Task<(Slice? Answer, Refusal? Refusal)> DeleteAsync(SlotLeader leader, CancellationToken gone)
+    {
+        int last = Math.Min(lastSlot, router.LastLike(Position.Slot));
+        var command = new DeleteRangeCommand(prefix, Position, last, DeleteRangeCommand.MaxKeysOfSlice, ScanQuery.MaxSlotsOfPage);
+        StepEnd[] ends = await work.RunAsync(own, leader.Peer, [new Step(permit, command.Encode(), default)], gone).ConfigureAwait(false);
+        WriteAnswer answer = ends[0].Answer;
+        if (answer.Refusal is { } refusal) return (null, refusal);
+        return DeleteRangeCommand.ParseAnswer(answer.Body) is { } where
+            ? (new Slice(answer.Number, where.Next), null)
+            : (null, new Refusal(RefusalCode.Timeout, "the answer of the shard's leader is malformed"));
+    }
+
+    private sealed record Slice(long Keys, ScanPosition Next);
+}

@@ -1,0 +1,104 @@
+using Gache.Cluster.Calls;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Routing;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Reads;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Steps;
+
+/// <summary>Carries out pages and steps that other nodes ask for, on this node's shard. It never forwards them.</summary>
+/// <param name="shard">Returns the shard, or null while the node starts.</param>
+/// <param name="router">Has the clock, and continues on another thread.</param>
+/// <param name="budget">The budget of the answers.</param>
+/// <param name="outdated">Returns the slots that the shard must not serve, although its log says so; see <see cref="Gache.Cluster.ClusterNode.Outdated"/>.</param>
+/// <param name="isComparing">Returns true while the node compares its slots with those of other shards; see <see cref="Gache.Cluster.ClusterNode.IsComparing"/>.</param>
+internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget budget, Func<SlotSet?> outdated, Func<bool> isComparing)
+    : ICallHandler
+{
+    /// <summary>The refusal of a node that must compare its slots first. The caller tries again.</summary>
+    public static readonly Refusal Comparing = new(RefusalCode.NotServed, "the node has just started: it waits for a leader, or is comparing its slots with those of other shards");
+
+    private static readonly Refusal Starting = new(RefusalCode.NotServing, "the node is starting");
+
+    private static readonly Refusal StartedFromOldData = new(RefusalCode.NotServed, "the shard was started from old data, and has handed a slot over since");
+
+    private const int BytesOfEnd = 256; // the result of a step without its value
+
+    /// <inheritdoc/>
+    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer) => Handle(from, kind, body, answer, CancellationToken.None);
+
+    /// <inheritdoc/>
+    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
+    {
+        // A call that cannot be read comes from a later version. It gets no answer, and its caller runs into its timeout.
+        Func<IShard, Task<ReadOnlyMemory<byte>>>? work = null;
+        var share = new BudgetShare(budget); // values count with their real sizes, so that many small reads fit at once
+        if (QueryOf(kind, body.Span) is { } query)
+            work = here => ScanAsync(here, kind, query, share);
+        else if (kind == CallKind.CountKeys && ManyWire.ReadCountQuery(body.Span) is { } count)
+            work = async here =>
+                ManyWire.Encode(await ShardWork.CountAsync(Grant.Forwarded, here, count, outdated()).ConfigureAwait(false));
+        else if (StepsOf(kind, body.Span) is { } steps)
+            work = here => RunAsync(here, kind, steps, share, abandoned);
+        if (work is not null) _ = AnswerAsync(work, share, answer);
+    }
+
+    private static ScanQuery? QueryOf(CallKind kind, ReadOnlySpan<byte> body) => kind switch
+    {
+        CallKind.ScanKeys or CallKind.ScanOwnKeys => ManyWire.ReadQuery(body, kind == CallKind.ScanOwnKeys),
+        CallKind.ScanWithTypes when body is [.. var query, <= 1 and var passesForeign] => ManyWire.ReadQuery(query, passesForeign == 1),
+        _ => null,
+    };
+
+    private static List<Step>? StepsOf(CallKind kind, ReadOnlySpan<byte> body) => kind switch
+    {
+        CallKind.Steps or CallKind.StepsOfLevel3 => ManyWire.ReadSteps(Grant.Forwarded, body),
+        CallKind.JoinedReads => ManyWire.ReadJoined(Grant.Forwarded, body),
+        _ => null,
+    };
+
+    private async Task<ReadOnlyMemory<byte>> ScanAsync(IShard here, CallKind kind, ScanQuery query, BudgetShare share)
+    {
+        if (!share.TryGrow(BodyLimits.AnswerShareBytes)) return ManyWire.Encode(ShardWork.NoRoom);
+        Inspected<ScanPage> page = await ShardWork.ScanAsync(router, Grant.Forwarded, here, query, outdated()).ConfigureAwait(false);
+        return ManyWire.Encode(kind == CallKind.ScanWithTypes ? page : ReleasedForms.Of(page, query));
+    }
+
+    private async Task<ReadOnlyMemory<byte>> RunAsync(
+        IShard here, CallKind kind, List<Step> steps, BudgetShare share, CancellationToken abandoned)
+    {
+        if (!share.TryGrow(steps.Count * BytesOfEnd)) return ManyWire.Encode(ShardWork.NoRoom);
+        StepEnd[] ends = await RunAsync(here, steps, share, abandoned).ConfigureAwait(false);
+        return ManyWire.Encode(kind == CallKind.Steps ? Array.ConvertAll(ends, ReleasedForms.Of) : ends);
+    }
+
+    private async Task<StepEnd[]> RunAsync(IShard here, List<Step> steps, BudgetShare share, CancellationToken abandoned)
+    {
+        SlotSet? old = outdated();
+        List<Step> served = old is null ? steps : steps.FindAll(step => !old.Contains(step.Slot));
+        StepEnd[] ends = served.Count > 0 ? await ShardWork.RunAsync(router, here, served, share, abandoned).ConfigureAwait(false) : [];
+        if (served.Count == steps.Count) return ends;
+        int next = 0;
+        return [.. steps.Select(step => old!.Contains(step.Slot) ? StepEnd.Refused(StartedFromOldData) : ends[next++])];
+    }
+
+    private async Task AnswerAsync(Func<IShard, Task<ReadOnlyMemory<byte>>> work, BudgetShare share, Action<ReadOnlyMemory<byte>> answer)
+    {
+        try
+        {
+            await router.Yield(); // this thread has other connections
+            IShard? here = shard();
+            Refusal? whyNot = here is null ? Starting : isComparing() ? Comparing : null;
+            answer(whyNot is null ? await work(here!).ConfigureAwait(false) : ManyWire.Encode(whyNot));
+        }
+        finally
+        {
+            share.Dispose();
+        }
+    }
+}

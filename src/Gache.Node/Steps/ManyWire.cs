@@ -1,0 +1,338 @@
+using Gache.Cluster.Calls;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Proposals;
+using Gache.Replication.Reads;
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Items;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Steps;
+
+/// <summary>
+/// Encodes pages and steps for calls between nodes: the bodies of <see cref="CallKind.ScanKeys"/>, <see cref="CallKind.Steps"/> and
+/// <see cref="CallKind.JoinedReads"/>.
+/// </summary>
+/// <remarks>
+/// Numbers are little-endian. The readers return null for what they cannot read, and never allocate more than was received. An answer begins with 0. A refusal of
+/// the whole call begins with 1, then its code (1 byte) and its text. The number in the result of a read is 1 more than the milliseconds that the key has left; 0 stands
+/// for a key that does not expire. Earlier versions send 0 there, and do not look at it.
+/// A key of a page and the result of a read may end with a <see cref="CollectionSize"/>, except in <see cref="ReleasedForms"/>.
+/// </remarks>
+internal static class ManyWire
+{
+    private const byte IsAnswer = 0;
+    private const byte IsRefusal = 1;
+
+    private const byte JoinedFlag = 1;
+    private const byte SkipsValueFlag = 2;
+
+    private const byte HasValueFlag = 1;
+    private const byte HasSizeFlag = 2;
+
+    private const int LeastBytesOfStep = 1 + sizeof(uint);
+
+    private const int LargeAnswerBytes = 64 * 1024;
+
+    private const int LeastBytesOfKey = 2 + 8 + 1;
+
+    /// <summary>Encodes the query of a page. The kind of the call says whether foreign slots are skipped.</summary>
+    public static ReadOnlyMemory<byte> Encode(ScanQuery query)
+    {
+        var writer = new ByteWriter();
+        query.From.WriteTo(writer);
+        writer.WriteUInt16((ushort)query.LastSlot);
+        writer.WriteUInt16((ushort)query.MaxKeys);
+        writer.WriteUInt32((uint)query.MaxBytes);
+        writer.WriteBoolean(query.WithValues);
+        writer.WriteBlob(query.Prefix.Span);
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>Reads the query of a page. Returns null if it is malformed.</summary>
+    public static ScanQuery? ReadQuery(ReadOnlySpan<byte> bytes, bool passesForeign = false)
+    {
+        var reader = new ByteReader(bytes);
+        if (!ScanPosition.TryReadFrom(ref reader, out ScanPosition from)) return null;
+        int lastSlot = reader.ReadUInt16();
+        int maxKeys = reader.ReadUInt16();
+        uint maxBytes = reader.ReadUInt32();
+        bool withValues = reader.ReadBoolean();
+        byte[] prefix = reader.ReadBlob().ToArray();
+        bool isGood = reader.IsValid && reader.Remaining == 0 && !from.IsEnd && lastSlot < Slot.Count
+            && maxKeys <= ScanQuery.MaxKeysOfPage && maxBytes <= ScanQuery.MaxBytesOfPage && prefix.Length <= StoreLimits.MaxKeyBytes;
+        return isGood ? new ScanQuery(prefix, from, lastSlot, maxKeys, (int)maxBytes, withValues, passesForeign) : null;
+    }
+
+    /// <summary>Encodes a page, or the refusal of one.</summary>
+    public static ReadOnlyMemory<byte> Encode(Inspected<ScanPage> answer)
+    {
+        if (answer.Refusal is { } refusal) return Encode(refusal);
+        ScanPage page = answer.Seen!;
+        var writer = new ByteWriter(4_096);
+        writer.WriteByte(IsAnswer);
+        writer.WriteByte((byte)page.End);
+        page.Next.WriteTo(writer);
+        writer.WriteUInt16((ushort)page.Keys.Count);
+        foreach (ScannedKey key in page.Keys)
+        {
+            writer.WriteUInt16((ushort)key.Key.Length);
+            writer.WriteBytes(key.Key.Span);
+            writer.WriteUInt64(key.Revision);
+            writer.WriteByte((byte)((key.Value is null ? 0 : HasValueFlag) | (key.Collection is null ? 0 : HasSizeFlag)));
+            if (key.Value is { } value) writer.WriteBlob(value.Span);
+            key.Collection?.WriteTo(writer);
+        }
+
+        page.Passed?.WriteTo(writer);
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>Reads a page. Returns null if it is malformed.</summary>
+    public static Inspected<ScanPage>? ReadPage(ReadOnlyMemory<byte> bytes, bool passesForeign = false)
+    {
+        var reader = new ByteReader(bytes.Span);
+        if (reader.ReadByte() == IsRefusal) return ReadRefusal(ref reader) is { } refusal ? new Inspected<ScanPage>(null, refusal) : null;
+        var end = (ScanEnd)reader.ReadByte();
+        if (!ScanPosition.TryReadFrom(ref reader, out ScanPosition next)) return null;
+        int count = reader.ReadUInt16();
+        if (count > ScanQuery.MaxKeysOfPage || count * LeastBytesOfKey > reader.Remaining) return null;
+        var keys = new ScannedKey[count];
+        for (int i = 0; i < count; i++)
+        {
+            ReadOnlyMemory<byte> key = Slice(ref reader, bytes, reader.ReadUInt16());
+            ulong revision = reader.ReadUInt64();
+            byte flags = reader.ReadByte();
+            ReadOnlyMemory<byte>? value = null;
+            if ((flags & HasValueFlag) != 0) value = Slice(ref reader, bytes, reader.ReadUInt32());
+            bool hasSize = (flags & HasSizeFlag) != 0;
+            CollectionSize? size = hasSize ? CollectionSize.Read(ref reader) : CollectionSize.Of(new(value.GetValueOrDefault().Span));
+            if (flags > (HasValueFlag | HasSizeFlag) || (hasSize && size is null)) return null;
+            keys[i] = new ScannedKey(key, revision, value) { Collection = size };
+        }
+
+        SlotSet? passed = null;
+        if (passesForeign && !SlotSet.TryReadFrom(ref reader, out passed)) return null;
+        return reader.IsValid && reader.Remaining == 0 && end <= ScanEnd.NotServed ? new Inspected<ScanPage>(new ScanPage(keys, end, next) { Passed = passed }, null) : null;
+    }
+
+    /// <summary>Encodes the query of a count: the database (1 byte) and the slots.</summary>
+    public static ReadOnlyMemory<byte> Encode(CountQuery query)
+    {
+        var writer = new ByteWriter();
+        writer.WriteByte((byte)query.Database);
+        query.Slots.WriteTo(writer);
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>Reads the query of a count. Returns null if it is malformed.</summary>
+    public static CountQuery? ReadCountQuery(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        int database = reader.ReadByte();
+        bool isGood = SlotSet.TryReadFrom(ref reader, out SlotSet slots) && reader.Remaining == 0 && database < Databases.Count;
+        return isGood ? new CountQuery(database, slots) : null;
+    }
+
+    /// <summary>Encodes a count, or the refusal of one.</summary>
+    public static ReadOnlyMemory<byte> Encode(Inspected<CountedKeys> answer)
+    {
+        if (answer.Refusal is { } refusal) return Encode(refusal);
+        var writer = new ByteWriter();
+        writer.WriteByte(IsAnswer);
+        writer.WriteUInt64((ulong)answer.Seen!.Keys);
+        answer.Seen.Slots.WriteTo(writer);
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>Reads a count. Returns null if it is malformed.</summary>
+    public static Inspected<CountedKeys>? ReadCount(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        if (reader.ReadByte() == IsRefusal) return ReadRefusal(ref reader) is { } refusal ? new(null, refusal) : null;
+        long keys = (long)reader.ReadUInt64();
+        return SlotSet.TryReadFrom(ref reader, out SlotSet slots) && reader.Remaining == 0 ? new(new CountedKeys(keys, slots), null) : null;
+    }
+
+    /// <summary>Encodes steps.</summary>
+    public static ReadOnlyMemory<byte> Encode(IReadOnlyList<Step> steps)
+    {
+        var writer = new ByteWriter(sizeof(ushort) + steps.Sum(step => LeastBytesOfStep + step.Bytes));
+        writer.WriteUInt16((ushort)steps.Count);
+        foreach (Step step in steps)
+        {
+            writer.WriteBoolean(!step.IsRead);
+            writer.WriteBlob(step.Command ?? step.Key.Span);
+        }
+
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>Reads steps. Returns null if one of them is a command that clients may not send. Each step has its own copy of the bytes.</summary>
+    public static List<Step>? ReadSteps(Permit permit, ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        int count = reader.ReadUInt16();
+        if (count is 0 or > ManyLimits.LinesAtOnce || count * LeastBytesOfStep > reader.Remaining) return null;
+        var steps = new List<Step>(count);
+        for (int i = 0; i < count; i++)
+        {
+            bool isCommand = reader.ReadBoolean();
+            byte[] what = reader.ReadBlob().ToArray();
+            if (!reader.IsValid || (isCommand ? !Command.IsOfClient(what) : what.Length is 0 or > StoreLimits.MaxKeyBytes)) return null;
+            steps.Add(isCommand ? StepOf(permit, what) : new Step(permit, null, what));
+        }
+
+        return reader.Remaining == 0 ? steps : null;
+    }
+
+    /// <summary>Encodes reads of which some are joined: their number, and for each its flags (1 byte) and its key.</summary>
+    public static ReadOnlyMemory<byte> EncodeJoined(IReadOnlyList<Step> reads)
+    {
+        var writer = new ByteWriter(sizeof(ushort) + reads.Sum(read => LeastBytesOfStep + read.Bytes));
+        writer.WriteUInt16((ushort)reads.Count);
+        foreach (Step read in reads)
+        {
+            writer.WriteByte((byte)((read.IsJoined ? JoinedFlag : 0) | (read.SkipsValue ? SkipsValueFlag : 0)));
+            writer.WriteBlob(read.Key.Span);
+        }
+
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>Reads what <see cref="EncodeJoined"/> wrote. Returns null if it is malformed.</summary>
+    public static List<Step>? ReadJoined(Permit permit, ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        int count = reader.ReadUInt16();
+        if (count is 0 or > ManyLimits.MaxJoinedReads || count * LeastBytesOfStep > reader.Remaining) return null;
+        var reads = new List<Step>(count);
+        for (int i = 0; i < count; i++)
+        {
+            byte flags = reader.ReadByte();
+            byte[] key = reader.ReadBlob().ToArray();
+            if (!reader.IsValid || flags > (JoinedFlag | SkipsValueFlag) || key.Length is 0 or > StoreLimits.MaxKeyBytes) return null;
+            reads.Add(new Step(permit, null, key) { IsJoined = (flags & JoinedFlag) != 0, SkipsValue = (flags & SkipsValueFlag) != 0 });
+        }
+
+        return reader.Remaining == 0 ? reads : null;
+    }
+
+    /// <summary>Returns the step for an encoded command of a client.</summary>
+    public static Step StepOf(Permit permit, byte[] command) => new(permit, command, Command.TryParse(command, out CommandView view) ? view.Key.ToArray() : default);
+
+    /// <summary>Encodes the results of steps.</summary>
+    public static ReadOnlyMemory<byte> Encode(StepEnd[] ends)
+    {
+        var writer = new ByteWriter(64 + ends.Sum(one => 32 + one.Value.Length + (one.Answer.Body?.Length ?? 0)));
+        writer.WriteByte(IsAnswer);
+        writer.WriteUInt16((ushort)ends.Length);
+        foreach (StepEnd one in ends)
+        {
+            writer.WriteByte((byte)one.Kind);
+            WriteAnswer answer = one.Answer;
+            if (answer.Refusal is { } refusal)
+            {
+                Write(writer, refusal);
+            }
+            else if (one.Kind is StepEndKind.Written or StepEndKind.Read)
+            {
+                writer.WriteByte((byte)answer.Status);
+                writer.WriteUInt64(answer.Revision);
+                writer.WriteBoolean(answer.Existed);
+                writer.WriteUInt64(one.Kind == StepEndKind.Read ? one.ExpiresInMilliseconds + 1 ?? 0 : (ulong)answer.Number);
+                writer.WriteBoolean(answer.Body is not null || one.Collection is not null);
+                writer.WriteBlob(one.Kind == StepEndKind.Read ? one.Value.Span : answer.Body);
+                one.Collection?.WriteTo(writer);
+            }
+        }
+
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>Reads the results of <paramref name="count"/> steps. Returns null if they are malformed.</summary>
+    public static StepEnd[]? ReadEnds(ReadOnlyMemory<byte> bytes, int count)
+    {
+        var reader = new ByteReader(bytes.Span);
+        var ends = new StepEnd[count];
+        if (reader.ReadByte() == IsRefusal)
+        {
+            if (ReadRefusal(ref reader) is not { } all) return null;
+            Array.Fill(ends, StepEnd.Refused(all));
+            return ends;
+        }
+
+        if (reader.ReadUInt16() != count) return null;
+        for (int i = 0; i < count; i++)
+        {
+            if (ReadEnd(ref reader, bytes) is not { } end) return null;
+            ends[i] = end;
+        }
+
+        return reader.Remaining == 0 ? ends : null;
+    }
+
+    private static StepEnd? ReadEnd(ref ByteReader reader, ReadOnlyMemory<byte> bytes)
+    {
+        var kind = (StepEndKind)reader.ReadByte();
+        if (kind is StepEndKind.Deferred or StepEndKind.TooLarge) return reader.IsValid ? new StepEnd(kind) : null;
+        if (kind == StepEndKind.Refused) return ReadRefusal(ref reader) is { } refusal ? StepEnd.Refused(refusal) : null;
+        if (kind > StepEndKind.Refused) return null;
+
+        var status = (ApplyStatus)reader.ReadByte();
+        ulong revision = reader.ReadUInt64();
+        bool existed = reader.ReadBoolean();
+        ulong number = reader.ReadUInt64();
+        bool hasBody = reader.ReadBoolean();
+        ReadOnlyMemory<byte> body = Slice(ref reader, bytes, reader.ReadUInt32());
+        bool hasSize = hasBody && kind == StepEndKind.Read;
+        CollectionSize? size = hasSize ? CollectionSize.Read(ref reader) : null;
+        if (!reader.IsValid || (hasSize && size is null)) return null;
+        bool isPartOfLarge = bytes.Length > LargeAnswerBytes && body.Length < bytes.Length / 2; // it would keep the whole answer in memory, and count with its own length (P10)
+        return kind == StepEndKind.Read
+            ? new StepEnd(kind, new WriteAnswer(null, revision, existed), isPartOfLarge ? body.ToArray() : body, number > 0 ? number - 1 : null)
+            {
+                Collection = size,
+            }
+            : StepEnd.Of(new WriteAnswer(null, revision, existed, status, (long)number, hasBody ? body.ToArray() : null));
+    }
+
+    /// <summary>Encodes the refusal of a whole call.</summary>
+    public static ReadOnlyMemory<byte> Encode(Refusal refusal)
+    {
+        var writer = new ByteWriter();
+        writer.WriteByte(IsRefusal);
+        Write(writer, refusal);
+        return writer.WrittenMemory;
+    }
+
+    private static void Write(ByteWriter writer, Refusal refusal)
+    {
+        writer.WriteByte((byte)refusal.Code);
+        writer.WriteText(refusal.Detail);
+    }
+
+    private static Refusal? ReadRefusal(ref ByteReader reader)
+    {
+        var code = (RefusalCode)reader.ReadByte();
+        string detail = reader.ReadText();
+        return reader.IsValid ? new Refusal(code, detail) : null;
+    }
+
+    private static ReadOnlyMemory<byte> Slice(ref ByteReader reader, ReadOnlyMemory<byte> bytes, uint length)
+    {
+        if (length > (uint)reader.Remaining)
+        {
+            reader.ReadBytes(reader.Remaining);
+            reader.ReadByte(); // reads beyond the end, so that the reader is invalid from here on
+            return default;
+        }
+
+        int at = bytes.Length - reader.Remaining;
+        reader.ReadBytes((int)length);
+        return bytes.Slice(at, (int)length);
+    }
+}

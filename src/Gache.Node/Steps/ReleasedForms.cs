@@ -1,0 +1,22 @@
+using Gache.Replication;
+using Gache.Replication.Reads;
+using Gache.Store.Scans;
+
+namespace Gache.Node.Steps;
+
+/// <summary>Makes answers for nodes of earlier versions, which know a collection only as a packed value.</summary>
+/// <remarks>Such a node computes a change from the value that it has read. So it gets the packed bytes or a refusal, never less.</remarks>
+internal static class ReleasedForms
+{
+    private static readonly Refusal CannotRead = new(
+        RefusalCode.MemberTooOld, "a key holds a collection that the version of this node cannot read: upgrade this node, or ask another");
+
+    /// <summary>Returns the result of a step without the size of a collection.</summary>
+    public static StepEnd Of(StepEnd end) => end.IsUnpacked ? StepEnd.Refused(CannotRead) : end with { Collection = null };
+
+    /// <summary>Returns a page without the sizes of collections.</summary>
+    public static Inspected<ScanPage> Of(Inspected<ScanPage> answer, ScanQuery query) =>
+        answer.Seen is not { } page ? answer
+        : query.WithValues && page.Keys.Any(static key => key.Value is null) ? new(null, CannotRead)
+        : new(page with { Keys = [.. page.Keys.Select(static key => key with { Collection = null })] }, null);
+}

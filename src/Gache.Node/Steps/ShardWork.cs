@@ -1,0 +1,130 @@
+using Gache.Node.Routing;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Proposals;
+using Gache.Replication.Reads;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Steps;
+
+/// <summary>Carries out pages and steps at the shard that this node leads.</summary>
+internal static class ShardWork
+{
+    /// <summary>Says that other nodes must ask later.</summary>
+    public static readonly Refusal NoRoom = new(RefusalCode.Overloaded, "this node is sending too many answers to other nodes at once");
+
+    /// <summary>Reads the next keys, at a linearizable point.</summary>
+    /// <param name="router">Has the limit of packed values.</param>
+    /// <param name="permit">The right to read them.</param>
+    /// <param name="shard">The shard.</param>
+    /// <param name="query">The keys to read.</param>
+    /// <param name="outdated">See <see cref="Gache.Cluster.ClusterNode.Outdated"/>.</param>
+    public static Task<Inspected<ScanPage>> ScanAsync(Router router, Permit permit, IShard shard, ScanQuery query, SlotSet? outdated) =>
+        shard.InspectLatestAsync(permit, store => store.Scan(query with { Without = outdated, MaxPackedBytes = router.MaxPackedBytes }));
+
+    /// <summary>Counts keys, at a linearizable point. The parameters are those of <see cref="ScanAsync"/>.</summary>
+    public static Task<Inspected<CountedKeys>> CountAsync(Permit permit, IShard shard, CountQuery query, SlotSet? outdated) =>
+        shard.InspectLatestAsync(permit, store => store.Count(query, outdated));
+
+    /// <summary>Carries out steps. Writes run in their order, and so do reads. A read and a write do so only on one key.</summary>
+    /// <param name="router">Has the clock, and continues on another thread.</param>
+    /// <param name="shard">The shard.</param>
+    /// <param name="steps">The steps.</param>
+    /// <param name="share">Grows for a value before it is copied. If it cannot, the read is refused. Null needs no room.</param>
+    /// <param name="abandoned">Cancelled when nobody takes the results any more. Then no further step begins, because the client may have gone on: an old write
+    /// would overwrite a newer one.</param>
+    /// <returns>One result for each step. Once the values fill the answer, or the steps take too long, the rest is deferred: it was not carried out, and the caller
+    /// asks for it again.</returns>
+    public static async Task<StepEnd[]> RunAsync(
+        Router router, IShard shard, IReadOnlyList<Step> steps, BudgetShare? share = null, CancellationToken abandoned = default)
+    {
+        var ends = new StepEnd[steps.Count]; // all are deferred at first
+        long bytes = 0;
+        bool isFull = false;
+        long began = router.Time.GetTimestamp();
+        var reads = new KeyReads { MaxPackedBytes = router.MaxPackedBytes };
+        using BudgetShare? copying = share is null ? null : new BudgetShare(share.Budget); // while the replica reads
+        for (int from = 0; from < steps.Count && !isFull && !abandoned.IsCancellationRequested;)
+        {
+            if (from > 0 && !await steps[from].Permit.HoldsAsync().ConfigureAwait(false)) break; // all steps are of one client
+            int end = EndOfRound(steps, from);
+            var writes = new Task<WriteAnswer>[end - from];
+            reads.Clear(); // the results have copies of the values
+            reads.Begin(copying);
+            Task reading = Task.CompletedTask;
+            using (shard.Gather())
+            {
+                for (int i = from; i < end; i++)
+                {
+                    if (steps[i].Command is { } command) writes[i - from] = shard.WriteUnlessAbandonedAsync(steps[i].Permit, command, abandoned).AsTask();
+                    else reads.Add(steps[i].Key, Slot.Of(steps[i].Key.Span), steps[i].SkipsValue);
+                }
+
+                if (reads.Count > 0) reading = shard.ReadAsync(steps[from].Permit, reads, ReadLevel.Linearizable).AsTask();
+            }
+
+            await reading.ConfigureAwait(false);
+            copying?.Become(0);
+            for (int i = from, next = 0; i < end;)
+            {
+                if (!steps[i].IsRead)
+                {
+                    ends[i] = StepEnd.Of(await writes[i - from].ConfigureAwait(false));
+                    i++;
+                    continue;
+                }
+
+                // Joined reads end alike: all are answered, refused or deferred.
+                int count = 1;
+                long size = reads[next].Value.Length;
+                for (; i + count < end && steps[i + count].IsJoined; count++) size += reads[next + count].Value.Length;
+                isFull |= bytes > 0 && bytes + (count > 1 ? size : 0) >= ManyLimits.ReadBytesOfGroup;
+                bool isCut = ReferenceEquals(reads[next + count - 1].Refusal, KeyReads.PackedEnough);
+                isFull |= isCut && next > 0;
+                StepEnd? instead = isFull ? default(StepEnd)
+                    : isCut || size > ManyLimits.MaxJoinedBytes ? new StepEnd(StepEndKind.TooLarge)
+                    : reads[next + count - 1].Refusal is { Code: RefusalCode.Overloaded } full ? StepEnd.Refused(full)
+                    : size > 0 && share?.TryGrow(size) is false ? StepEnd.Refused(NoRoom)
+                    : null;
+                bytes += size;
+                for (; count > 0; count--)
+                {
+                    using ReadAnswer read = reads[next++];
+                    ends[i++] = instead ?? StepEnd.Of(read);
+                }
+            }
+
+            from = end;
+            isFull |= router.Time.GetElapsedTime(began) >= ManyLimits.LongestGroup; // a caller that times out loses all results
+        }
+
+        await router.Yield(); // this thread has run the replica's step, and has other requests to answer
+        return ends;
+    }
+
+    /// <summary>Returns the end of the steps that need not wait for each other. Writes of one key are queued in their order. A read of the key must wait for them,
+    /// and they for it.</summary>
+    private static int EndOfRound(IReadOnlyList<Step> steps, int from)
+    {
+        int at = from;
+        if (steps[from].Key.IsEmpty) // it may change any key of its slot
+        {
+            while (at < steps.Count && !steps[at].IsRead) at++;
+            return at;
+        }
+
+        var seen = new Dictionary<ReadOnlyMemory<byte>, bool>(ByteKeys.Instance);
+        int reads = 0;
+        for (; at < steps.Count && !steps[at].Key.IsEmpty; at++)
+        {
+            Step step = steps[at];
+            if (step.IsRead && ++reads > ManyLimits.ReadsAtOnce && !step.IsJoined) break;
+            if (seen.TryGetValue(step.Key, out bool wasRead) && wasRead != step.IsRead) break;
+            seen[step.Key] = step.IsRead;
+        }
+
+        return at;
+    }
+}

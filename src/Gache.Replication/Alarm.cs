@@ -1,0 +1,76 @@
+namespace Gache.Replication;
+
+/// <summary>A reason why a node does not serve, or another problem that an operator should know.</summary>
+/// <param name="Code">The kind of problem. Code and tests compare this.</param>
+/// <param name="Text">One line for people: what happened, then what to do.</param>
+public sealed record Alarm(AlarmCode Code, string Text);
+
+/// <summary>The kinds of alarms. <c>/metrics</c> shows these names in lower case with hyphens, so a name must not change.</summary>
+public enum AlarmCode
+{
+    /// <summary>The node is in no shard: it starts, bootstraps, joins, recovers, or only forwards requests.</summary>
+    NoShard,
+
+    /// <summary>A member of another shard looks for one of its own members at this node's address.</summary>
+    AddressClaimed,
+
+    /// <summary>This member lost acknowledged data. It neither votes nor serves until the others have replaced it (P7).</summary>
+    DataLost,
+
+    /// <summary>This member has acknowledged writes that its leader lacks. It neither votes nor serves.</summary>
+    LogConflict,
+
+    /// <summary>Another shard has replaced this member's shard. The member neither votes nor serves.</summary>
+    ShardReplaced,
+
+    /// <summary>This recovered shard takes no more writes, because another shard with the same data continues.</summary>
+    ShardSuperseded,
+
+    /// <summary>A file of the running node was deleted, so the node takes no more writes.</summary>
+    FileDeleted,
+
+    /// <summary>The node is stopping.</summary>
+    Stopping,
+
+    /// <summary>The node has ended by itself, and its process is about to exit.</summary>
+    Ended,
+
+    /// <summary>The shard does not know this member's new address yet.</summary>
+    AddressNotAnnounced,
+
+    /// <summary>A node that is no known member says that this member was replaced.</summary>
+    UnconfirmedReplacement,
+
+    /// <summary>Another shard was recovered from this one while this one served. This one continues.</summary>
+    ShardDuplicated,
+
+    /// <summary>Another member has acknowledged writes that the shard lacks.</summary>
+    MemberLogConflict,
+
+    /// <summary>Another member lost acknowledged data, and the shard is replacing it.</summary>
+    MemberDataLost,
+
+    /// <summary>Another member has not answered for over a minute.</summary>
+    MemberMissing,
+
+    /// <summary>This node handed leadership over in the last ten minutes, because it was slow.</summary>
+    SlowLeader,
+
+    /// <summary>A file is damaged, and a new snapshot is being taken.</summary>
+    FileDamaged,
+
+    /// <summary>A file was damaged, and a new snapshot has its data.</summary>
+    FileRepaired,
+
+    /// <summary>The disk is nearly full, so puts are refused.</summary>
+    DiskFull,
+
+    /// <summary>The replicas have different states, and no majority agrees on one (P5).</summary>
+    ChecksumsDiffer,
+
+    /// <summary>The store uses over 85 % of its memory limit.</summary>
+    MemoryLow,
+
+    /// <summary>The store has reached its memory limit, so puts are refused.</summary>
+    MemoryFull,
+}

@@ -1,0 +1,131 @@
+using Gache.Raft.Log;
+using Gache.Store.Effects;
+
+namespace Gache.Replication.Proposals;
+
+/// <summary>Finds the outcome of requests that this member has forwarded to its leader, in the entries that it applies (P11).</summary>
+/// <param name="process">Differs between all processes, and between the members that one process is in turn.</param>
+/// <param name="applied">The index that is applied when the replica starts.</param>
+/// <param name="afterStep">Runs an action after the step.</param>
+internal sealed class Receipts(ulong process, ulong applied, Action<Action> afterStep)
+{
+    private readonly Lock gate = new();
+    private readonly SortedDictionary<ulong, ReceiptWait> waits = []; // one for each call under way, so the bound on calls limits them
+    private ulong lastNumber;
+    private ulong lastIndex = applied;
+    private ulong lastTerm;
+
+    /// <summary>Begins to look for the receipt of a request, before it is sent. Any thread may call this.</summary>
+    /// <param name="term">The only term in which the leader may execute the request.</param>
+    /// <returns>The wait. If that term is over already, the wait says so, and the request must not be sent.</returns>
+    public ReceiptWait Expect(ulong term)
+    {
+        lock (gate)
+        {
+            var wait = new ReceiptWait(new ReceiptId(process, ++lastNumber), term, Forget);
+            if (lastTerm > term) wait.EndTerm();
+            else waits.Add(lastNumber, wait);
+            return wait;
+        }
+    }
+
+    /// <summary>Looks at an applied entry. Called in the step.</summary>
+    public void Applied(in Entry entry)
+    {
+        bool hasGap = entry.Index != lastIndex + 1; // a snapshot was loaded, and may hide any receipt
+        lastIndex = entry.Index;
+        if (hasGap || entry.Term != lastTerm) EndWaits(entry.Term, hasGap);
+        if (entry.Kind != EntryKind.Command || !EffectsEntry.TryOpen(entry.Payload.Span, out EffectsEntry effects)) return;
+        while (effects.TryReadReceipt(out ReceiptId id, out ReadOnlySpan<byte> content))
+        {
+            if (id.Process != process) continue;
+            ReceiptWait? wait;
+            lock (gate) wait = waits.GetValueOrDefault(id.Number);
+            if (wait?.Term == entry.Term && wait.TryDecide(new Receipt(ReceiptKind.Executed, content.ToArray()))) afterStep(wait.Complete);
+        }
+    }
+
+    /// <summary>Ends all waits, because the replica has ended. Called in the step.</summary>
+    public void End() => EndWaits(ulong.MaxValue, hasGap: true);
+
+    private void EndWaits(ulong term, bool hasGap)
+    {
+        lock (gate)
+        {
+            lastTerm = Math.Max(lastTerm, term);
+            foreach (ReceiptWait wait in waits.Values)
+            {
+                bool isOver = wait.Term < term;
+                if ((hasGap || isOver) && wait.TryDecide(new Receipt(hasGap ? ReceiptKind.Unknown : ReceiptKind.NotExecuted)))
+                    afterStep(wait.Complete);
+
+                if (isOver) afterStep(wait.EndTerm);
+            }
+        }
+    }
+
+    private void Forget(ReceiptWait wait)
+    {
+        lock (gate) waits.Remove(wait.Id.Number);
+    }
+}
+
+/// <summary>
+/// Waits for the outcome of one forwarded request in this member's log. Dispose of it when the outcome is known otherwise.
+/// </summary>
+public sealed class ReceiptWait : IDisposable
+{
+    private readonly TaskCompletionSource<Receipt> outcome = new();
+#pragma warning disable CA2213 // The step may cancel it after the end. A source without a timer holds nothing that must be disposed.
+    private readonly CancellationTokenSource termOver = new();
+#pragma warning restore CA2213
+    private readonly Action<ReceiptWait> forget;
+    private Receipt? decided;
+
+    internal ReceiptWait(ReceiptId id, ulong term, Action<ReceiptWait> forget) => (Id, Term, this.forget) = (id, term, forget);
+
+    /// <summary>The id that the request must carry.</summary>
+    public ReceiptId Id { get; }
+
+    /// <summary>The term that the request must name.</summary>
+    public ulong Term { get; }
+
+    /// <summary>Completes when the log has told the outcome, on the thread that ran the step. Do not block after awaiting it.</summary>
+    public Task<Receipt> Outcome => outcome.Task;
+
+    /// <summary>Cancelled when an entry of a later term is applied. The old leader's answer is not needed any more.</summary>
+    public CancellationToken TermOver => termOver.Token;
+
+    /// <inheritdoc/>
+    public void Dispose() => forget(this);
+
+    /// <summary>Sets the outcome, unless there is one. Called in the step.</summary>
+    internal bool TryDecide(Receipt receipt)
+    {
+        if (decided is not null) return false;
+        decided = receipt;
+        return true;
+    }
+
+    internal void Complete() => outcome.SetResult(decided!.Value);
+
+    internal void EndTerm() => termOver.Cancel();
+}
+
+/// <summary>The outcome of a forwarded request, as the log tells it.</summary>
+/// <param name="Kind">What happened to the request.</param>
+/// <param name="Content">The bytes that the leader left for the member, if the request was executed.</param>
+public readonly record struct Receipt(ReceiptKind Kind, ReadOnlyMemory<byte> Content = default);
+
+/// <summary>The kinds of <see cref="Receipt"/>.</summary>
+public enum ReceiptKind
+{
+    /// <summary>The log cannot tell: this member has loaded a snapshot, or has ended.</summary>
+    Unknown,
+
+    /// <summary>The request has changed keys.</summary>
+    Executed,
+
+    /// <summary>The request has changed nothing, and never will: its term is over.</summary>
+    NotExecuted,
+}

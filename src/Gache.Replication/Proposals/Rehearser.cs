@@ -1,0 +1,215 @@
+using Gache.Primitives;
+using Gache.Raft;
+using Gache.Raft.Log;
+using Gache.Replication.Reads;
+using Gache.Replication.Requests;
+using Gache.Replication.Space;
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+
+namespace Gache.Replication.Proposals;
+
+/// <summary>
+/// Rehearses the waiting requests, proposes their effects as one entry, and answers when that is applied. Owned by the step.
+/// </summary>
+internal sealed class Rehearser(StepState state, Answers answers, ReadQueue reads, SpaceWatch space, LevelSwitch levels, StoreLoan loan)
+{
+    private const ulong PlantedLateness = 2_000;
+    private const long LeastRestTicks = 2;
+
+    private static readonly byte[] AnyEffects = EffectsEntry.EncodeEmpty(default);
+
+    private readonly RaftCore core = state.Core;
+    private readonly Rehearsal rehearsal = new(state.Store, state.Log.MaxEntryBytes);
+    private readonly Queue<RequestOperation> waiting = new();
+    private readonly List<RequestOperation> proposed = []; // there is one such entry at a time, because a rehearsal needs the whole log
+    private readonly Queue<RequestOperation> waitingLong = new();
+    private (ulong Index, ulong Term) entry;
+    private LongRun? lent;
+    private long restsUntilTick; // other requests get at least as much time as long ones
+    private long acrossSlots; // before the present rehearsal
+
+    /// <summary>True if requests wait for a rehearsal.</summary>
+    public bool IsWaiting => waiting.Count > 0;
+
+    /// <summary>True if a long request comes next. Nothing else may be proposed then.</summary>
+    public bool IsLongDue => waitingLong.Count > 0 && state.NowTick >= restsUntilTick;
+
+    /// <summary>True from <see cref="TryLend"/> until <see cref="EndLoan"/>.</summary>
+    public bool HasLent => lent is not null;
+
+    /// <summary>True if no request waits, neither for a rehearsal nor for its entry.</summary>
+    public bool IsIdle => waiting.Count + waitingLong.Count + proposed.Count == 0 && lent is null;
+
+    /// <summary>True if the store has the state that the next entry will meet.</summary>
+    public bool IsLogApplied =>
+        state.AppliedIndex == core.LastIndex || (Planted.Is(PlantedFault.RehearsedBeforeApplied) && proposed.Count == 0);
+
+    /// <summary>Queues a request. Called at the leader.</summary>
+    public void Add(RequestOperation request)
+    {
+        // A shard below level 3 says so at once. Otherwise such requests would hold up its plain writes for nothing.
+        if (state.IsTermApplied && levels.RefusalOf(AnyEffects, 0) is { } tooOld) answers.Refuse(request, tooOld);
+        else (request.Request.IsLong ? waitingLong : waiting).Enqueue(request);
+    }
+
+    /// <summary>Takes the first request that waits for a rehearsal, or returns null.</summary>
+    public RequestOperation? TakeWaiting() =>
+        waiting.TryDequeue(out RequestOperation? request) || waitingLong.TryDequeue(out request) ? request : null;
+
+    /// <summary>
+    /// Rehearses as many waiting requests as fit, and proposes their entry. Call this only while <see cref="IsLogApplied"/>.
+    /// </summary>
+    /// <returns>The number of their commands, and the size of the entry. Both are 0 if there is no entry.</returns>
+    public (int Commands, long Bytes) Rehearse()
+    {
+        Refusal? noSpace = Begin(isLong: false);
+        while (!rehearsal.IsFull && waiting.TryPeek(out RequestOperation? next))
+        {
+            if (RefusalOf(next.Request) is { } refusal)
+            {
+                answers.Refuse(waiting.Dequeue(), refusal);
+                continue;
+            }
+
+            if (!TryRun(next, noSpace)) break;
+            if (!next.HasChanged && Planted.Is(PlantedFault.UnchangedAnsweredEarly)) answers.Add(waiting.Dequeue());
+            else proposed.Add(waiting.Dequeue());
+        }
+
+        return Propose(rehearsal.End());
+    }
+
+    /// <summary>Lends the store for the next long request, if it is due and the store has the state that its entry would meet.</summary>
+    /// <returns>True if the store is lent.</returns>
+    public bool TryLend()
+    {
+        if (!IsLongDue || !state.IsLeader || !IsLogApplied || !core.TakesProposals) return false;
+        RequestOperation next = waitingLong.Dequeue();
+        if (RefusalOf(next.Request) is { } refusal)
+        {
+            answers.Refuse(next, refusal);
+            return false;
+        }
+
+        Refusal? noSpace = Begin(isLong: true);
+        var run = lent = new LongRun(next, core.LastIndex, core.Term, state.NowTick);
+        loan.Begin(() =>
+        {
+            TryRun(next, noSpace);
+            run.Effects = rehearsal.End();
+        });
+        return true;
+    }
+
+    /// <summary>Takes the store back after a long request. Its entry is proposed only if nothing has come between.</summary>
+    /// <param name="mayPropose">False if the replica holds all proposals.</param>
+    /// <returns>As <see cref="Rehearse"/>.</returns>
+    public (int Commands, long Bytes) EndLoan(bool mayPropose)
+    {
+        (LongRun run, lent) = (lent!, null);
+        restsUntilTick = state.NowTick + Math.Max(LeastRestTicks, state.Since(run.BeganTick));
+        bool isCurrent = (core.LastIndex, core.Term) == (run.LastIndex, run.Term);
+        if (!mayPropose || !isCurrent || !core.TakesProposals)
+        {
+            waitingLong.Enqueue(run.Operation);
+            return default;
+        }
+
+        proposed.Add(run.Operation);
+        return Propose(run.Effects);
+    }
+
+    /// <summary>Answers the requests whose outcome follows from an applied entry. This goes on after leadership is lost.</summary>
+    public void Applied(in Entry applied)
+    {
+        if (proposed.Count == 0 || (applied.Index < entry.Index && applied.Term <= entry.Term)) return;
+        if (applied.Index > entry.Index) RefuseProposed(Refusals.LeadershipLost); // a snapshot has passed its index
+        else if (applied.Term != entry.Term) RefuseProposed(Refusals.Superseded(applied), isSurelyNotApplied: true);
+        foreach (RequestOperation request in proposed) answers.Add(request);
+        proposed.Clear();
+    }
+
+    /// <summary>Answers the requests whose deadline has passed.</summary>
+    public void Expire()
+    {
+        foreach (Queue<RequestOperation> queue in (ReadOnlySpan<Queue<RequestOperation>>)[waiting, waitingLong])
+        {
+            while (queue.TryPeek(out RequestOperation? first) && first.DeadlineTick <= state.NowTick)
+                answers.Refuse(queue.Dequeue(), Refusals.DeadlineInQueue);
+        }
+
+        int late = 0;
+        for (; late < proposed.Count && proposed[late].DeadlineTick <= state.NowTick; late++)
+            answers.Refuse(proposed[late], proposed[late].HasChanged ? Refusals.TimedOut : Refusals.NoQuorum);
+
+        proposed.RemoveRange(0, late);
+    }
+
+    /// <summary>Answers all requests, because the replica has ended.</summary>
+    public void RefuseAll()
+    {
+        RefuseProposed(Refusals.LeadershipLost);
+        if (lent is not null && !loan.IsOut) EndLoan(mayPropose: false);
+        while (TakeWaiting() is { } request) answers.Refuse(request, Refusals.ShuttingDown);
+    }
+
+    /// <summary>Begins a rehearsal. Returns the refusal for commands that need memory or disk space; null while there is enough.</summary>
+    private Refusal? Begin(bool isLong)
+    {
+        Invariant.Holds(proposed.Count == 0, "a rehearsal begins while the entry of the last one is not decided");
+        Refusal? noSpace = space.RefusalOf(AnyEffects);
+        (rehearsal.HasSpace, rehearsal.HasDiskSpace, rehearsal.IsLong) = (noSpace is null, !space.IsLow, isLong);
+        (rehearsal.UsedReserve, acrossSlots) = (space.UsedReserve, rehearsal.CommandsAcrossSlots);
+        rehearsal.Begin(state.Now);
+        return noSpace;
+    }
+
+    private bool TryRun(RequestOperation operation, Refusal? noSpace)
+    {
+        long changing = rehearsal.ChangingCommands;
+        bool hasRun = operation.Request.Run(rehearsal, noSpace);
+        operation.HasChanged = rehearsal.ChangingCommands != changing;
+        return hasRun;
+    }
+
+    private (int Commands, long Bytes) Propose(byte[]? effects)
+    {
+        state.Counters.CommandsAcrossSlots += rehearsal.CommandsAcrossSlots - acrossSlots;
+        if (effects is null)
+        {
+            // These replies rest on the applied state alone. Like reads they wait until a quorum has confirmed this leader (P6).
+            foreach (RequestOperation request in proposed) reads.Start(request);
+            proposed.Clear();
+            return default;
+        }
+
+        if (Planted.Is(PlantedFault.EffectsStampedLater)) Command.StampTime(effects, state.StoreTime + PlantedLateness);
+        entry = (core.Propose(effects), core.Term);
+        Invariant.Holds(entry.Index != 0, "the core has not taken the entry of a rehearsal");
+        if (rehearsal.HasMessages) core.AnnounceCommitOf(entry.Index); // subscribers at followers get a message when it is applied there
+        int commands = 0;
+        foreach (RequestOperation request in proposed) commands += request.Count;
+        return (Math.Max(1, commands), effects.Length);
+    }
+
+    private Refusal? RefusalOf(StoreRequest request)
+    {
+        if (request.Abandoned.IsCancellationRequested) return Refusals.DeadlineInQueue;
+        bool isOtherTerm = request.Term != 0 && request.Term != core.Term && !Planted.Is(PlantedFault.RequestRunInLaterTerm);
+        return isOtherTerm ? Refusals.OtherTerm : state.NoWrites ?? levels.RefusalOf(AnyEffects, 0);
+    }
+
+    private void RefuseProposed(Refusal why, bool isSurelyNotApplied = false)
+    {
+        foreach (RequestOperation request in proposed)
+            answers.Refuse(request, request.HasChanged || isSurelyNotApplied ? why : Refusals.OtherTerm);
+        proposed.Clear();
+    }
+
+    /// <summary>A long request, and the end of the log that its rehearsal rests on.</summary>
+    private sealed record LongRun(RequestOperation Operation, ulong LastIndex, ulong Term, long BeganTick)
+    {
+        public byte[]? Effects { get; set; }
+    }
+}

@@ -1,0 +1,45 @@
+using Gache.Replication.Reads;
+using Gache.Store.Effects;
+
+namespace Gache.Replication.Requests;
+
+/// <summary>Commands that run at the replica, on its store. The replica knows only their effects, never the commands.</summary>
+/// <remarks>Its owner can use it again once it is answered.</remarks>
+public abstract class StoreRequest
+{
+    /// <summary>Creates the request.</summary>
+    protected StoreRequest() => Operation = new RequestOperation(this);
+
+    /// <summary>True if no command changes keys. The request then needs a read round, and no rehearsal.</summary>
+    public bool IsReadOnly { get; protected set; }
+
+    /// <summary>True if the request takes too long for the step. It is rehearsed alone, on another thread, even if it only reads.</summary>
+    public bool IsLong { get; protected set; }
+
+    /// <summary>The promise of a request that only reads.</summary>
+    public ReadLevel Level { get; protected set; }
+
+    /// <summary>The only term in which the request may be rehearsed; 0 for any.</summary>
+    public ulong Term { get; protected set; }
+
+    /// <summary>Cancelled when the request must not begin any more, because its client may have gone on.</summary>
+    public CancellationToken Abandoned { get; protected set; }
+
+    /// <summary>The number of commands.</summary>
+    public abstract int Count { get; }
+
+    /// <summary>The size of the commands in bytes.</summary>
+    public abstract int Bytes { get; }
+
+    /// <summary>Why the results of <see cref="Run"/> do not count, or are not known to count; null if they do.</summary>
+    public Refusal? Refusal { get; set; }
+
+    /// <summary>The request on its way through the replica.</summary>
+    internal RequestOperation Operation { get; }
+
+    /// <summary>Runs the commands in their order, as many as fit. Called again if the results were dropped.</summary>
+    /// <param name="keys">The keys: a <see cref="Rehearsal"/>, unless the request only reads.</param>
+    /// <param name="noSpace">The refusal for a command that needs memory or disk space; null while there is enough.</param>
+    /// <returns>False if not even the first command fitted. The request then waits for the next rehearsal.</returns>
+    public abstract bool Run(AppliedKeys keys, Refusal? noSpace);
+}

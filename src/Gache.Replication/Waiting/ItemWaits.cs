@@ -1,0 +1,180 @@
+using Gache.Primitives;
+using Gache.Replication.Node;
+using Gache.Replication.Requests;
+using Gache.Store.Effects;
+
+namespace Gache.Replication.Waiting;
+
+/// <summary>Wakes blocking commands when their keys have items, the oldest first. Waits begin and turns end on any thread.</summary>
+/// <remarks>Only a leader has waits. They are no replicated state: whenever one ends, its node tries again and waits anew.</remarks>
+public sealed class ItemWaits
+{
+    /// <summary>The memory of a wait for each of its keys, beside the command.</summary>
+    private const int BytesOfKey = 256;
+
+    /// <summary>A woken command has this many ticks for its try. Then the next one is woken.</summary>
+    private const int TurnTicks = 10;
+
+    /// <summary>This many items are given out one after the other, so that the oldest command surely gets the first.</summary>
+    private const int ItemsInOrder = 8;
+
+    private readonly StepState state;
+    private readonly Answers answers;
+    private readonly AppliedKeys applied;
+    private readonly ItemLines lines = new();
+    private readonly Dictionary<long, LinkedListNode<Turn>> turns = []; // by the arrival of their commands
+    private readonly LinkedList<Turn> turnsByAge = [];
+    private long bytes;
+    private long numbers;
+    private bool isObserving;
+
+    internal ItemWaits(StepState state, Answers answers) => (this.state, this.answers, applied) = (state, answers, new(state.Store));
+
+    /// <summary>True if no command waits or has a turn. Read it in the step.</summary>
+    public bool IsEmpty => lines.IsEmpty;
+
+    /// <summary>True if a woken command has yet to try.</summary>
+    internal bool HasTurns => turns.Count > 0;
+
+    /// <summary>Waits until a key of a command has items for it.</summary>
+    /// <param name="permit">The permit for the command.</param>
+    /// <param name="wait">The command.</param>
+    /// <param name="gone">Ends the wait.</param>
+    /// <returns>True if it was woken; false if it cannot wait here. The task may complete on the thread that ran the step.</returns>
+    public async Task<bool> WaitAsync(Permit permit, ItemWait wait, CancellationToken gone)
+    {
+        ArgumentNullException.ThrowIfNull(permit);
+        ArgumentNullException.ThrowIfNull(wait);
+        if (state.HasEnded) return false;
+        state.Post(() => Add(wait));
+        CancellationTokenRegistration ending = gone.UnsafeRegister(_ => GiveUp(wait), null);
+        bool isWoken = await wait.Woken.Task.ConfigureAwait(false);
+        ending.Unregister(); // not disposed: that would wait for a running callback, whose thread may run the step
+        return isWoken;
+    }
+
+    /// <summary>Tells that a woken command has tried, and that the effects of its try are applied.</summary>
+    public void EndTurn(long arrival) => state.Post(() => EndTurn(arrival, hasTried: true));
+
+    /// <summary>Returns true if all items of one of a command's keys are due to commands that wait already. Call it in the step.</summary>
+    /// <param name="wait">A command that has not tried yet.</param>
+    /// <param name="keys">The state, within that command.</param>
+    public bool MustStandInLine(ItemWait wait, AppliedKeys keys)
+    {
+        ArgumentNullException.ThrowIfNull(wait);
+        for (int i = 0; i < wait.Keys.Count; i++)
+        {
+            if (lines.Find(wait.Keys[i]) is not { } line) continue;
+            if (wait.Available(keys, i) is > 0 and var items && items <= line.Waits.Count + line.Turns) return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Wakes commands whose keys have changed. Called after apply.</summary>
+    internal void SeeChanges()
+    {
+        if (!isObserving) return;
+        while (turnsByAge.First?.Value is { } oldest && oldest.EndTick <= state.NowTick) EndTurn(oldest.Arrival, hasTried: false);
+        while (lines.TakeDue() is { } line) Wake(line);
+        isObserving = !lines.IsEmpty;
+        if (!isObserving) state.Store.StopObserving(lines);
+    }
+
+    /// <summary>Ends all waits, because this node does not lead any more.</summary>
+    internal void EndAll()
+    {
+        foreach (ItemLine line in lines.All.ToList())
+            while (line.Waits.Count > 0) End(line.Waits.Min.Wait, isWoken: false);
+    }
+
+    private static long BytesOf(ItemWait wait) => wait.Bytes + ((long)wait.Keys.Count * BytesOfKey);
+
+    private void GiveUp(ItemWait wait)
+    {
+        state.Post(() =>
+        {
+            if (wait.Number != 0) Remove(wait);
+        });
+        wait.Woken.TrySetResult(false);
+    }
+
+    private void Add(ItemWait wait)
+    {
+        if (!state.IsLeader || state.IsStopping || bytes + BytesOf(wait) > state.Options.MaxWaitingBytes)
+        {
+            answers.AfterStep(() => wait.Woken.TrySetResult(false));
+            return;
+        }
+
+        if (!isObserving) state.Store.Observe(lines);
+        (isObserving, wait.Number, bytes) = (true, ++numbers, bytes + BytesOf(wait));
+        for (int i = 0; i < wait.Keys.Count; i++)
+        {
+            ItemLine line = lines.Of(wait.Keys[i]);
+            line.Waits.Add((wait, i));
+            if (!Planted.Is(PlantedFault.WaitMissesEarlierPush)) lines.Check(line); // an item may have come since the try
+        }
+    }
+
+    private void Wake(ItemLine line)
+    {
+        (ItemWait first, int index) = line.Waits.Min;
+        applied.Begin(state.Now);
+        applied.BeginCommand(line.Slot, outdated: null);
+        long available = first.Available(applied, index);
+
+        // If the slot has left, the tries find its new owner.
+        if (applied.EndCommand(out _) != CommandEnd.Done || available == long.MaxValue)
+        {
+            while (line.Waits.Count > 0) End(line.Waits.Min.Wait, isWoken: true);
+            return;
+        }
+
+        // Each turn without a try lets one more begin. So the commands of a silent node are soon passed.
+        long most = Math.Min(available, Math.Max(1 + line.Misses, available - ItemsInOrder + 1));
+        while (line.Turns < most && line.Waits.Count > 0)
+        {
+            ItemWait next = line.Waits.Min.Wait;
+            End(next, isWoken: true);
+            EndTurn(next.Arrival, hasTried: true); // two nodes may have chosen the same number
+
+            // The command may take from any of its keys. So no later command may pass it through the line of another key.
+            var turn = new Turn(next.Arrival, [.. next.Keys.Select(lines.Of)], state.NowTick + TurnTicks);
+            turns.Add(next.Arrival, turnsByAge.AddLast(turn));
+            foreach (ItemLine held in turn.Lines) held.Turns++;
+        }
+    }
+
+    private void EndTurn(long arrival, bool hasTried)
+    {
+        if (!turns.Remove(arrival, out LinkedListNode<Turn>? turn)) return;
+        turnsByAge.Remove(turn);
+        foreach (ItemLine line in turn.Value.Lines)
+        {
+            (line.Turns, line.Misses) = (line.Turns - 1, hasTried ? 0 : line.Misses + 1);
+            lines.Check(line);
+        }
+    }
+
+    private void End(ItemWait wait, bool isWoken)
+    {
+        Remove(wait);
+        answers.AfterStep(() => wait.Woken.TrySetResult(isWoken));
+    }
+
+    private void Remove(ItemWait wait)
+    {
+        foreach (AwaitedKey key in wait.Keys)
+        {
+            ItemLine line = lines.Of(key);
+            line.Waits.Remove((wait, 0));
+            if (line.Waits.Count == 0) lines.Check(line); // to remove it
+        }
+
+        (wait.Number, bytes) = (0, bytes - BytesOf(wait));
+    }
+
+    /// <summary>The time in which a woken command may try before another one is woken for its item.</summary>
+    private sealed record Turn(long Arrival, ItemLine[] Lines, long EndTick);
+}

@@ -1,0 +1,76 @@
+using Gache.Cluster.Watches;
+using Gache.Node.Access;
+using Gache.Node.Channels;
+using Gache.Node.Clients;
+using Gache.Node.Commands;
+using Gache.Node.Routing;
+using Gache.Replication.Node;
+
+namespace Gache.Server.Hosting.Clients;
+
+/// <summary>The parts of a node with which every protocol serves its clients.</summary>
+internal sealed class NodeParts
+{
+    private volatile IShard? shard;
+    private volatile Func<NodeWatches>? watches;
+
+    /// <summary>Creates the parts.</summary>
+    /// <param name="settings">The options.</param>
+    /// <param name="timer">Measures requests.</param>
+    /// <param name="log">Takes the lines about requests and rights.</param>
+    public NodeParts(ApiSettings settings, RequestTimer timer, ILogger log)
+    {
+        (Timer, Log) = (timer, log);
+        Router = new Router(TimeProvider.System, Router.ToThreadPool, settings.ForwardTimeout)
+        {
+            LeaderTimeout = settings.LeaderTimeout, MaxPackedBytes = settings.MaxValueBytes,
+        };
+        Clients = new SlowClients(TimeProvider.System, settings.BufferBytes);
+        Commands = new CommandParts(settings.Memory, log);
+        Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log)
+        {
+            Events = settings.KeyspaceEvents,
+        };
+        if (settings.Access is not { } options) return;
+        Access = new AccessKeeper(options, options.Time, log);
+        AccessLog = new AccessLog(log, settings.LoggedKeys, TimeProvider.System);
+    }
+
+    /// <summary>This node's shard; null while the node starts.</summary>
+    public IShard? Shard
+    {
+        get => shard;
+        set => shard = value;
+    }
+
+    /// <summary>Finds and calls the leaders of slots.</summary>
+    public Router Router { get; }
+
+    /// <summary>Returns the node's watches; null while the node starts. Call it only when a request needs them.</summary>
+    public Func<NodeWatches>? Watches
+    {
+        get => watches;
+        set => watches = value;
+    }
+
+    /// <summary>The scripts, and the counts of subscribers.</summary>
+    public CommandParts Commands { get; }
+
+    /// <summary>The subscriptions of this node's clients.</summary>
+    public ChannelHub Channels { get; }
+
+    /// <summary>The slow clients that hold a part of a budget.</summary>
+    public SlowClients Clients { get; }
+
+    /// <summary>Measures requests, and decides which are logged.</summary>
+    public RequestTimer Timer { get; }
+
+    /// <summary>Takes the lines about requests and rights.</summary>
+    public ILogger Log { get; }
+
+    /// <summary>This node's copy of the rights; null on a node without the cluster's key.</summary>
+    public AccessKeeper? Access { get; }
+
+    /// <summary>Counts and logs refusals and changes of rights; null on a node without the cluster's key.</summary>
+    public AccessLog? AccessLog { get; }
+}

@@ -1,0 +1,215 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text.Json;
+using Gache.Node.Access;
+using Gache.Node.Problems;
+using Gache.Replication.Node;
+using Gache.Server.Http.Cluster;
+using Gache.Server.Http.Parameters;
+using Gache.Server.Http.Problems;
+
+namespace Gache.Server.Http.Access;
+
+/// <summary>
+/// Answers requests for <c>/access</c> and the paths below it, which read and change rights. Administrators may ask any node.
+/// </summary>
+internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper, TimeProvider time)
+{
+    private const string TokenPrefix = "gache_";
+    private const int TokenBytes = 32;
+    private const int IdBytes = 4;
+    private const string Me = "me";
+
+    private static readonly Declined UnknownUser =
+        new(ProblemTable.UserUnknown, "there is no user with this name; ./gache access list shows them all");
+
+    /// <summary>Answers the request. The gate has already checked its rights.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="grant">The rights of the client.</param>
+    /// <param name="path">The path, <c>/access</c> or below it.</param>
+    /// <param name="query">The query, which must be empty.</param>
+    public Task AnswerAsync(HttpContext context, Grant grant, ReadOnlySpan<char> path, ReadOnlySpan<char> query)
+    {
+        if (!query.IsEmpty) return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, "/access takes no parameters");
+        string[] parts = path.ToString().Split('/', StringSplitOptions.RemoveEmptyEntries);
+        string method = context.Request.Method;
+        bool isRead = method == HttpMethods.Get || method == HttpMethods.Head;
+        bool isName = parts.Length > 1 && AccessDocument.IsName(parts[1]) && parts[1] != Me;
+        return parts switch
+        {
+            ["access"] => isRead ? ListAsync(context) : RefuseMethod(context, "GET, HEAD"),
+            ["access", Me] => isRead ? TellMeAsync(context, grant) : RefuseMethod(context, "GET, HEAD"),
+            ["access", ..] when !isName => ProblemAnswer.SendAsync(
+                context, ProblemTable.BodyMalformed,
+                $"a user's name has 1 to {AccessDocument.MaxNameLength} of a-z 0-9 . _ - and is not '{Me}'"),
+            ["access", var name] when method == HttpMethods.Put => PutAsync(context, name),
+            ["access", var name] when method == HttpMethods.Delete => RemoveAsync(context, name),
+            ["access", _] => RefuseMethod(context, "PUT, DELETE"),
+            ["access", var name, "tokens"] when method == HttpMethods.Post => AddTokenAsync(context, name),
+            ["access", var name, "tokens"] when method == HttpMethods.Delete => RevokeAsync(context, name, null),
+            ["access", _, "tokens"] => RefuseMethod(context, "POST, DELETE"),
+            ["access", var name, "tokens", var id] =>
+                method == HttpMethods.Delete ? RevokeAsync(context, name, id) : RefuseMethod(context, "DELETE"),
+            _ => ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "users are at /access/{name}"),
+        };
+    }
+
+    private Task ListAsync(HttpContext context)
+    {
+        AccessDocument document = keeper.Rules?.Document ?? AccessDocument.Empty;
+        return Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
+        {
+            json.WriteStartObject();
+            json.WriteNumber("revision"u8, keeper.Revision);
+            if (keeper.Warning is { } warning) json.WriteString("warning"u8, warning);
+            json.WriteStartArray("users"u8);
+            foreach ((string name, AccessUser user) in document.Users) AccessText.WriteUser(json, name, user);
+            json.WriteEndArray();
+            json.WriteEndObject();
+        }));
+    }
+
+    private static Task TellMeAsync(HttpContext context, Grant grant) => Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
+    {
+        json.WriteStartObject();
+        json.WriteString("name"u8, grant.Name);
+        if (grant.Token.Length > 0) json.WriteString("token"u8, grant.Token);
+        if (grant.Ends is { } ends) json.WriteString("ends"u8, AccessText.TimeOf(ends));
+        AccessText.WriteRights(json, grant.User);
+        json.WriteEndObject();
+    }));
+
+    /// <summary>Changes the rights, unless the client has meanwhile lost its own right to do so.</summary>
+    /// <returns>Null if the change was stored, else why it was not.</returns>
+    private async Task<Declined?> ChangeAsync(HttpContext context, Func<AccessDocument, (AccessDocument? Next, Declined? Why)> change)
+    {
+        Permit permit = ConnectionLogin.PermitOf(context);
+        string? pair = ConnectionLogin.Of(context).Trust.Pair;
+        (ulong revision, Declined? why) = await keeper.ChangeAsync(document =>
+            permit.Ended.IsCancellationRequested ? (null, Refused.OfEnded(permit))
+            : pair is not null && !options.Key().Digits.Contains(pair) ? (null, Refused.Ended)
+            : change(document)).ConfigureAwait(false);
+
+        // The change is in force at each node that has this revision or a later one. This node may not have it yet.
+        if (why is null) context.Response.Headers[Headers.Revision] = revision.ToString(CultureInfo.InvariantCulture);
+        return why;
+    }
+
+    private async Task PutAsync(HttpContext context, string name)
+    {
+        if (await JsonBody.TakeAsync(context).ConfigureAwait(false) is not { } body) return;
+        (AccessUser? rights, string wrong) = AccessText.ReadRights(body);
+        if (rights is null)
+        {
+            await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, wrong).ConfigureAwait(false);
+            return;
+        }
+
+        AccessUser user = rights;
+        Declined? declined = await ChangeAsync(context, document =>
+        {
+            user = rights with { Tokens = (document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody).Tokens };
+            return (document.With(name, user), null);
+        }).ConfigureAwait(false);
+        await AnswerAsync(context, declined, json => AccessText.WriteUser(json, name, user)).ConfigureAwait(false);
+    }
+
+    private async Task RemoveAsync(HttpContext context, string name) =>
+        await AnswerAsync(context, await ChangeAsync(context, document => (document.With(name, null), null)).ConfigureAwait(false), null)
+            .ConfigureAwait(false);
+
+    private async Task AddTokenAsync(HttpContext context, string name)
+    {
+        if (await JsonBody.TakeAsync(context).ConfigureAwait(false) is not { } body) return;
+        if (!TryReadTtl(body, out TimeSpan? ttl))
+        {
+            await ProblemAnswer.SendAsync(
+                context, ProblemTable.BodyMalformed,
+                """the body must be empty, or {"ttl":"90d"} with the time after which the token ends""").ConfigureAwait(false);
+            return;
+        }
+
+        string token = TokenPrefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(TokenBytes));
+        string id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(IdBytes));
+        DateTimeOffset now = time.GetUtcNow();
+        var made = new AccessToken(AccessRules.HashOf(token), now + ttl, now);
+        Declined? declined = await ChangeAsync(context, document =>
+        {
+            if (name == AccessDocument.Anyone)
+                return (null, new Declined(ProblemTable.BodyMalformed, "everybody without a login is 'anyone', who needs no token"));
+            if (!document.Users.TryGetValue(name, out AccessUser? user)) return (null, UnknownUser);
+            if (user.Tokens.Count >= AccessDocument.MaxTokens)
+            {
+                return (null, new Declined(
+                    ProblemTable.ValueTooLarge, $"'{name}' has {AccessDocument.MaxTokens} tokens already: revoke one"));
+            }
+
+            var tokens = new SortedDictionary<string, AccessToken>(user.Tokens.ToDictionary(), StringComparer.Ordinal) { [id] = made };
+            return (document.With(name, user with { Tokens = tokens }), null);
+        }).ConfigureAwait(false);
+        if (declined is null) context.Response.StatusCode = StatusCodes.Status201Created;
+        await AnswerAsync(context, declined, json =>
+        {
+            json.WriteStartObject();
+            json.WriteString("id"u8, id);
+            json.WriteString("token"u8, token);
+            if (made.Ends is { } ends) json.WriteString("ends"u8, AccessText.TimeOf(ends));
+            if (options.OwnHost() is { } host) json.WriteString("host"u8, host);
+            json.WriteEndObject();
+        }).ConfigureAwait(false);
+    }
+
+    /// <summary>Revokes one token, or all tokens of a user.</summary>
+    private async Task RevokeAsync(HttpContext context, string name, string? id)
+    {
+        Declined? declined = await ChangeAsync(context, document =>
+        {
+            if (!document.Users.TryGetValue(name, out AccessUser? user)) return (null, UnknownUser);
+            IEnumerable<KeyValuePair<string, AccessToken>> left = id is null ? [] : user.Tokens.Where(token => token.Key != id);
+            return (document.With(name, user with { Tokens = left.ToDictionary() }), null);
+        }).ConfigureAwait(false);
+        await AnswerAsync(context, declined, null).ConfigureAwait(false);
+    }
+
+    private static Task AnswerAsync(HttpContext context, Declined? declined, Action<Utf8JsonWriter>? body)
+    {
+        if (declined is not null) return declined.SendAsync(context);
+        if (body is not null) return Page.SendAsync(context, Headers.Json, AccessText.Write(body));
+        context.Response.StatusCode = StatusCodes.Status204NoContent;
+        return Task.CompletedTask;
+    }
+
+    private static bool TryReadTtl(ReadOnlyMemory<byte> body, out TimeSpan? ttl)
+    {
+        ttl = null;
+        if (!body.Span.ContainsAnyExcept(" \t\r\n"u8)) return true;
+        try
+        {
+            using var json = JsonDocument.Parse(body);
+            if (json.RootElement.ValueKind != JsonValueKind.Object) return false;
+            foreach (JsonProperty field in json.RootElement.EnumerateObject())
+            {
+                if (!field.NameEquals("ttl"u8) || field.Value.ValueKind != JsonValueKind.String
+                    || !Ttl.TryParse(field.Value.GetString()!, mayKeep: false, out Ttl read))
+                {
+                    return false;
+                }
+
+                ttl = TimeSpan.FromMilliseconds(read.Milliseconds);
+            }
+
+            return true;
+        }
+        catch (Exception broken) when (broken is JsonException or InvalidOperationException)
+        {
+            return false;
+        }
+    }
+
+    private static Task RefuseMethod(HttpContext context, string allowed)
+    {
+        context.Response.Headers.Allow = allowed;
+        return ProblemAnswer.SendAsync(context, ProblemTable.MethodNotAllowed, $"this path takes {allowed}");
+    }
+}

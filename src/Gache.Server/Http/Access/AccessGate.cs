@@ -1,0 +1,128 @@
+using System.Text;
+using Gache.Node.Access;
+using Gache.Node.Problems;
+using Gache.Replication.Node;
+using Gache.Server.Http.Docs;
+using Gache.Server.Http.Problems;
+
+namespace Gache.Server.Http.Access;
+
+/// <summary>Finds out who sent a request, and checks the right to send it (P13). A node without the cluster's key has no gate.</summary>
+/// <remarks>
+/// The table of requests says which rights each needs. Rights for keys are checked where the keys are read from the request. The gate only
+/// refuses clients without a right for any key, before it reads the body.
+/// </remarks>
+internal sealed class AccessGate(AccessOptions options, AccessKeeper keeper, AccessLog log)
+{
+    /// <summary>The rights that a backup needs, for all keys. <see cref="Rights.Operate"/> counts in place of the second.</summary>
+    public const Rights ToBackUp = Rights.Read | Rights.Observe;
+
+    private const string Basic = "Basic ";
+    private const string Bearer = "Bearer ";
+
+    private static readonly Grant Nobody = new(AccessDocument.Anyone, "", AccessUser.Nobody, null);
+
+    private static readonly Declined Unknown = new(
+        ProblemTable.AccessUnknown,
+        "this node has just started, and the shard that keeps the rights has not answered yet: try again, "
+        + "or log in with the cluster's key (--as), which works already");
+
+    /// <summary>Checks the rights of a request.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="path">Its path.</param>
+    /// <param name="isKey">True if the request is for one key.</param>
+    /// <param name="grant">The rights of the client.</param>
+    /// <param name="permit">The permit for the request, if the table names all rights that it needs; null if the rights depend on its
+    /// keys.</param>
+    /// <returns>Null if the request may continue, else the task that answers it.</returns>
+    public Task? Check(HttpContext context, ReadOnlySpan<char> path, bool isKey, out Grant grant, out Permit? permit)
+    {
+        permit = null;
+        Rights? needed = isKey ? Rights.Read | Rights.Write : Operations.NeedsOf(context.Request.Method, path);
+        ConnectionLogin login = ConnectionLogin.Of(context);
+        Declined? fault = Identify(context, login, out grant);
+        login.Permit = grant.Present;
+        // Nodes repeat this request until they have joined.
+        bool isJoin = login.Trust.HasClusterKey && path.StartsWith("/join", StringComparison.Ordinal);
+        login.IsAudited = needed is { } all && (all == ToBackUp || (all & (Rights.Operate | Rights.Admin)) != 0) && !isJoin;
+        if (needed is not { } needs)
+            return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "keys are at /key/{key}; see / for the rest");
+        bool isForAll = needs == Rights.None && path is not "/access/me";
+        if (!isForAll && !login.Trust.IsEncrypted && !login.IsLocal && !options.AllowsClearText) return RefuseClearText(context);
+        if (fault is not null && !isForAll) return Refuse(context, login, fault);
+        if ((needs & ~(Rights.Read | Rights.Write)) != 0)
+        {
+            permit = grant.ForAll(needs, default) ?? (needs == ToBackUp ? grant.ForAll(Rights.Read | Rights.Operate, default) : null);
+            return permit is null ? Refuse(context, login, Refused.OfRole(grant, needs)) : null;
+        }
+
+        return needs == Rights.None || grant.HasKeys ? null : Refuse(context, login, Refused.OfKeys(grant, needs));
+    }
+
+    /// <summary>
+    /// Finds out who sent a request. If there is a header, only the header counts. So wrong credentials never fall back to the rights of
+    /// somebody else.
+    /// </summary>
+    private Declined? Identify(HttpContext context, ConnectionLogin login, out Grant grant)
+    {
+        string? header = context.Request.Headers.Authorization.Count == 0 ? null : context.Request.Headers.Authorization.ToString();
+        if (login.Grant is { HasEnded: false } known && login.Header == header && header is not null)
+        {
+            grant = known;
+            return null;
+        }
+
+        if (header is null && login.Trust.HasClusterKey)
+        {
+            grant = login.Keep(null, Grant.Administrator);
+            return null;
+        }
+
+        grant = Nobody;
+        if (keeper.Rules is not { } rules) return Unknown;
+        if (header is null)
+        {
+            log.CountAnonymous();
+            grant = login.Keep(null, rules.Anyone);
+            return null;
+        }
+
+        if (Find(rules, header) is not { } found)
+        {
+            login.Keep(null, Nobody);
+            login.Failures++;
+            return Refused.Ended;
+        }
+
+        grant = login.Keep(header, found);
+        return null;
+    }
+
+    private static Grant? Find(AccessRules rules, string header)
+    {
+        if (header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase)) return rules.Find(header.AsSpan(Bearer.Length).Trim());
+        if (!header.StartsWith(Basic, StringComparison.OrdinalIgnoreCase)) return null;
+        ReadOnlySpan<char> encoded = header.AsSpan(Basic.Length).Trim();
+        byte[] decoded = new byte[encoded.Length];
+        if (!Convert.TryFromBase64Chars(encoded, decoded, out int length)) return null;
+        string pair = Encoding.UTF8.GetString(decoded, 0, length);
+        int colon = pair.IndexOf(':', StringComparison.Ordinal);
+        return colon >= 0 && rules.Find(pair.AsSpan(colon + 1)) is { } grant && pair.AsSpan(0, colon).SequenceEqual(grant.Name)
+            ? grant
+            : null;
+    }
+
+    private static Task Refuse(HttpContext context, ConnectionLogin login, Declined why)
+    {
+        if (login.Failures >= ConnectionTrust.MaxFailedLogins) context.Response.Headers.Connection = "close";
+        return why.SendAsync(context);
+    }
+
+    private static Task RefuseClearText(HttpContext context)
+    {
+        string also = context.Request.Headers.Authorization.Count > 0
+            ? ". The request had a token, which others could read on the way: replace it (./gache access token NAME, then revoke)"
+            : "";
+        return ProblemAnswer.SendAsync(context, ProblemTable.ClearText, $"ask with https:// and --cacert cluster.ca{also}");
+    }
+}

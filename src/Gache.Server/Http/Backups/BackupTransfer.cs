@@ -1,0 +1,147 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Gache.Log.Files;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Reads;
+using Gache.Server.Http.Problems;
+using Gache.Store.Backups;
+using Gache.Store.Slots;
+using Gache.Store.Snapshots;
+
+namespace Gache.Server.Http.Backups;
+
+/// <summary>Sends one backup to its client. Copies a page when the one before was sent, or earlier if too many old records wait.</summary>
+internal sealed class BackupTransfer
+{
+    /// <summary>The same speed as for a snapshot. At full speed a backup would keep one processor busy, which clients need.</summary>
+    private const double BytesASecond = 25 << 20;
+
+    /// <summary>Each write since the last page lengthens the pause, as if the page had this many bytes more. It doubles at most.</summary>
+    private const int BytesAWrite = 768;
+
+    private static readonly TimeSpan MostSavedUp = TimeSpan.FromMilliseconds(40);
+    private static readonly TimeSpan PollEvery = TimeSpan.FromMilliseconds(20);
+
+    private readonly HttpContext context;
+    private readonly Permit permit;
+    private readonly IShard shard;
+    private readonly BackupSpool spool;
+    private readonly SlotCopier copier;
+    private readonly BackupWriter backup;
+    private CopyState state;
+    private long due = TimeProvider.System.GetTimestamp(); // when the next page may follow
+    private ulong revision; // of the last page
+    private double writes; // between the last two pages
+
+    /// <summary>Prepares the answer to a request for slots.</summary>
+    public BackupTransfer(HttpContext context, Permit permit, IShard shard, SlotSet slots, BackupSpool spool)
+    {
+        (this.context, this.permit, this.shard, this.spool) = (context, permit, shard, spool);
+        ReplicaStatus status = shard.Status;
+        copier = new SlotCopier(slots, status.Shard, Math.Min(status.MaxStoreBytes / 16, SnapshotCapture.DefaultPreimageBytesMax));
+        backup = new BackupWriter(status.Cluster, TimeProvider.System.GetUtcNow());
+    }
+
+    /// <summary>Sends the backup. If the node cannot continue, cuts the answer off: a backup without its end does not count.</summary>
+    public async Task RunAsync()
+    {
+        Task<bool> sending = Task.FromResult(true);
+        try
+        {
+            while (true)
+            {
+                bool isIdle = sending.IsCompleted;
+                if (isIdle && !await sending.ConfigureAwait(false)) break;
+                bool mustHurry = state == CopyState.More && copier.IsFilling;
+                if (isIdle && !spool.IsEmpty)
+                {
+                    if (!await permit.HoldsAsync().ConfigureAwait(false)) break;
+                    sending = Send(spool.Read(), isPaced: true);
+                }
+                else if (isIdle && state == CopyState.Complete)
+                {
+                    return;
+                }
+                else if (isIdle || (mustHurry && spool.HasSpace))
+                {
+                    if (!await CopyPageAsync().ConfigureAwait(false)) return;
+                    if (isIdle) sending = Send(backup.Pending.Span, isPaced: !mustHurry);
+                    else spool.Write(backup.Pending.Span);
+                    backup.Clear();
+                }
+                else
+                {
+                    await ((Task)sending).WaitAsync(PollEvery).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                }
+            }
+
+            context.Abort();
+        }
+        catch (FileFailedException)
+        {
+            context.Abort(); // the client asks another member, and the next write to the log reports the disk
+        }
+        finally
+        {
+            _ = await shard.InspectOwnAsync(permit, (_, _) =>
+            {
+                copier.Abandon();
+                return true;
+            }).ConfigureAwait(false);
+            await sending.ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Copies the next page. Returns false if it ended the answer instead.</summary>
+    private async Task<bool> CopyPageAsync()
+    {
+        Inspected<(CopyState State, ulong Revision)> page = await shard
+            .InspectOwnAsync(permit, (store, now) => (copier.CopyNext(store, now, backup), store.Revision)).ConfigureAwait(false);
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // the thread that ran the step has other work
+        if (page.Refusal is { } refusal && !context.Response.HasStarted)
+        {
+            await RefusalAnswer.SendAsync(context, refusal).ConfigureAwait(false);
+            return false;
+        }
+
+        if (page.Refusal is not null || page.Seen.State == CopyState.Failed || !await permit.HoldsAsync().ConfigureAwait(false))
+        {
+            context.Abort();
+            return false;
+        }
+
+        writes = revision == 0 ? 0 : page.Seen.Revision - revision;
+        (state, revision) = page.Seen;
+        if (state == CopyState.Complete) backup.WriteEnd();
+        if (!context.Response.HasStarted) await context.Response.StartAsync().ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>Copies bytes into the answer. The task says whether the client took them.</summary>
+    private Task<bool> Send(ReadOnlySpan<byte> bytes, bool isPaced)
+    {
+        context.Response.BodyWriter.Write(bytes);
+        return FlushAsync(isPaced ? bytes.Length + Math.Min(bytes.Length, writes * BytesAWrite) : 0);
+    }
+
+    /// <summary>Waits for the client, and longer if pages come too fast. After a slow client the backup does not run faster.</summary>
+    private async Task<bool> FlushAsync(double pacedBytes)
+    {
+        TimeProvider time = TimeProvider.System;
+        try
+        {
+            FlushResult taken = await context.Response.BodyWriter.FlushAsync(context.RequestAborted).ConfigureAwait(false);
+            if (taken.IsCompleted || taken.IsCanceled) return false;
+            long earliest = time.GetTimestamp() - (long)(MostSavedUp.TotalSeconds * time.TimestampFrequency);
+            due = Math.Max(due, earliest) + (long)(pacedBytes / BytesASecond * time.TimestampFrequency);
+            TimeSpan early = time.GetElapsedTime(time.GetTimestamp(), due);
+            if (early > TimeSpan.FromMilliseconds(1)) await Task.Delay(early, context.RequestAborted).ConfigureAwait(false);
+            return true;
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
+        }
+    }
+}

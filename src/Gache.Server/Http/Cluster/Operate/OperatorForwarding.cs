@@ -1,0 +1,77 @@
+using Gache.Cluster.Calls;
+using Gache.Cluster.Slots;
+using Gache.Node.Access;
+using Gache.Node.Operate;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
+using Gache.Primitives;
+using Gache.Replication.Node;
+using Gache.Server.Http.Problems;
+using Gache.Server.Http.Routing;
+
+namespace Gache.Server.Http.Cluster.Operate;
+
+/// <summary>Sends an operator's request to the leader of the shard that it concerns. So operators may ask any node.</summary>
+internal sealed class OperatorForwarding(RequestRouter router)
+{
+    /// <summary>Passes the client's request on to the leader at another node, or answers that there is no leader.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="permit">The right to operate the cluster.</param>
+    /// <param name="place">Where the leader is. It must be another node.</param>
+    /// <param name="shard">The shard of the leader, for the error text.</param>
+    /// <param name="body">The body, which was read already.</param>
+    public async Task PassOnAsync(HttpContext context, Permit permit, LeaderPlace place, ShardId shard, ReadOnlyMemory<byte> body)
+    {
+        if (place.Peer is { } peer && router.Forwarding is { } forwarding)
+        {
+            string target = Target.OriginForm(RawTarget.Of(context)).ToString();
+            (ForwardedAnswer? answer, Declined? declined) =
+                await AskAsync(context, permit, forwarding, peer, shard, context.Request.Method, target, body).ConfigureAwait(false);
+            await (answer is not null ? forwarding.PassBackAsync(context, answer) : declined!.SendAsync(context)).ConfigureAwait(false);
+        }
+        else if (place.Api is { } api)
+        {
+            await router.SendToLeaderAsync(context, permit, api, body).ConfigureAwait(false);
+        }
+        else
+        {
+            await NoLeader(shard).SendAsync(context).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Sends a request of this node's own to the leader of a shard at another node.</summary>
+    public async Task<(ForwardedAnswer? Answer, Declined? Declined)> AskAsync(
+        HttpContext context, Permit permit, LeaderPlace place, ShardId shard, string method, string target, ReadOnlyMemory<byte> body) =>
+        place.Peer is { } peer && router.Forwarding is { } forwarding
+            ? await AskAsync(context, permit, forwarding, peer, shard, method, target, body).ConfigureAwait(false)
+            : (null, NoLeader(shard));
+
+    private static Declined NoLeader(ShardId shard) =>
+        new(ProblemTable.NoLeader, $"no live leader of shard {shard} is known: an election is running, or its nodes cannot be reached");
+
+    private static async Task<(ForwardedAnswer? Answer, Declined? Declined)> AskAsync(
+        HttpContext context, Permit permit, ForwardClient forwarding, ClusterPeer peer, ShardId shard, string method, string target,
+        ReadOnlyMemory<byte> body)
+    {
+        int hops = ForwardedHop.CountOf(context) + 1;
+        if (hops > ForwardedHop.Most)
+        {
+            return (null, new Declined(
+                ProblemTable.RoutingLoop, $"the nodes that forwarded this request do not agree yet who leads shard {shard}; try again"));
+        }
+
+        if (!await permit.HoldsAsync().ConfigureAwait(false)) return (null, Refused.OfEnded(permit));
+        (ForwardedAnswer? answer, CallResult result) =
+            await forwarding.AskAsync(permit, peer, new ForwardedRequest(hops, method, target, [], body)).ConfigureAwait(false);
+        if (answer is not null) return (answer, null);
+        bool mayHaveArrived = result.Outcome is CallOutcome.Unknown or CallOutcome.Answered && method != HttpMethods.Get;
+        return (null, mayHaveArrived
+            ? new Declined(
+                ProblemTable.PartlyDone,
+                $"the request was forwarded to {peer.ApiAddress}, the leader of shard {shard}, which did not answer ({result.Detail}). "
+                + "GET /cluster and GET /cluster/moves show what was done")
+            : new Declined(
+                result.IsOverBound ? ProblemTable.Overloaded : ProblemTable.NoLeader,
+                $"could not ask {peer.ApiAddress}, the leader of shard {shard}: {result.Detail}"));
+    }
+}

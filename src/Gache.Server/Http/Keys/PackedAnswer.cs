@@ -1,0 +1,64 @@
+using System.Text;
+using Gache.Node.Clients;
+using Gache.Node.Problems;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Reads;
+using Gache.Server.Hosting.Clients;
+using Gache.Server.Http.Problems;
+using Gache.Store;
+using Gache.Store.Items;
+
+namespace Gache.Server.Http.Keys;
+
+/// <summary>Answers a read that has found the head of a collection: with the packed bytes of a hash or list, or with 409.</summary>
+/// <remarks>The first read packs nothing. So a plain value needs no reserved memory, and a failed condition costs O(1).</remarks>
+/// <param name="settings">Has the largest value.</param>
+/// <param name="answers">The budget of the packed bytes, until they are sent.</param>
+/// <param name="clients">Cuts off slow readers if the budget is used up.</param>
+internal sealed class PackedAnswer(ApiSettings settings, ByteBudget answers, SlowClients clients)
+{
+    private static readonly Refusal NoRoom = new(RefusalCode.Overloaded, "this node is sending too many collections at once");
+
+    private readonly ReadTerms terms = new() { Level = ReadLevel.Stale, MaxPackedBytes = settings.MaxValueBytes };
+
+    /// <summary>Returns the text of the problem for a collection whose packed bytes cannot be sent.</summary>
+    public static string WordsOf(CollectionSize size) =>
+        $"the key holds a {Encoding.ASCII.GetString(size.Kind.Name())}{(size.HasPackedForm ? " that is too large for one value" : "")}: "
+        + "read it page by page with GET /key/{key}?format=json";
+
+    /// <summary>Returns an empty share of the budget. Dispose it when the answer is sent.</summary>
+    public BudgetShare NewShare() => new(answers);
+
+    /// <summary>Reads a key again, and packs it.</summary>
+    /// <remarks>The local state has all that the first read saw. So this read keeps the first one's promise without a round (P6).</remarks>
+    public async Task<ReadAnswer> ReadAsync(
+        Permit permit, IShard shard, ReadOnlyMemory<byte> key, BudgetShare share, CancellationToken gone)
+    {
+        if (!await clients.WaitForRoomAsync(share, settings.MaxValueBytes, gone).ConfigureAwait(false)) return new ReadAnswer(NoRoom);
+        ReadAnswer answer = await shard.ReadAsync(permit, key, terms, gone).ConfigureAwait(false);
+        share.Become(answer.Value.Length);
+        return answer;
+    }
+
+    /// <summary>Sends the packed bytes, or the problem if the answer has none. Disposes the answer.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="answer">The answer of a read that has found a head.</param>
+    /// <param name="isAfterTouch">True if the request has already changed the key's time to live.</param>
+    public Task SendAsync(HttpContext context, ReadAnswer answer, bool isAfterTouch = false)
+    {
+        (CollectionSize size, ReadOnlyMemory<byte> packed) = (answer.Collection!.Value, answer.Value); // the bytes outlive the answer
+        ValueAnswer.Describe(context.Response.Headers, answer);
+        answer.Dispose();
+        if (!packed.IsEmpty)
+        {
+            bool hasBody = Page.HasBody(context, Headers.OctetStream, packed.Length);
+            return hasBody ? clients.SendAsync(context, packed, answers) : Task.CompletedTask;
+        }
+
+        Problem problem = isAfterTouch ? ProblemTable.KeyIsCollection with { Outcome = Outcomes.Unknown } : ProblemTable.KeyIsCollection;
+        string detail = isAfterTouch ? $"the time to live was set, but {WordsOf(size)}" : WordsOf(size);
+        return ProblemAnswer.SendAsync(context, problem, detail, collection: size);
+    }
+}

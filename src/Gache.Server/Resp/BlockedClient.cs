@@ -1,0 +1,69 @@
+using Gache.Commands;
+using Gache.Node.Commands;
+using Gache.Node.Problems;
+using Gache.Node.Steps;
+
+namespace Gache.Server.Resp;
+
+/// <summary>A connection while its command waits for items.</summary>
+internal sealed class BlockedClient : IDisposable
+{
+    private readonly CancellationTokenSource unblocked = new();
+    private readonly Lock gate = new();
+    private bool hasEnded;
+    private bool wantsError;
+
+    /// <summary>Runs a blocking command. Its step is done afterwards.</summary>
+    /// <param name="session">The connection.</param>
+    /// <param name="step">The step of the command.</param>
+    /// <param name="timeout">How long it may wait, in milliseconds; 0 for ever.</param>
+    public static async Task RunAsync(RedisSession session, CommandStep step, long timeout)
+    {
+        RedisConnection connection = session.Connection!;
+        using var client = new BlockedClient();
+        CancellationToken gone = connection.RequestAborted;
+        using CancellationTokenRegistration stopping = connection.Stopping.Register(() => client.TryUnblock(withError: false));
+        if (session.Server.Shard is { } own)
+        {
+            Task blocked = session.Server.Runner.Blocking.RunAsync(own, step, timeout, BeginWaiting, gone);
+            await connection.ReceiveUntilAsync(blocked).ConfigureAwait(false);
+        }
+
+        session.Blocked = null;
+        if (!step.IsDone) step.Fail(ProblemTable.NotServing, "the node is starting");
+        bool isEmpty = step.Error is null && Replies.IsNull(step.Result.Value.Span);
+        if (client.End() && isEmpty) step.EndWith(StepEnd.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+
+        // A node that stops still sends an item that it has taken. Otherwise it closes the connection, so that the client goes elsewhere.
+        session.IsEnding |= gone.IsCancellationRequested || (isEmpty && connection.Stopping.IsCancellationRequested);
+
+        CancellationToken BeginWaiting() => (session.Blocked = client).unblocked.Token;
+    }
+
+    /// <summary>Ends the waiting, as <c>CLIENT UNBLOCK</c> does. A try that is under way may still find an item.</summary>
+    /// <returns>False if it has ended already.</returns>
+    public bool TryUnblock(bool withError)
+    {
+        lock (gate)
+        {
+            if (hasEnded) return false;
+            (hasEnded, wantsError) = (true, withError);
+            _ = unblocked.CancelAsync();
+            return true;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        End();
+        if (!unblocked.IsCancellationRequested) unblocked.Dispose(); // otherwise its callbacks may still be running
+    }
+
+    /// <summary>Returns true if the client was unblocked with an error.</summary>
+    private bool End()
+    {
+        lock (gate) hasEnded = true;
+        return wantsError;
+    }
+}

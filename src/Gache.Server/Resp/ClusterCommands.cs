@@ -1,0 +1,262 @@
+using System.Globalization;
+using System.Text;
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Commands;
+using Gache.Node.Operate;
+using Gache.Node.Problems;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Store;
+using Gache.Store.Slots;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Commands with which clients learn which node leads which slots.</summary>
+internal static class ClusterCommands
+{
+    private static readonly AnswerAtOnce Nothing = static (RedisSession _, in RespArgs _, RespWriter reply) => reply.Ok();
+
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<RedisCommand> All =>
+    [
+        Of("CLUSTER", "SLOTS \\| SHARDS \\| NODES \\| INFO \\| MYID \\| KEYSLOT key \\| COUNTKEYSINSLOT slot", -2, "describes the cluster") with { Needs = Rights.Observe, Later = AnswerAsync },
+        Of("READONLY", "", 1, "allows a follower to answer reads that may be slightly old, as `level=stale` does") with
+        {
+            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+            {
+                session.ReadsStale = true;
+                reply.Ok();
+            },
+        },
+        Of("READWRITE", "", 1, "ends READONLY") with
+        {
+            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+            {
+                session.ReadsStale = false;
+                reply.Ok();
+            },
+        },
+        Of("ASKING", "", 1, "does nothing: a node forwards commands for other nodes by itself") with { Answer = Nothing },
+        Of("ROLE", "", 1, "returns `master`, or `slave` at a follower that shows the cluster") with { Answer = Role },
+    ];
+
+    private static RedisCommand Of(string name, string words, int arity, string does) => new(name, CommandGroup.Cluster, words, arity, does);
+
+    private static void Role(RedisSession session, in RespArgs args, RespWriter reply)
+    {
+        session.Identify(out Grant grant);
+        if (!session.SeenAs(grant).IsReplica)
+        {
+            reply.Array(3);
+            reply.Bulk("master");
+            reply.Number(0); // the offset, and the replicas
+            reply.Array(0);
+            return;
+        }
+
+        ReplicaStatus status = session.Server.Shard!.Status;
+        bool isKnown = HostPort.TryParse(status.LeaderApi ?? "", out HostPort leader);
+        reply.Array(5);
+        reply.Bulk("slave");
+        reply.Bulk(isKnown ? leader.Host : "");
+        reply.Number(isKnown ? leader.Port : 0);
+        reply.Bulk(status.IsLeaderHeard ? "connected" : "connect");
+        reply.Number(0);
+    }
+
+    private static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        RedisServer server = session.Server;
+        bool showsSlots = server.Settings.RedisMode != RedisMode.Standalone;
+        if (showsSlots && args.Is(1, "KEYSLOT"u8) && args.Count == 3) reply.Number(Slot.Of(args.Span(2)));
+        else if (!server.Settings.ShowsRedisCluster) reply.Error("ERR This instance has cluster support disabled");
+        else if (args.Is(1, "SLOTS"u8) && args.Count == 2) WriteSlots(server, reply);
+        else if (args.Is(1, "SHARDS"u8) && args.Count == 2) WriteShards(server, reply);
+        else if (args.Is(1, "NODES"u8) && args.Count == 2) reply.Bulk(Nodes(server));
+        else if (args.Is(1, "INFO"u8) && args.Count == 2) reply.Bulk(Info(server));
+        else if (args.Is(1, "MYID"u8) && args.Count == 2) reply.Bulk(InfoText.IdOf(server.Shard?.Status.Node.ToString() ?? ""));
+        else if (args.Is(1, "COUNTKEYSINSLOT"u8) && args.Count == 3) await CountInSlotAsync(session, args, reply).ConfigureAwait(false);
+        else reply.Error(RedisCommands.UnknownSubcommand(args));
+    }
+
+    private static async Task CountInSlotAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        int database = session.Database;
+        if (Numbers.TryParse(args.Span(2), out long slot) && slot is >= 0 and < Slot.Count)
+            await CountAsync(session, store => store.KeyCountOf((int)slot, database), reply).ConfigureAwait(false);
+        else reply.Error("ERR Invalid slot");
+    }
+
+    /// <summary>Counts keys in the state that is applied at this node.</summary>
+    public static async Task CountAsync(RedisSession session, Func<KeyValueStore, long> count, RespWriter reply)
+    {
+        string? wrong = session.Identify(out Grant grant);
+        Permit? permit = wrong is null ? grant.For(Rights.Observe) : null;
+        if (wrong is null && permit is null) wrong = RedisErrors.Of(Refused.OfRole(grant, Rights.Observe));
+        if (session.Server.FindShard(out string none) is not { } own || permit is null)
+        {
+            reply.Error(wrong ?? none);
+            return;
+        }
+
+        Gache.Replication.Reads.Inspected<string> seen = await own.InspectOwnAsync(permit, (store, _) => count(store).ToString(CultureInfo.InvariantCulture)).ConfigureAwait(false);
+        if (seen.Refusal is { } refusal) reply.Error(RedisErrors.Of(ProblemTable.Of(refusal.Code), refusal.Detail));
+        else reply.Number(long.Parse(seen.Seen!, CultureInfo.InvariantCulture));
+    }
+
+    private static List<SeenShard> Shards(RedisServer server) =>
+        [.. ShardView.All(server.Shard?.Status, server.Router.Cluster, server.Settings)
+            .Where(static shard => shard.Members.Count > 0).Select(static shard => new SeenShard(shard))];
+
+    private static void WriteSlots(RedisServer server, RespWriter reply)
+    {
+        List<SeenShard> shards = Shards(server);
+        reply.Array(shards.Sum(static shard => shard.Slots.Count));
+        foreach (SeenShard shard in shards)
+        {
+            SeenMember[] answering = [.. shard.Members.Where(static member => member.IsMaster || (member.IsAlive && !member.IsLearner))];
+            foreach ((int first, int last) in shard.Slots)
+            {
+                reply.Array(2 + answering.Length);
+                reply.Number(first);
+                reply.Number(last);
+                foreach (SeenMember member in answering)
+                {
+                    reply.Array(4);
+                    reply.Bulk(member.Api.Host);
+                    reply.Number(member.Api.Port);
+                    reply.Bulk(member.Id);
+                    reply.Array(0);
+                }
+            }
+        }
+    }
+
+    private static void WriteShards(RedisServer server, RespWriter reply)
+    {
+        List<SeenShard> shards = Shards(server);
+        reply.Array(shards.Count);
+        foreach (SeenShard shard in shards)
+        {
+            reply.Map(2);
+            reply.Bulk("slots");
+            reply.Array(2 * shard.Slots.Count);
+            foreach ((int first, int last) in shard.Slots)
+            {
+                reply.Number(first);
+                reply.Number(last);
+            }
+
+            reply.Bulk("nodes");
+            reply.Array(shard.Members.Count);
+            foreach (SeenMember member in shard.Members)
+            {
+                reply.Map(7);
+                reply.Bulk("id");
+                reply.Bulk(member.Id);
+                reply.Bulk("port");
+                reply.Number(member.Api.Port);
+                reply.Bulk("ip");
+                reply.Bulk(member.Api.Host);
+                reply.Bulk("endpoint");
+                reply.Bulk(member.Api.Host);
+                reply.Bulk("role");
+                reply.Bulk(member.IsMaster ? "master" : "replica");
+                reply.Bulk("replication-offset");
+                reply.Number(0);
+                reply.Bulk("health");
+                reply.Bulk(member.IsAlive ? "online" : "fail");
+            }
+        }
+    }
+
+    private static string Nodes(RedisServer server)
+    {
+        string self = InfoText.IdOf(server.Shard?.Status.Node.ToString() ?? "");
+        var text = new StringBuilder();
+        List<SeenShard> shards = Shards(server);
+        if (!IsListed(server, shards)) // clients need the line of the node that they ask
+            text.Append(CultureInfo.InvariantCulture, $"{self} {server.Settings.AdvertisedApi}@0 myself,master - 0 0 0 connected\n");
+
+        foreach (SeenShard shard in shards)
+        {
+            foreach (SeenMember member in shard.Members)
+            {
+                string flags = (member.Id == self ? "myself," : "") + (member.IsMaster ? "master" : "slave") + (member.IsAlive ? "" : ",fail");
+                text.Append(CultureInfo.InvariantCulture, $"{member.Id} {member.Api.Host}:{member.Api.Port}@{member.ClusterPort} {flags} {(member.IsMaster ? "-" : shard.Members[0].Id)} 0 0 {shard.Epoch} {(member.IsAlive ? "connected" : "disconnected")}");
+                if (member.IsMaster)
+                {
+                    foreach ((int first, int last) in shard.Slots) text.Append(CultureInfo.InvariantCulture, $" {first}{(first == last ? "" : $"-{last}")}");
+                }
+
+                text.Append('\n');
+            }
+        }
+
+        return text.ToString();
+    }
+
+    /// <summary>Returns false if this node is no member of a shard: it only forwards commands, or is still joining.</summary>
+    private static bool IsListed(RedisServer server, List<SeenShard> shards)
+    {
+        string self = InfoText.IdOf(server.Shard?.Status.Node.ToString() ?? "");
+        return shards.Exists(shard => shard.Members.Any(member => member.Id == self));
+    }
+
+    private static string Info(RedisServer server)
+    {
+        List<SeenShard> shards = Shards(server);
+        int assigned = shards.Sum(static shard => shard.Slots.Sum(static range => range.Last - range.First + 1));
+        int served = shards.Where(static shard => shard.HasLeader).Sum(static shard => shard.Slots.Sum(static range => range.Last - range.First + 1));
+        int nodes = shards.Sum(static shard => shard.Members.Count) + (IsListed(server, shards) ? 0 : 1);
+        ulong epoch = shards.Select(static shard => shard.Epoch).DefaultIfEmpty().Max();
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"cluster_enabled:1\r\ncluster_state:{(served == Slot.Count ? "ok" : "fail")}\r\ncluster_slots_assigned:{assigned}\r\ncluster_slots_ok:{served}\r\ncluster_slots_pfail:0\r\ncluster_slots_fail:{assigned - served}\r\n")
+            + string.Create(CultureInfo.InvariantCulture, $"cluster_known_nodes:{nodes}\r\ncluster_size:{shards.Count}\r\ncluster_current_epoch:{epoch}\r\ncluster_my_epoch:{epoch}\r\n");
+    }
+
+    /// <summary>
+    /// A shard as clients of the Redis protocol see it. The leader is the master and comes first. If no leader is known, another member is shown in
+    /// its place, and commands that it gets wait for a leader.
+    /// </summary>
+    private sealed class SeenShard
+    {
+        public SeenShard(ShardView shard)
+        {
+            var set = new SlotSet();
+            foreach (Gache.Cluster.Gossip.Records.SlotRange range in shard.Slots) set.AddRange(range.First, range.Last);
+            Slots = [.. set.Ranges.Select(static range => (range.First, range.Last))];
+            Epoch = shard.Slots.Select(static range => range.Epoch).DefaultIfEmpty().Max();
+            HasLeader = shard.LeaderApi.Length > 0;
+            MemberView master = shard.Members.FirstOrDefault(member => member.ApiAddress == shard.ApiAddress) ?? shard.Members[0];
+            Members = [new SeenMember(master, true), .. shard.Members.Where(member => member != master).Select(static member => new SeenMember(member, false))];
+        }
+
+        public IReadOnlyList<(int First, int Last)> Slots { get; }
+
+        public ulong Epoch { get; }
+
+        public bool HasLeader { get; }
+
+        public IReadOnlyList<SeenMember> Members { get; }
+    }
+
+    private sealed class SeenMember(MemberView member, bool isMaster)
+    {
+        public string Id { get; } = InfoText.IdOf(member.Node.ToString());
+
+        public HostPort Api { get; } = HostPort.TryParse(member.ApiAddress, out HostPort api) ? api : default;
+
+        public int ClusterPort { get; } = HostPort.TryParse(member.ClusterAddress, out HostPort cluster) ? cluster.Port : 0;
+
+        public bool IsMaster => isMaster;
+
+        public bool IsLearner { get; } = member.Role == "learner";
+
+        public bool IsAlive { get; } = member.IsReachable is not false && !member.IsMissing;
+    }
+}

@@ -1,0 +1,83 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Gache.Node.Steps;
+using Gache.Primitives;
+
+namespace Gache.Server.Resp;
+
+/// <summary>The bytes that a client has sent, until its connection has handled them.</summary>
+/// <remarks>
+/// Some clients send a whole pipeline before they read a reply. They would wait for the node while the node waits for them. So the node
+/// goes on receiving while such a client reads nothing. The bytes stay in the pipe, and count for a budget (P10).
+/// </remarks>
+/// <param name="input">The pipe. Between <see cref="Begin"/> and <see cref="End"/> one of its reads is open.</param>
+/// <param name="budget">Limits the memory of all commands that wait.</param>
+/// <param name="bufferBytes">The bytes that the pipe holds of every client anyway. They need no budget.</param>
+internal sealed class CommandInput(PipeReader input, ByteBudget budget, int bufferBytes) : IDisposable
+{
+    /// <summary>The most bytes of one client's commands that wait until it reads replies.</summary>
+    public const int MostBytes = 64 * 1024 * 1024;
+
+    /// <summary>A client that reads while it sends rarely pauses for longer.</summary>
+    private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>How long a client may read nothing while no more of its commands can wait.</summary>
+    private static readonly TimeSpan LongestDeadlock = TimeSpan.FromSeconds(3);
+
+    private readonly BudgetShare share = new(budget);
+    private ReadResult last;
+
+    /// <summary>Returns the bytes to handle next. They stay valid until <see cref="End"/>.</summary>
+    /// <param name="read">The result of a read of the pipe.</param>
+    public ReadOnlySequence<byte> Begin(in ReadResult read)
+    {
+        last = read;
+        return read.Buffer.Length > ManyLimits.BytesAtOnce ? read.Buffer.Slice(0, ManyLimits.BytesAtOnce) : read.Buffer;
+    }
+
+    /// <summary>Releases the bytes that <see cref="Begin"/> returned.</summary>
+    public void End(in ReadOnlySequence<byte> handled)
+    {
+        bool isMoreThere = last.Buffer.Length > handled.Length;
+        if (share.Bytes > 0) share.Become(Math.Clamp(last.Buffer.Length - handled.Length - bufferBytes, 0, share.Bytes));
+        last = default;
+        input.AdvanceTo(handled.End);
+        // The next read returns at once: the pipe would wait for bytes that it has not shown yet.
+        if (isMoreThere) input.CancelPendingRead();
+    }
+
+    /// <summary>Does <see cref="End"/>, and <see cref="Begin"/> with the bytes that have arrived since. Does not wait for any.</summary>
+    public ReadOnlySequence<byte> Next(in ReadOnlySequence<byte> handled)
+    {
+        End(handled);
+        input.CancelPendingRead();
+        return input.TryRead(out ReadResult read) ? Begin(read) : throw new InvalidOperationException("a cancelled read has not ended");
+    }
+
+    /// <summary>Receives more commands until a task ends, or the client has sent everything.</summary>
+    /// <param name="end">Completes when the client has read enough of its replies, or is no longer blocked.</param>
+    /// <returns>False if the task goes on, and there is no memory for more commands.</returns>
+    public async Task<bool> ReceiveUntilAsync(Task end)
+    {
+        await end.WaitAsync(ShortPause).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (!end.IsCompleted && !last.IsCompleted)
+        {
+            long needed = last.Buffer.Length - bufferBytes;
+            if (last.Buffer.Length > MostBytes || (needed > share.Bytes && !share.TryGrow(needed - share.Bytes)))
+            {
+                await end.WaitAsync(LongestDeadlock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                return end.IsCompleted;
+            }
+
+            input.AdvanceTo(last.Buffer.Start, last.Buffer.End);
+            Task<ReadResult> more = input.ReadAsync().AsTask();
+            if (await Task.WhenAny(more, end).ConfigureAwait(false) != more) input.CancelPendingRead();
+            last = await more.ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => share.Dispose();
+}

@@ -1,0 +1,162 @@
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Commands;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Commands that set up, test and end a connection.</summary>
+internal static class ConnectionCommands
+{
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<RedisCommand> All =>
+    [
+        Of("HELLO", "[2 \\| 3] [AUTH name token] [SETNAME name]", -1, "chooses the version of the protocol, and logs in") with
+        {
+            IsForAll = true, Answer = Hello,
+        },
+        Of("AUTH", "[name] token", -2, "logs in with a user's [token](security.md)") with { IsForAll = true, Answer = LogIn },
+        ClientCommand.Row,
+        Of("SELECT", "database", 2, "chooses one of the databases 0 to 15") with
+        {
+            Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
+            {
+                if (CommandErrors.OfDatabase(args.Span(1), out int database) is { } error)
+                {
+                    reply.Error(error);
+                    return;
+                }
+
+                session.Database = database;
+                reply.Ok();
+            },
+        },
+        Of("PING", "[text]", -1, "answers PONG, or the text") with
+        {
+            Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
+            {
+                if (args.Count > 2) reply.Error(CommandErrors.WrongCount("PING"));
+                else if (session.OnlyReceives) SubscribeCommands.Pong(args, reply);
+                else if (args.Count == 2) reply.Bulk(args.Span(1));
+                else reply.Status("PONG"u8);
+            },
+        },
+        Of("ECHO", "text", 2, "returns the text") with
+        {
+            Answer = static (RedisSession _, in RespArgs args, RespWriter reply) => reply.Bulk(args.Span(1)),
+        },
+        Of("QUIT", "", -1, "ends the connection") with
+        {
+            IsForAll = true, IsNeverQueued = true,
+            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+            {
+                session.IsEnding = true;
+                reply.Ok();
+            },
+        },
+        Of("RESET", "", 1, "resets the connection: no login, no transaction, protocol version 2") with
+        {
+            IsForAll = true, IsNeverQueued = true,
+            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+            {
+                session.Reset();
+                reply.IsVersion3 = false;
+                reply.Status("RESET"u8);
+            },
+        },
+    ];
+
+    private static RedisCommand Of(string name, string words, int arity, string does) =>
+        new(name, CommandGroup.Connection, words, arity, does);
+
+    private static void Hello(RedisSession session, in RespArgs args, RespWriter reply)
+    {
+        bool isVersion3 = reply.IsVersion3;
+        if (args.Count > 1)
+        {
+            if (!Numbers.TryParse(args.Span(1), out long version))
+            {
+                reply.Error("ERR Protocol version is not an integer or out of range");
+                return;
+            }
+
+            if (version is not (2 or 3))
+            {
+                reply.Error("NOPROTO unsupported protocol version");
+                return;
+            }
+
+            isVersion3 = version == 3;
+        }
+
+        string? name = null;
+        for (int i = 2; i < args.Count; i++)
+        {
+            if (args.Is(i, "AUTH"u8) && i + 2 < args.Count)
+            {
+                if (session.LogIn(args.Text(i + 1), args.Text(i + 2)) is { } refused)
+                {
+                    reply.Error(refused);
+                    return;
+                }
+
+                i += 2;
+            }
+            else if (args.Is(i, "SETNAME"u8) && i + 1 < args.Count)
+            {
+                if (ClientCommand.ErrorOfName(args.Span(++i)) is { } wrong)
+                {
+                    reply.Error(wrong);
+                    return;
+                }
+
+                name = args.Text(i);
+            }
+            else
+            {
+                reply.Error($"ERR Syntax error in HELLO option '{args.Text(i)}'");
+                return;
+            }
+        }
+
+        string? unknown = session.Identify(out Grant grant);
+        if (unknown is not null || !RedisSession.IsKnown(grant))
+        {
+            reply.Error(unknown ?? $"{RedisErrors.NoLogin}, or with HELLO 3 AUTH NAME TOKEN");
+            return;
+        }
+
+        if (name is not null) session.Name = name;
+        reply.IsVersion3 = isVersion3;
+        session.Version = isVersion3 ? 3 : 2;
+        (bool isCluster, bool isReplica) = session.SeenAs(grant);
+        reply.Map(7);
+        Pair("server", "gache");
+        Pair("version", CommandTable.RedisVersion);
+        reply.Bulk("proto");
+        reply.Number(isVersion3 ? 3 : 2);
+        reply.Bulk("id");
+        reply.Number(session.Id);
+        Pair("mode", isCluster ? "cluster" : "standalone");
+        Pair("role", isReplica ? "replica" : "master");
+        reply.Bulk("modules");
+        reply.Array(0);
+
+        void Pair(string key, string value)
+        {
+            reply.Bulk(key);
+            reply.Bulk(value);
+        }
+    }
+
+    private static void LogIn(RedisSession session, in RespArgs args, RespWriter reply)
+    {
+        string? error = args.Count switch
+        {
+            2 => session.LogIn(null, args.Text(1)),
+            3 => session.LogIn(args.Text(1), args.Text(2)),
+            _ => CommandErrors.Syntax,
+        };
+        if (error is null) reply.Ok();
+        else reply.Error(error);
+    }
+}

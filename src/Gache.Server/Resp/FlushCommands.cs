@@ -1,0 +1,98 @@
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Commands;
+using Gache.Node.Problems;
+using Gache.Node.Scans;
+using Gache.Replication;
+using Gache.Replication.Reads;
+using Gache.Store;
+using Gache.Store.Slots;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Commands that empty databases. They delete in slices and answer at the end, so they are not atomic.</summary>
+/// <remarks>A flush goes on if its client leaves, as in Redis. <see cref="RedisSession.FindKeys"/> says which shards it covers.</remarks>
+internal static class FlushCommands
+{
+    private const string NotAllowed = "ERR refused: database 0 also holds the keys of HTTP clients. Start the node with --redis-flush "
+        + "to allow this, or use FLUSHDB in another database";
+
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<RedisCommand> All =>
+    [
+        Of("FLUSHDB", "removes all keys of the database; database 0 needs the option `--redis-flush`") with
+        {
+            Later = static (session, args, reply) => AnswerAsync(session, args, reply, session.Database, session.Database),
+        },
+        Of("FLUSHALL", "removes all keys of all databases; needs the option `--redis-flush`") with
+        {
+            Later = static (session, args, reply) => AnswerAsync(session, args, reply, 0, Databases.Count - 1),
+        },
+    ];
+
+    private static RedisCommand Of(string name, string summary) =>
+        new(name, CommandGroup.Keys, "[ASYNC \\| SYNC]", -1, summary) { Access = KeyAccess.Write, Needs = Rights.Write };
+
+    private static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply, int first, int last)
+    {
+        bool isValid = args.Count == 1 || (args.Count == 2 && (args.Is(1, "ASYNC"u8) || args.Is(1, "SYNC"u8)));
+        string? error = isValid ? await FlushAsync(session, first, last).ConfigureAwait(false) : CommandErrors.Syntax;
+        if (error is null) reply.Ok();
+        else reply.Error(error);
+    }
+
+    /// <summary>Empties the databases from the first to the last one. Returns the error, or null.</summary>
+    private static async Task<string?> FlushAsync(RedisSession session, int first, int last)
+    {
+        RedisServer server = session.Server;
+        session.Identify(out Grant grant);
+        if (grant.For(Rights.Write, []) is not { } permit) return RedisErrors.Of(Refused.OfKeys(grant, Rights.Write));
+        if (first == 0 && !server.Settings.AllowsRedisFlush) return NotAllowed;
+        if (session.FindKeys(grant, out bool isOfAllShards, out string none) is not { } own) return none;
+
+        Inspected<SlotSet> slots = isOfAllShards || server.Router.Cluster is null
+            ? new Inspected<SlotSet>(SlotSet.All, null)
+            : await own.InspectOwnAsync(permit, static (store, _) => store.ServedSlots()).ConfigureAwait(false);
+        if (slots.Refusal is { } refusal) return RedisErrors.Of(Declined.Of(refusal));
+        if (!await server.Flushes.WaitAsync(server.Settings.RedisPatience / 2).ConfigureAwait(false))
+            return "TRYAGAIN too many flushes are running at this node; nothing was changed";
+
+        try
+        {
+            await server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
+            IEnumerable<PrefixDeletion> deletions =
+                from database in Enumerable.Range(first, last - first + 1)
+                from range in slots.Seen!.Ranges
+                let prefix = Databases.PrefixOf(database).ToArray()
+                select new PrefixDeletion(permit, server.Work, server.Router, own, prefix, new(range.First, default), range.Last);
+            return await RunAsync(session, deletions).ConfigureAwait(false);
+        }
+        finally
+        {
+            server.Flushes.Release();
+        }
+    }
+
+    private static async Task<string?> RunAsync(RedisSession session, IEnumerable<PrefixDeletion> deletions)
+    {
+        bool hasDeleted = false;
+        foreach (PrefixDeletion deletion in deletions)
+        {
+            while (!deletion.IsComplete)
+            {
+                WalkStop? stop = await deletion.ContinueAsync(CancellationToken.None).ConfigureAwait(false);
+                hasDeleted |= deletion.Deleted > 0;
+                if (stop is not null) return ErrorOf(stop, hasDeleted);
+                session.Connection!.NoteProgress();
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the error of a flush that stopped. Other errors than "outcome unknown" promise that nothing was changed.</summary>
+    private static string ErrorOf(WalkStop stop, bool hasDeleted) =>
+        hasDeleted ? $"{RedisErrors.Unknown} (only some keys are removed, because {stop.Declined.Detail})"
+        : stop.Refusal is { Code: RefusalCode.MemberTooOld } tooOld ? $"ERR {tooOld.Detail}" // a repeat would not help
+        : RedisErrors.Of(stop.Declined);
+}

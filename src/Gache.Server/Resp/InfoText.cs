@@ -1,0 +1,183 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Text;
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Replication;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Writes the answer to INFO, with the lines that clients and monitoring tools read. All figures are those of this node.</summary>
+internal sealed class InfoText
+{
+    private static readonly Section[] Sections =
+    [
+        new("Server", Rights.None, static info => info.WriteServer()),
+        new("Clients", Rights.None, static info => info.WriteClients()),
+        new("Memory", Rights.Observe, static info => info.WriteMemory()),
+        new("Persistence", Rights.None, static info => info.WritePersistence()),
+        new("Stats", Rights.Observe, static info => info.WriteStats()),
+        new("Replication", Rights.None, static info => info.WriteReplication()),
+        new("CPU", Rights.Observe, static info => info.WriteCpu()),
+        new("Commandstats", Rights.Observe, static info => info.WriteCommands(), IsDefault: false),
+        new("Errorstats", Rights.Observe, static info => info.WriteErrors()),
+        new("Cluster", Rights.None, static info => info.Line("cluster_enabled", info.isCluster ? 1 : 0)),
+        new("Keyspace", Rights.Observe, static info => info.WriteKeyspace()),
+    ];
+
+    private readonly StringBuilder text = new();
+    private readonly RedisServer server;
+    private readonly ReplicaStatus? status;
+    private readonly Grant grant;
+    private readonly bool isCluster;
+    private readonly bool isReplica;
+
+    private InfoText(RedisSession session)
+    {
+        (server, status) = (session.Server, session.Server.Shard?.Status);
+        session.Identify(out grant);
+        (isCluster, isReplica) = session.SeenAs(grant);
+    }
+
+    /// <summary>Returns the wanted sections. It leaves out those that are unknown, or that the client may not see.</summary>
+    public static string Write(RedisSession session, in RespArgs args)
+    {
+        var info = new InfoText(session);
+        bool wantsAll = args.HasFrom(1, "ALL"u8) || args.HasFrom(1, "EVERYTHING"u8);
+        bool wantsDefault = args.Count == 1 || args.HasFrom(1, "DEFAULT"u8);
+        foreach (Section section in Sections)
+        {
+            bool isWanted = wantsAll || (wantsDefault && section.IsDefault) || args.HasFrom(1, Encoding.ASCII.GetBytes(section.Name));
+            if (!isWanted || info.grant.For(section.Needs) is null) continue;
+            info.text.Append(info.text.Length > 0 ? "\r\n# " : "# ").Append(section.Name).Append("\r\n");
+            section.Write(info);
+        }
+
+        return info.text.ToString();
+    }
+
+    /// <summary>Returns an id with the 40 digits that clients expect.</summary>
+    public static string IdOf(string id) => id.PadLeft(40, '0');
+
+    private void WriteServer()
+    {
+        long seconds = server.UptimeMilliseconds / 1_000;
+        Line("redis_version", CommandTable.RedisVersion);
+        Line("gache_version", server.Settings.Version);
+        Line("redis_mode", isCluster ? "cluster" : "standalone");
+        Line("os", RuntimeInformation.RuntimeIdentifier);
+        Line("arch_bits", 8 * IntPtr.Size);
+        if (grant.For(Rights.Observe) is not null) Line("process_id", Environment.ProcessId);
+        Line("run_id", IdOf(status?.Node.ToString() ?? ""));
+        Line("tcp_port", server.AdvertisedPort);
+        Line("uptime_in_seconds", seconds);
+        Line("uptime_in_days", seconds / TimeSpan.SecondsPerDay);
+    }
+
+    private void WriteClients()
+    {
+        Line("connected_clients", server.Sessions.Count);
+        Line("maxclients", server.MaxClients);
+        Line("blocked_clients", server.BlockedClients);
+    }
+
+    private void WriteMemory()
+    {
+        Size("used_memory", status?.StoreBytes ?? 0);
+        Size("used_memory_rss", Environment.WorkingSet);
+        Size("maxmemory", status?.MaxStoreBytes ?? 0);
+        Size("used_memory_scripts", server.Scripts.Bytes);
+        Line("number_of_cached_scripts", server.Scripts.Count);
+        Line("maxmemory_policy", "noeviction");
+    }
+
+    private void WritePersistence()
+    {
+        Line("loading", status is { MayServe: true } || server.OnlyForwards ? 0 : 1);
+        Line("rdb_bgsave_in_progress", 0);
+        Line("aof_enabled", 1);
+        Line("aof_rewrite_in_progress", 0);
+    }
+
+    private void WriteStats()
+    {
+        RedisCounters counters = server.Counters;
+        Line("total_connections_received", server.ServedConnections);
+        Line("total_commands_processed", counters.Calls);
+        Line("instantaneous_ops_per_sec", counters.CallsPerSecond(server.UptimeMilliseconds));
+        Line("total_net_input_bytes", counters.BytesIn);
+        Line("total_net_output_bytes", counters.BytesOut);
+        Line("rejected_connections", counters.RefusedConnections);
+        Line("evicted_keys", 0);
+        Line("keyspace_hits", server.Lookups.Hits);
+        Line("keyspace_misses", server.Lookups.Misses);
+        Line("pubsub_channels", server.Channels.TopicCounts.Channels);
+        Line("pubsub_patterns", server.Channels.TopicCounts.Patterns);
+        Line("total_error_replies", counters.Errors.Sum(static one => one.Count));
+    }
+
+    private void WriteReplication()
+    {
+        Line("role", isReplica ? "slave" : "master");
+        if (isReplica && status?.LeaderApi is { } leader)
+        {
+            int colon = leader.LastIndexOf(':');
+            Line("master_host", leader[..colon]);
+            Line("master_port", leader[(colon + 1)..]);
+            Line("master_link_status", status.IsLeaderHeard ? "up" : "down");
+        }
+        else
+        {
+            Line("connected_slaves", isCluster ? Math.Max(0, (status?.Members.Count ?? 1) - 1) : 0);
+        }
+
+        if (grant.For(Rights.Observe) is not null) Line("master_repl_offset", (long)(status?.AppliedIndex ?? 0));
+    }
+
+    private void WriteCpu()
+    {
+        Environment.ProcessCpuUsage used = Environment.CpuUsage;
+        Line("used_cpu_sys", used.PrivilegedTime.TotalSeconds.ToString("F6", CultureInfo.InvariantCulture));
+        Line("used_cpu_user", used.UserTime.TotalSeconds.ToString("F6", CultureInfo.InvariantCulture));
+    }
+
+    private void WriteCommands()
+    {
+        foreach (RedisCommand command in RedisCommands.All)
+        {
+            CommandCounts counts = server.Counters.Of(command);
+            if (counts.Calls + counts.Rejected == 0) continue;
+            double each = counts.Microseconds / (double)Math.Max(1, counts.Calls);
+            Line($"cmdstat_{command.Name.ToLowerInvariant()}", string.Create(
+                CultureInfo.InvariantCulture,
+                $"calls={counts.Calls},usec={counts.Microseconds},usec_per_call={each:F2},"
+                + $"rejected_calls={counts.Rejected},failed_calls={counts.Failed}"));
+        }
+    }
+
+    private void WriteErrors()
+    {
+        foreach ((string code, long count) in server.Counters.Errors) Line($"errorstat_{code}", $"count={count}");
+    }
+
+    private void WriteKeyspace()
+    {
+        foreach (Store.Scans.DatabaseSize size in status?.Databases ?? [])
+            Line($"db{size.Database}", $"keys={size.Keys},expires={size.ExpiringKeys},avg_ttl=0");
+    }
+
+    /// <summary>Writes a number of bytes twice: for programs, and in the form <c>1.50M</c>.</summary>
+    private void Size(string name, long bytes)
+    {
+        int unit = (int)long.Log2(bytes) / 10;
+        Line(name, bytes);
+        double scaled = bytes / (double)(1L << (10 * unit));
+        Line($"{name}_human", scaled.ToString(unit == 0 ? "F0" : "F2", CultureInfo.InvariantCulture) + "BKMGTPE"[unit]);
+    }
+
+    private void Line(string name, long value) => Line(name, value.ToString(CultureInfo.InvariantCulture));
+
+    private void Line(string name, string value) => text.Append(name).Append(':').Append(value).Append("\r\n");
+
+    private sealed record Section(string Name, Rights Needs, Action<InfoText> Write, bool IsDefault = true);
+}

@@ -1,0 +1,129 @@
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Commands;
+using Gache.Node.Problems;
+using Gache.Node.Routing;
+using Gache.Node.Scans;
+using Gache.Node.Steps;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Store;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Reads the keys of a connection's database that match a pattern, page by page.</summary>
+/// <remarks>Positions hold keys as they are stored. The pattern, the rights and the found keys have no prefix of a database.</remarks>
+internal sealed class KeyListing
+{
+    private const int MostPagesAtOnce = 16; // after the cursor of another node
+
+    private readonly RedisSession session;
+    private readonly RedisServer server;
+    private readonly byte[] pattern;
+    private readonly byte[] prefix; // of all keys that match, as they are stored
+    private readonly int hiddenBytes;
+
+    /// <summary>Creates the listing.</summary>
+    /// <param name="session">The connection.</param>
+    /// <param name="pattern">The pattern; see <see cref="Glob"/>.</param>
+    public KeyListing(RedisSession session, byte[] pattern)
+    {
+        (this.session, server, this.pattern) = (session, session.Server, pattern);
+        ReadOnlySpan<byte> ofDatabase = Databases.PrefixOf(session.Database);
+        (prefix, hiddenBytes) = ([.. ofDatabase, .. Glob.BeginningOf(pattern)], ofDatabase.Length);
+    }
+
+    /// <summary>The type that the keys must have; null for any.</summary>
+    public ValueKind? Kind { get; init; }
+
+    /// <summary>The keys that were found so far, as the client names them.</summary>
+    public List<ReadOnlyMemory<byte>> Found { get; } = [];
+
+    /// <summary>Reads the next keys, and adds those that match to <see cref="Found"/>.</summary>
+    /// <param name="from">Where to continue.</param>
+    /// <param name="count">The most keys to read.</param>
+    public async Task<(ScanPosition Next, string? Error)> ReadAsync(ScanPosition from, int count)
+    {
+        (Page page, string? error) = await PageAsync(from, count, needsTypes: Kind is not null).ConfigureAwait(false);
+        foreach (ScannedKey one in page.Keys)
+        {
+            if (Databases.Of(one.Key.Span) != session.Database) continue; // a shard below feature level 3 lists reserved keys, too
+            ReadOnlyMemory<byte> key = one.Key[hiddenBytes..];
+            if (!Glob.IsMatch(pattern, key.Span) || (Kind is { } kind && (one.Collection?.Kind ?? ValueKind.String) != kind)) continue;
+            Found.Add(page.IsOfPeer ? key.ToArray() : key); // the whole answer of a peer would stay in memory with one key (P10)
+        }
+
+        return (page.Next, error);
+    }
+
+    /// <summary>
+    /// Continues a scan for which another node gave the cursor. Finds the last key by its number, and reads many keys after it at once:
+    /// the next call may go to another node again, which then must search, too.
+    /// </summary>
+    public async Task<(ScanPosition Next, string? Error)> ResumeAsync(int slot, ulong number)
+    {
+        var at = new ScanPosition(slot, default);
+        ReadOnlyMemory<byte> last = default; // if the key was deleted, the slot begins again
+        string? error = null;
+        while (error is null && last.IsEmpty && at.Slot == slot)
+        {
+            (Page page, error) = await PageAsync(at, ScanQuery.MaxKeysOfPage, needsTypes: false).ConfigureAwait(false);
+            last = page.Keys.FirstOrDefault(one => ScanCursors.NumberOf(one.Key.Span) == number && Slot.Of(one.Key.Span) == slot).Key;
+            at = page.Next;
+        }
+
+        at = new ScanPosition(slot, last);
+        for (int pages = 0; error is null && pages < MostPagesAtOnce && at.Slot == slot; pages++)
+            (at, error) = await ReadAsync(at, ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
+
+        return (at, error);
+    }
+
+    /// <summary>Reads the next keys at the leader of their shard. If there is none, waits for one.</summary>
+    private async Task<(Page Page, string? Error)> PageAsync(ScanPosition from, int count, bool needsTypes)
+    {
+        var empty = new Page([], ScanPosition.End, IsOfPeer: false);
+        if (session.Identify(out Grant grant) is { } unknown) return (empty, unknown);
+        if (prefix.Length > StoreLimits.MaxKeyBytes) return (empty, null); // no key is that long
+        if (grant.ForAll(Rights.Read, prefix.AsSpan(hiddenBytes)) is not { } permit)
+            return (empty, RedisErrors.Of(Refused.OfKeys(grant, Rights.Read)));
+
+        if (session.FindKeys(grant, out bool isOfAllShards, out string none) is not { } own) return (empty, none);
+        SlotSpan span = SlotSpan.Of(prefix);
+        ScanPosition begin = span.Begin(from);
+        if (begin.Slot > span.Last || (hiddenBytes == 0 && ReservedKeys.IsReserved(prefix))) return (empty, null);
+        var query = new ScanQuery(prefix, begin, span.Last, count, ScanQuery.MaxBytesOfPage, WithValues: false, !isOfAllShards)
+        {
+            NeedsTypes = needsTypes,
+        };
+        var patience = new Patience(TimeProvider.System);
+
+        // A leader may have been silent for longer than the patience.
+        long latest = Environment.TickCount64 + (long)(server.Settings.RedisPatience.TotalMilliseconds * 3 / 4);
+        while (true)
+        {
+            SlotLeader leader = isOfAllShards ? server.Router.Find(own, begin.Slot) : OwnLeader(own);
+            (ScanPage? page, Refusal? refusal) = leader.Nowhere is null
+                ? await server.Work.ScanAsync(permit, own, leader.Peer, query).ConfigureAwait(false)
+                : (null, null);
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return (empty, RedisErrors.Of(Refused.OfEnded(permit)));
+            if (page is not null)
+            {
+                bool isLast = page.End == ScanEnd.Complete || page.Next.Slot > span.Last;
+                return (new Page(page.Keys, isLast ? ScanPosition.End : page.Next, leader.Peer is not null), null);
+            }
+
+            bool mayPass = refusal is null || StepEnd.Refused(refusal).MayGoElsewhere;
+            if (!mayPass || Environment.TickCount64 > latest || !await server.Router.WaitAsync(patience).ConfigureAwait(false))
+                return (empty, RedisErrors.Of(leader.Nowhere ?? Declined.Of(refusal!)));
+        }
+    }
+
+    private SlotLeader OwnLeader(IShard own) => server.Router.Cluster is { IsComparing: true }
+        ? new SlotLeader(Nowhere: new Declined(ProblemTable.NoLeader, ManyHandler.Comparing.Detail))
+        : new SlotLeader(Router.OtherLeaderOf(own) is { } leader ? server.Router.NodeAt(leader) : null);
+
+    private readonly record struct Page(IReadOnlyList<ScannedKey> Keys, ScanPosition Next, bool IsOfPeer);
+}

@@ -1,0 +1,76 @@
+using System.IO.Pipelines;
+using Gache.Commands;
+using Gache.Commands.Channels;
+using Gache.Node.Access;
+using Gache.Node.Channels;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Sends a subscriber its messages while its connection waits for commands. So a message never splits a reply.</summary>
+/// <param name="session">The connection.</param>
+/// <param name="reply">Writes the messages.</param>
+/// <param name="flush">Sends them.</param>
+internal sealed class MessageSender(RedisSession session, RespWriter reply, Func<ValueTask> flush)
+{
+    /// <summary>Sends messages until commands have arrived. Those that wait already are sent in any case.</summary>
+    /// <param name="reading">The read of the connection's next bytes.</param>
+    public async ValueTask<ReadResult> SendUntilAsync(Task<ReadResult> reading)
+    {
+        Subscriber subscriber = session.Subscriber!;
+        if (!reading.IsCompleted) reading.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(subscriber.Wake);
+        while (true)
+        {
+            Task woken = subscriber.NextWake();
+            bool hasMore = await SendWaitingAsync(subscriber).ConfigureAwait(false);
+            if (session.IsEnding) session.Connection!.Abort();
+            if (reading.IsCompleted || session.IsEnding) return await reading.ConfigureAwait(false);
+            if (!hasMore) await woken.ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Sends the messages that wait now. Returns true if more have come meanwhile.</summary>
+    private async ValueTask<bool> SendWaitingAsync(Subscriber subscriber)
+    {
+        RedisServer server = session.Server;
+        for (int left = server.Channels.ReleaseAndCount(subscriber); left > 0 && !session.IsEnding; left--)
+        {
+            if (server.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
+            if (!server.Channels.TryTake(subscriber, out Delivery delivery)) break;
+            if (!MayReceive(delivery)) continue;
+            byte[] payload = delivery.Message.Payload;
+            WriteHead(delivery);
+            if (payload.Length <= server.FlushAt) reply.Bulk(payload);
+            else await SendInPiecesAsync(payload).ConfigureAwait(false);
+            if (reply.Unflushed >= server.FlushAt) await flush().ConfigureAwait(false);
+        }
+
+        if (reply.Unflushed > 0) await flush().ConfigureAwait(false);
+        return server.Channels.ReleaseAndCount(subscriber) > 0;
+    }
+
+    /// <summary>Checks the client's present rights (P13). A client that has lost its login or a channel is disconnected.</summary>
+    private bool MayReceive(in Delivery delivery)
+    {
+        bool hasLogin = session.Identify(out Grant grant) is null;
+        bool mayRead = hasLogin && grant.For(Rights.Read, Topics.NameOf(delivery.Message.Topic)) is not null;
+        session.IsEnding |= !hasLogin || (!mayRead && Topics.KindOf(delivery.Subscription.Topic) != TopicKind.Pattern);
+        return mayRead && (delivery.Message.Key is not { } key || grant.For(Rights.Read, key) is not null);
+    }
+
+    private void WriteHead(in Delivery delivery)
+    {
+        TopicKind kind = Topics.KindOf(delivery.Subscription.Topic);
+        reply.Push(kind == TopicKind.Pattern ? 4 : 3);
+        reply.Bulk(kind == TopicKind.Pattern ? "pmessage"u8 : kind == TopicKind.Shard ? "smessage"u8 : "message"u8);
+        if (kind == TopicKind.Pattern) reply.Bulk(Topics.NameOf(delivery.Subscription.Topic));
+        reply.Bulk(Topics.NameOf(delivery.Message.Topic));
+    }
+
+    /// <summary>Sends a large message without a whole copy for each of its subscribers (P10).</summary>
+    private async ValueTask SendInPiecesAsync(byte[] payload)
+    {
+        reply.BeginBulk(payload.Length);
+        await session.Connection!.SendAsync(payload).ConfigureAwait(false);
+        reply.Raw("\r\n"u8);
+    }
+}

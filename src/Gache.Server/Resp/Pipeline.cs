@@ -1,0 +1,337 @@
+using Gache.Commands;
+using Gache.Commands.Scripts;
+using Gache.Node.Access;
+using Gache.Node.Commands;
+using Gache.Node.Problems;
+using Gache.Node.Steps;
+using Gache.Primitives;
+using Gache.Replication.Node;
+using Gache.Replication.Reads;
+using Gache.Store;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Executes the commands on keys that a connection has sent together, and writes their replies.</summary>
+internal sealed class Pipeline : IDisposable
+{
+    private const int LeastShare = 16 * 1024;
+
+    /// <summary>The store copies values up to this size for a plain read. Larger ones stay in its own memory.</summary>
+    private const int MaxCopyBytes = 2 * 1024;
+
+    private static readonly PipelinePlan None = new(null!);
+
+    private readonly RedisSession session;
+    private readonly RedisServer server;
+    private readonly RespWriter reply;
+    private readonly LateReplies late;
+    private readonly Func<ValueTask> flush;
+    private readonly BudgetShare share; // for replies that wait for the client
+    private readonly BudgetShare copying; // while the replica or the leader reads
+    private PipelinePlan plan = None; // only while there are commands
+    private Script? found; // for the first command of the next plan; the cache may have no memory for it
+    private long? blockingTimeout; // if the plan is one command that may wait for items
+    private long latest; // the time after which no command is sent to another node
+    private int waits; // how often the connection had waited for the client when the rights were checked again
+
+    /// <summary>Creates the pipeline of a connection.</summary>
+    /// <param name="session">The connection.</param>
+    /// <param name="reply">Writes the replies.</param>
+    /// <param name="late">Answers if the commands take too long.</param>
+    /// <param name="flush">Sends the written replies.</param>
+    public Pipeline(RedisSession session, RespWriter reply, LateReplies late, Func<ValueTask> flush)
+    {
+        (this.session, server, this.reply, this.late, this.flush) = (session, session.Server, reply, late, flush);
+        share = new BudgetShare(server.Answers);
+        copying = new BudgetShare(server.Running);
+    }
+
+    /// <summary>True if there is something to run.</summary>
+    public bool IsPlanned => plan != None;
+
+    /// <summary>True if replies wait for the client to read them.</summary>
+    public bool HoldsAnswers => share.Bytes > 0;
+
+    /// <summary>The most bytes of values that wait here for their replies (P10).</summary>
+    private int MaxHeldBytes => server.Settings.MaxReplyBytes;
+
+    /// <summary>The number of reads whose copies need no budget.</summary>
+    private int FewReads => server.FlushAt / MaxCopyBytes;
+
+    private long Timeout => (long)server.Settings.RedisPatience.TotalMilliseconds;
+
+    private bool IsLate => Environment.TickCount64 > latest;
+
+    /// <summary>Takes commands until one is not on keys, or needs a script that is not at hand. It takes refused commands, too.</summary>
+    /// <param name="calls">The commands that have arrived.</param>
+    /// <param name="from">The first one.</param>
+    /// <returns>The number of commands that were taken.</returns>
+    public int Plan(List<RespArgs> calls, int from)
+    {
+        string? unknown = session.Identify(out Grant grant);
+        CallOptions options = server.OptionsFor(reply);
+        plan = server.Plans.Get();
+        RedisCommand? command = null;
+        int at = from;
+        for (; at < calls.Count; at++)
+        {
+            RespArgs args = calls[at];
+            if (at == from || !args.Span(0).SequenceEqual(calls[at - 1].Span(0))) command = RedisCommands.Find(args.Span(0));
+            string? error = command is null ? MissingCommands.ErrorOf(args)
+                : !command.Takes(args.Count) ? command.WrongCount
+                : session.OnlyReceives ? SubscribeCommands.ErrorWhileReceiving(command)
+                : null;
+            if (error is null && (!command!.IsOnKeys || session.Queue is not null)) break;
+            Invocation invocation = session.InvocationOf(command!, args);
+            Permit? permit = (error ??= unknown) is null ? RedisSession.Judge(grant, invocation, out error) : null;
+            if (error is null && server.Settings.MovesRedisClients && (command!.IsWrite || !session.ReadsStale))
+                error = server.MovedTo(invocation);
+
+            if (error is null && command!.Script != ScriptArgument.None)
+            {
+                Script? script = (at == from ? found : null) ?? ScriptCommand.FindQuickly(server.Scripts, invocation);
+                if (script is null) break;
+                (invocation, error) = (invocation with { Script = script }, script.Error);
+            }
+
+            if (error is null)
+            {
+                long? timeout = command!.Blocking?.TimeoutOf(args);
+                if (timeout is not null && at > from) break;
+                CallOptions ofCall = command.ReachOf is null ? options : options with { Rights = grant.KeyRights };
+                plan.Add(invocation, permit!, ofCall, session.Watch.MissingKeysOf(invocation));
+                if ((blockingTimeout = timeout) is null) continue;
+                at++;
+                break;
+            }
+
+            session.IsQueueBroken |= session.Queue is not null;
+            plan.Commands.Add(new PlannedCommand(command, args, null, error));
+        }
+
+        found = null;
+        if (plan.Commands.Count == 0) End();
+        return at - from;
+    }
+
+    /// <summary>Finds the script of the command at which <see cref="Plan"/> has stopped, for the next plan.</summary>
+    public async Task FindScriptAsync(RedisCommand command, RespArgs args) =>
+        found = await ScriptCommand.FindAsync(session, new Invocation(command, args)).ConfigureAwait(false);
+
+    /// <summary>Executes the planned commands, and writes their replies.</summary>
+    public async ValueTask RunAsync()
+    {
+        if (blockingTimeout is { } timeout) await BlockAsync(timeout).ConfigureAwait(false);
+        long began = server.Requests.Begin();
+        for (int next = 0; next < plan.Commands.Count && !session.IsEnding;) // a client that has gone may have written newer values
+        {
+            latest = Environment.TickCount64 + (Timeout * 13 / 16); // a little more than the wait for a leader
+            ValueTask run = ExecuteAsync();
+            if (!run.IsCompletedSuccessfully)
+            {
+                BeginLateReplies(next);
+                await run.ConfigureAwait(false);
+                await BatchStep.JudgeAsync(plan.Steps).ConfigureAwait(false);
+                if (!await late.EndAsync().ConfigureAwait(false))
+                {
+                    for (; next < plan.Commands.Count; next++) End(plan.Commands[next], RedisErrors.Unknown, began);
+                    break;
+                }
+
+                await CheckRightsAgainAsync().ConfigureAwait(false);
+            }
+
+            reply.BeginMany();
+            for (; next < plan.Commands.Count && plan.Commands[next].IsDone; next++)
+            {
+                bool isWritten = TryReply(plan.Commands[next], began);
+                if (isWritten && reply.Unflushed < server.FlushAt) continue;
+                if (!isWritten) await ReplyInPiecesAsync(plan.Commands[next], began).ConfigureAwait(false);
+                if (reply.Unflushed >= server.FlushAt) await flush().ConfigureAwait(false);
+                await CheckRightsAgainAsync().ConfigureAwait(false);
+            }
+
+            reply.EndMany();
+        }
+
+        End();
+        if (share.Bytes > 0) share.Become(0);
+    }
+
+    /// <summary>Returns true if a planned command was refused, and has surely changed nothing.</summary>
+    /// <param name="command">The index of the command in the plan.</param>
+    public bool IsRefused(int command) =>
+        command < plan.Commands.Count && plan.Commands[command] is { IsDone: true } one && (one.Error ?? one.Step!.Error) is { } error
+        && !RedisErrors.IsUnknown(error);
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (CommandStep step in plan.Steps) step.Release(); // if the connection ended in the middle
+        share.Dispose();
+        copying.Dispose();
+    }
+
+    /// <summary>Runs the plan's blocking command. It needs no late reply, and the time of its wait does not count as slow.</summary>
+    private async ValueTask BlockAsync(long timeout)
+    {
+        blockingTimeout = null;
+        if (reply.Unflushed > 0) await flush().ConfigureAwait(false);
+        if (!session.IsEnding) await BlockedClient.RunAsync(session, plan.Steps[0], timeout).ConfigureAwait(false);
+        HoldReplies(plan.Steps);
+    }
+
+    private void BeginLateReplies(int first)
+    {
+        for (int i = first; i < plan.Commands.Count; i++)
+        {
+            PlannedCommand one = plan.Commands[i];
+            if (one.Error is { } known) late.Add(known);
+            else late.Add(one.Command!, one.Args, mayChange: one.Command!.IsWrite);
+        }
+
+        late.Begin();
+        server.Watch();
+    }
+
+    /// <summary>Refuses the remaining steps whose right has ended, if the connection has waited for the client meanwhile (P13).</summary>
+    private ValueTask CheckRightsAgainAsync()
+    {
+        if (session.Connection!.Waits == waits) return default;
+        waits = session.Connection.Waits;
+        return BatchStep.JudgeAsync(plan.Steps);
+    }
+
+    private void End()
+    {
+        server.Plans.Return(plan);
+        plan = None;
+    }
+
+    private void End(in PlannedCommand one, string? error, long began)
+    {
+        session.Ended(one.Command, one.Args, error, began);
+        if (one.Step is not { } step) return;
+        if (error is null) server.Lookups.Count(one.Command!, one.Args, step.Result);
+        if (step.Call is { Watched.Count: > 0 } && (step.Result.HasWatchedChanged || (error is not null && RedisErrors.IsUnknown(error))))
+            session.Watch.Break();
+
+        step.Release();
+    }
+
+    /// <summary>Writes the reply of a command that was executed or refused.</summary>
+    /// <returns>False if the reply is so large that <see cref="ReplyInPiecesAsync"/> must write it.</returns>
+    private bool TryReply(in PlannedCommand one, long began)
+    {
+        int errors = reply.Errors;
+        string? error = one.Error ?? one.Step!.Error;
+        if (error is not null) reply.Error(RedisErrors.For(one.Command, one.Args, error));
+        else if (!IsLarge(one.Step!.Result)) one.Step.WriteReply(reply);
+        else return false;
+        End(one, error ?? (reply.Errors > errors ? reply.LastError : null), began);
+        return true;
+
+        bool IsLarge(in StepEnd end) =>
+            end.Value.Length > server.FlushAt && (end.Kind == StepEndKind.Replied || !PackedValue.Is(end.Value.Span));
+    }
+
+    /// <summary>Sends a large reply in pieces, so that a slow client needs no copy of it in memory.</summary>
+    private async ValueTask ReplyInPiecesAsync(PlannedCommand one, long began)
+    {
+        StepEnd end = one.Step!.Result;
+        if (end.Kind == StepEndKind.Read) reply.BeginBulk(end.Value.Length);
+        await session.Connection!.SendAsync(end.Value).ConfigureAwait(false);
+        if (end.Kind == StepEndKind.Read) reply.Raw("\r\n"u8);
+        End(one, error: null, began);
+    }
+
+    /// <summary>Executes open steps, or refuses them. At least the first one is done afterwards.</summary>
+    private ValueTask ExecuteAsync()
+    {
+        List<CommandStep> open = plan.Steps;
+        if (open.Exists(static step => step.IsDone)) open = open.FindAll(static step => !step.IsDone);
+        if (open.Count == 0) return default;
+        if (server.Shard is not { } own)
+        {
+            foreach (CommandStep step in open) step.Fail(ProblemTable.NotServing, "the node is starting");
+            return default;
+        }
+
+        // A replica serves all clients before any counts its copies. So the most that reads can copy is reserved before (P10).
+        bool mayCopyMuch = open.Count > FewReads && !plan.HasWrites;
+        if (mayCopyMuch && !copying.TryGrow((long)open.Count * MaxCopyBytes)) open = open.GetRange(0, FewReads);
+        return plan.Local.LevelOf(own, open, mayBeStale: session.ReadsStale && !plan.HasWrites) is { } level
+            ? RunHereAsync(own, open, level)
+            : RunElsewhereAsync(own, open);
+    }
+
+    private async ValueTask RunHereAsync(IShard own, List<CommandStep> open, ReadLevel level)
+    {
+        await plan.Local.RunAsync(own, open, level, copying, MaxHeldBytes).ConfigureAwait(false);
+        if (open[0].IsDone) HoldReplies(open);
+        else await RunElsewhereAsync(own, open).ConfigureAwait(false);
+    }
+
+    private async ValueTask RunElsewhereAsync(IShard own, List<CommandStep> open)
+    {
+        // Calls end shortly before LateReplies answers all commands. So a silent leader costs only its own commands their outcome.
+        long leftMilliseconds = Math.Max(1, latest + (Timeout * 3 / 32) - Environment.TickCount64);
+        using var gone = new CancellationTokenSource(TimeSpan.FromMilliseconds(leftMilliseconds));
+        bool hasMemory = TryReserve(LeastShare);
+        if (hasMemory && MayGoOn()) await server.Runner.RunAsync(own, open, MayGoOn, gone.Token).ConfigureAwait(false);
+
+        // The replies of later commands may fill the memory. They cannot be sent before that of the first one.
+        if (hasMemory && !open[0].IsDone && !IsLate)
+            await server.Runner.RunAsync(own, [open[0]], () => !IsLate, gone.Token).ConfigureAwait(false);
+
+        if (gone.IsCancellationRequested || !open[0].IsDone)
+        {
+            // Slots may keep moving, and a leader may stay silent. After the timeout the outcome of the rest would be "unknown".
+            foreach (CommandStep step in plan.Steps.Where(static step => !step.IsDone))
+            {
+                if (step.WaitsBecause is { } why) step.Fail(why.Problem, why.Detail);
+                else if (hasMemory) step.Fail(ProblemTable.QueueTimeout, RedisErrors.LateDetail);
+                else step.Fail(ProblemTable.Overloaded, "this node is forwarding too many large values at once");
+            }
+        }
+
+        HoldReplies(open);
+    }
+
+    /// <summary>Reserves memory for the replies until the client has read them (P10). If there is none, drops those of reads.</summary>
+    /// <param name="open">The steps that were executed last.</param>
+    private void HoldReplies(List<CommandStep> open)
+    {
+        if (copying.Bytes > 0) copying.Become(0);
+        long held = HeldBytes();
+        if (share.Bytes > held) share.Become(held);
+        if (held <= server.FlushAt || TryReserve(held)) return;
+
+        // The last reads run again when the client has read the replies before them. A read before a write could not (P14).
+        for (int i = open.Count - 1; i > 0 && held > server.FlushAt && (open[i].IsRead || !open[i].IsDone); i--)
+        {
+            held -= open[i].CopiedBytes;
+            open[i].Reopen();
+        }
+
+        if (open[0].IsRead && open[0].CopiedBytes > server.FlushAt) open[0].End(StepEnd.Error(RedisErrors.TooManyValues));
+        share.Become(HeldBytes());
+    }
+
+    /// <summary>Returns true if there is time and memory for further steps. Reserves the memory for the replies so far (P10).</summary>
+    private bool MayGoOn() => !IsLate && HeldBytes() is var held && held <= MaxHeldBytes && TryReserve(LeastShare + held);
+
+    private bool TryReserve(long bytes)
+    {
+        if (bytes <= share.Bytes || share.TryGrow(bytes - share.Bytes)) return true;
+        server.Clients.MakeRoom(server.Answers);
+        return false;
+    }
+
+    private long HeldBytes()
+    {
+        long bytes = 0;
+        foreach (CommandStep step in plan.Steps) bytes += step.CopiedBytes;
+        return bytes;
+    }
+}

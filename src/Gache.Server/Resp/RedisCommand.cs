@@ -1,0 +1,48 @@
+using Gache.Commands;
+using Gache.Node.Access;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Answers a command that needs only the connection, or data that the node has in memory.</summary>
+internal delegate void AnswerAtOnce(RedisSession session, in RespArgs args, RespWriter reply);
+
+/// <summary>Answers a command that asks other parts of the node or other nodes. It cannot be part of a transaction.</summary>
+internal delegate Task AnswerLater(RedisSession session, RespArgs args, RespWriter reply);
+
+/// <summary>A command as a connection sees it: one on keys, or one that the client's node answers itself.</summary>
+internal sealed record RedisCommand : CommandRow
+{
+    /// <summary>Creates a command that the client's node answers.</summary>
+    public RedisCommand(string name, CommandGroup group, string syntax, int arity, string summary)
+        : base(name, group, syntax, arity, summary)
+    {
+    }
+
+    /// <summary>Creates a command on keys.</summary>
+    public RedisCommand(CommandRow row)
+        : base(row) => Needs = (Rights)row.Access;
+
+    /// <summary>The right that the command needs for each of its keys, or a role.</summary>
+    public Rights Needs { get; init; }
+
+    /// <summary>True if a client may send the command before it has logged in.</summary>
+    public bool IsForAll { get; init; }
+
+    /// <summary>True if the command takes effect at once within a transaction, too.</summary>
+    public bool IsNeverQueued { get; init; }
+
+    /// <summary>Answers the command at once.</summary>
+    public AnswerAtOnce? Answer { get; init; }
+
+    /// <summary>Answers the command later.</summary>
+    public AnswerLater? Later { get; init; }
+
+    /// <summary>True if the command goes to the shard of its keys, and its function's reply is for the client.</summary>
+    public bool IsOnKeys => Run is not null && Later is null;
+
+    /// <summary>The place of the command in the table, for its counters.</summary>
+    public int Index { get; init; }
+
+    /// <summary>Returns the rights that the command needs with these arguments.</summary>
+    public Rights NeedsWith(in RespArgs args) => AccessOf is null ? Needs : (Rights)AccessOf(args);
+}

@@ -1,0 +1,30 @@
+using Gache.Commands;
+
+namespace Gache.Server.Resp;
+
+/// <summary>All commands of the Redis protocol that gache knows: those on keys, and those that the client's node answers.</summary>
+internal static class RedisCommands
+{
+    /// <summary>The commands, in the order of the manual.</summary>
+    public static IReadOnlyList<RedisCommand> All { get; } =
+    [
+        .. CommandTable.All.Select(static row => new RedisCommand(row))
+            .Concat([.. ScanCommands.All, .. FlushCommands.All, .. TransactionCommands.All, ScriptCommand.Row, .. SubscribeCommands.All])
+            .Concat([.. ClusterCommands.All])
+            .Concat(ConnectionCommands.All)
+            .Concat(ServerCommands.All)
+            .Select(static (command, i) => Subcommands.WithHelp(command) with { Index = i }),
+    ];
+
+    private static readonly CommandIndex<RedisCommand> ByName = new(All); // after All, which it needs
+
+    /// <summary>Finds a command by its name, in upper or lower case.</summary>
+    public static RedisCommand? Find(ReadOnlySpan<byte> name) => ByName.Find(name);
+
+    /// <summary>Returns the error for a subcommand that gache does not have.</summary>
+    public static string UnknownSubcommand(in RespArgs args)
+    {
+        RedisCommand command = Find(args.Span(0))!;
+        return $"ERR unknown subcommand '{args.Text(1)}': {command.Name} has {command.PlainSyntax}";
+    }
+}

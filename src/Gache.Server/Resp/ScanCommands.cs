@@ -1,0 +1,173 @@
+using System.Globalization;
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Commands;
+using Gache.Node.Scans;
+using Gache.Store;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Commands that list or count the keys of a database. <see cref="RedisSession.FindKeys"/> says which shards they cover.</summary>
+internal static class ScanCommands
+{
+    /// <summary>The most keys that KEYS returns.</summary>
+    public const int MostKeys = 100_000;
+
+    /// <summary>RANDOMKEY chooses among this many keys, from a random slot on.</summary>
+    private const int RandomChoices = 256;
+
+    private const int BytesOfListed = 48; // what a key in a list takes beside its own bytes
+
+    /// <summary>Stands for a type that no key has.</summary>
+    private const ValueKind NoType = (ValueKind)byte.MaxValue;
+
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<RedisCommand> All =>
+    [
+        Of("SCAN", "cursor [MATCH pattern] [COUNT keys] [TYPE type]", -2, "lists keys, page by page", ScanAsync),
+        Of("KEYS", "pattern", 2, "lists keys, at most 100,000", ListAsync),
+        Of("RANDOMKEY", "", 1, "returns some key", ChooseAsync),
+        Of("DBSIZE", "", 1, "counts the keys", CountAsync),
+    ];
+
+    private static RedisCommand Of(string name, string syntax, int arity, string summary, AnswerLater answer) =>
+        new(name, CommandGroup.Keys, syntax, arity, summary) { Later = answer };
+
+    private static async Task ScanAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        if (!ulong.TryParse(args.Span(1), NumberStyles.None, CultureInfo.InvariantCulture, out ulong cursor)
+            || session.Server.Cursors.Find(cursor, out ulong unknown) is not { } from)
+        {
+            reply.Error("ERR invalid cursor");
+            return;
+        }
+
+        string? error = ReadOptions(args, out byte[] pattern, out long count, out ValueKind? kind);
+        if (kind is not null) error ??= session.Connection!.TakeRoom(BodyLimits.AnswerShareBytes); // an earlier version sends values
+        var listing = new KeyListing(session, pattern) { Kind = kind };
+        ScanPosition next = from;
+        if (error is null && unknown != 0)
+        {
+            await session.Server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
+            (next, error) = await listing.ResumeAsync(from.Slot, unknown).ConfigureAwait(false);
+        }
+        else if (error is null)
+        {
+            (next, error) = await listing.ReadAsync(from, (int)Math.Min(count, ScanQuery.MaxKeysOfPage)).ConfigureAwait(false);
+        }
+
+        if (error is not null)
+        {
+            reply.Error(error);
+            return;
+        }
+
+        reply.Array(2);
+        reply.Bulk(session.Server.Cursors.Add(next).ToString(CultureInfo.InvariantCulture));
+        Write(reply, listing.Found);
+    }
+
+    /// <summary>Reads the options of SCAN. Returns the error, or null.</summary>
+    private static string? ReadOptions(in RespArgs args, out byte[] pattern, out long count, out ValueKind? kind)
+    {
+        (pattern, count, kind) = ("*"u8.ToArray(), 10, null);
+        for (int i = 2; i < args.Count; i += 2)
+        {
+            if (i + 1 == args.Count) return CommandErrors.Syntax;
+            if (args.Is(i, "MATCH"u8)) pattern = args.Span(i + 1).ToArray();
+            else if (args.Is(i, "TYPE"u8)) kind = KindOf(args, i + 1);
+            else if (!args.Is(i, "COUNT"u8)) return CommandErrors.Syntax;
+            else if (!Numbers.TryParse(args.Span(i + 1), out count)) return CommandErrors.NotANumber;
+            else if (count < 1) return CommandErrors.Syntax;
+        }
+
+        return null;
+    }
+
+    private static ValueKind KindOf(in RespArgs args, int at)
+    {
+        foreach (ValueKind kind in Enum.GetValues<ValueKind>())
+            if (System.Text.Ascii.EqualsIgnoreCase(args.Span(at), kind.Name())) return kind;
+
+        return NoType;
+    }
+
+    private static async Task ListAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        var listing = new KeyListing(session, args.Span(1).ToArray());
+        List<ReadOnlyMemory<byte>> found = listing.Found;
+        await session.Server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
+
+        // Soon after this time the client is told to repeat the command.
+        long latest = Environment.TickCount64 + (long)(session.Server.Settings.RedisPatience.TotalMilliseconds * 7 / 8);
+        long bytes = 0;
+        int mostBytes = session.Server.Settings.MaxReplyBytes;
+        for (ScanPosition at = ScanPosition.Start; !at.IsEnd;)
+        {
+            int before = found.Count;
+            (at, string? error) = await listing.ReadAsync(at, ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
+            for (int i = before; i < found.Count; i++) bytes += found[i].Length;
+            if (error is null && (found.Count > MostKeys || bytes > mostBytes))
+                error = $"ERR more than {MostKeys} keys match, or more than {mostBytes} bytes of keys: use SCAN";
+            if (!at.IsEnd && Environment.TickCount64 > latest) error ??= "ERR KEYS takes too long here: use SCAN";
+            error ??= session.Connection!.TakeRoom(bytes + ((long)found.Count * BytesOfListed));
+            if (error is null) continue;
+            reply.Error(error);
+            return;
+        }
+
+        Write(reply, found);
+    }
+
+    private static async Task ChooseAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        var listing = new KeyListing(session, "*"u8.ToArray());
+        string? error = null;
+        await session.Server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
+        foreach (int first in (int[])[Random.Shared.Next(Slot.Count), 0]) // the slots from the random one on may be empty
+        {
+            for (var at = new ScanPosition(first, default); !at.IsEnd && error is null && listing.Found.Count == 0;)
+                (at, error) = await listing.ReadAsync(at, RandomChoices).ConfigureAwait(false);
+        }
+
+        if (error is not null) reply.Error(error);
+        else if (listing.Found.Count == 0) reply.Null();
+        else reply.Bulk(listing.Found[Random.Shared.Next(listing.Found.Count)].Span);
+    }
+
+    private static async Task CountAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        RedisServer server = session.Server;
+        int database = session.Database;
+        session.Identify(out Grant grant);
+        if ((grant.For(Rights.Observe) ?? grant.ForAll(Rights.Read, [])) is not { } permit)
+        {
+            reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Observe)));
+        }
+        else if (session.SeenAs(grant).IsCluster)
+        {
+            var query = new CountQuery(database, SlotSet.All);
+            await ClusterCommands.CountAsync(session, store => store.Count(query).Keys, reply).ConfigureAwait(false);
+        }
+        else if (server.Shard is not { } own)
+        {
+            reply.Error(RedisErrors.Starting);
+        }
+        else
+        {
+            (long keys, WalkStop? stop) =
+                await KeyCount.OfAllShardsAsync(permit, server.Work, server.Router, own, database).ConfigureAwait(false);
+            if (stop is null) reply.Number(keys);
+            else reply.Error(RedisErrors.Of(stop.Declined));
+        }
+    }
+
+    private static void Write(RespWriter reply, List<ReadOnlyMemory<byte>> keys)
+    {
+        reply.Array(keys.Count);
+        foreach (ReadOnlyMemory<byte> key in keys) reply.Bulk(key.Span);
+    }
+}

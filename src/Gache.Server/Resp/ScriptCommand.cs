@@ -1,0 +1,119 @@
+using System.Text;
+using Gache.Commands;
+using Gache.Commands.Scripts;
+using Gache.Node.Access;
+using Gache.Node.Commands;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Answers SCRIPT, and finds the scripts of commands: in this node's cache, or among those that SCRIPT LOAD has stored.</summary>
+internal static class ScriptCommand
+{
+    /// <summary>The row of the table.</summary>
+    public static RedisCommand Row { get; } = new(
+        "SCRIPT", CommandGroup.Scripts, "LOAD script \\| EXISTS sha1… \\| FLUSH \\| KILL", -2,
+        "keeps a script for all nodes, or looks for some; FLUSH needs `--admin`")
+    {
+        Later = AnswerAsync,
+    };
+
+    /// <summary>Returns the script of a command if that takes no time; else null.</summary>
+    public static Script? FindQuickly(ScriptCache cache, in Invocation command)
+    {
+        ReadOnlySpan<byte> given = command.Args.Span(1);
+        if (command.Row.Script == ScriptArgument.Hash) return given.Length == Script.HashBytes ? cache.Find(given) : Script.Missing;
+        return given.Length <= ScriptCache.SmallBytes ? cache.Load(given) : null;
+    }
+
+    /// <summary>Returns the script of a command, or one that has the error.</summary>
+    public static async Task<Script> FindAsync(RedisSession session, Invocation command)
+    {
+        ScriptCache cache = session.Server.Scripts;
+        if (FindQuickly(cache, command) is { } known) return known;
+        if (command.Row.Script == ScriptArgument.Text) return await CompileAsync(session, command.Args[1]).ConfigureAwait(false);
+        byte[] hash = Lower(command.Args.Span(1));
+        CommandStep read = await RunAsync(session, StoredScripts.Reading(hash)).ConfigureAwait(false);
+        if (read.Error is { } error) return CommandErrors.IsTemporary(error) ? Script.Failed(error) : Script.Missing;
+        ReadOnlySpan<byte> rest = read.Result.Value.Span;
+        if (Replies.TakeHead(ref rest) < 0) return Script.Missing;
+
+        // Clients of a node without the cluster's key can write any text under that key.
+        Script stored = await CompileAsync(session, read.Result.Value[^rest.Length..^2]).ConfigureAwait(false);
+        return stored.Error == ScriptCache.Busy || stored.Hash.AsSpan().SequenceEqual(hash) ? stored : Script.Missing;
+    }
+
+    private static async Task<Script> CompileAsync(RedisSession session, ReadOnlyMemory<byte> text)
+    {
+        await session.Server.Router.Yield();
+        return session.Server.Scripts.Load(text.Span);
+    }
+
+    private static Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        if (args.Is(1, "LOAD"u8) && args.Count == 3) return LoadAsync(session, args[2], reply);
+        if (args.Is(1, "EXISTS"u8) && args.Count > 2) return FindAllAsync(session, args, reply);
+        if (args.Is(1, "FLUSH"u8) && (args.Count == 2 || (args.Count == 3 && (args.Is(2, "SYNC"u8) || args.Is(2, "ASYNC"u8)))))
+            return FlushAsync(session, reply);
+
+        // A script ends by itself, and nobody is answered while it runs.
+        reply.Error(args.Is(1, "KILL"u8) && args.Count == 2 ? "NOTBUSY No scripts in execution right now."
+            : args.Is(1, "FLUSH"u8) ? "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
+            : RedisCommands.UnknownSubcommand(args));
+        return Task.CompletedTask;
+    }
+
+    private static async Task LoadAsync(RedisSession session, ReadOnlyMemory<byte> text, RespWriter reply)
+    {
+        Script script = await CompileAsync(session, text).ConfigureAwait(false);
+        if (script.Error is { } error)
+        {
+            reply.Error(error);
+            return;
+        }
+
+        // If it cannot be stored, other nodes answer NOSCRIPT. Clients know that from a Redis that has restarted.
+        session.Identify(out Grant grant);
+        if (grant.KeyRights.Write.Count > 0) await RunAsync(session, StoredScripts.Keeping(script)).ConfigureAwait(false);
+        reply.Bulk(script.Hash);
+    }
+
+    private static async Task FindAllAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        byte[][] hashes = [.. Enumerable.Range(2, args.Count - 2).Select(i => Lower(args.Span(i)))];
+        bool[] areHere = [.. hashes.Select(hash => session.Server.Scripts.Find(hash) is not null)];
+        CommandStep? asked = areHere.Contains(false) ? await RunAsync(session, StoredScripts.Asking(hashes)).ConfigureAwait(false) : null;
+        ReadOnlySpan<byte> stored = asked is { Error: null } ? asked.Result.Value.Span : default;
+        if (!stored.IsEmpty) Replies.TakeHead(ref stored);
+        reply.Array(hashes.Length);
+        foreach (bool isHere in areHere) reply.Number((!stored.IsEmpty && Replies.TakeHead(ref stored) == 1) || isHere ? 1 : 0);
+    }
+
+    private static async Task FlushAsync(RedisSession session, RespWriter reply)
+    {
+        session.Identify(out Grant grant);
+        string? error = grant.For(Rights.Admin) is null
+            ? RedisErrors.Of(Refused.OfRole(grant, Rights.Admin))
+            : (await RunAsync(session, StoredScripts.Clearing()).ConfigureAwait(false)).Error;
+        if (error is not null)
+        {
+            reply.Error(error);
+            return;
+        }
+
+        session.Server.Scripts.Clear();
+        reply.Ok();
+    }
+
+    private static Task<CommandStep> RunAsync(RedisSession session, Invocation command)
+    {
+        var options = new CallOptions(IsVersion3: false, Script.MaxBytes, session.Server.Settings.MaxReplyBytes);
+        return session.Server.RunAsync(Grant.Open.Present, new CommandCall([command]) { Options = options });
+    }
+
+    private static byte[] Lower(ReadOnlySpan<byte> hash)
+    {
+        byte[] lower = hash[..Math.Min(hash.Length, Script.HashBytes + 1)].ToArray();
+        Ascii.ToLowerInPlace(lower, out _);
+        return lower;
+    }
+}

@@ -1,0 +1,61 @@
+using System.Globalization;
+using Gache.Commands;
+using Gache.Node.Access;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Commands that describe the node.</summary>
+internal static class ServerCommands
+{
+    private const string CommandSyntax = "COUNT \\| INFO [name…] \\| DOCS [name…] \\| LIST [FILTERBY filter value] "
+        + "\\| GETKEYS command… \\| GETKEYSANDFLAGS command…";
+
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<RedisCommand> All =>
+    [
+        Of("COMMAND", CommandSyntax, -1, "describes commands; without a subcommand, all of them") with { Answer = CommandList.Answer },
+        Of("CONFIG", "GET pattern… \\| SET notify-keyspace-events letters", -2,
+            "returns the settings that clients and tools ask for; SET needs `--admin`") with { Answer = ConfigCommand.Answer },
+        Of("INFO", "[section…]", -1, "describes the node; counters, memory, CPU and keys need `--observe`") with
+        {
+            Answer = static (RedisSession session, in RespArgs args, RespWriter reply) => reply.Bulk(InfoText.Write(session, args)),
+        },
+        Of("SLOWLOG", "GET [count] \\| LEN \\| RESET", -2, "shows the node's last slow commands; RESET also needs `--operate`") with
+        {
+            Needs = Rights.Observe, Answer = SlowLog.Answer,
+        },
+        Of("LATENCY", "LATEST \\| HISTOGRAM [name…]", -2, "returns nothing, as Redis does with its latency monitor off") with
+        {
+            Needs = Rights.Observe,
+            Answer = static (RedisSession _, in RespArgs args, RespWriter reply) =>
+            {
+                if (args.Is(1, "LATEST"u8) && args.Count == 2) reply.Array(0);
+                else if (args.Is(1, "HISTOGRAM"u8)) reply.Map(0);
+                else reply.Error(RedisCommands.UnknownSubcommand(args));
+            },
+        },
+        Of("TIME", "", 1, "returns the node's time: seconds since 1970, and microseconds") with
+        {
+            Answer = static (RedisSession _, in RespArgs _, RespWriter reply) =>
+            {
+                long microseconds = (DateTimeOffset.UtcNow - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+                reply.Array(2);
+                reply.Bulk((microseconds / 1_000_000).ToString(CultureInfo.InvariantCulture));
+                reply.Bulk((microseconds % 1_000_000).ToString(CultureInfo.InvariantCulture));
+            },
+        },
+        Of("WAIT", "replicas ms", 3, "returns how many other nodes certainly have all acknowledged writes on disk; does not wait") with
+        {
+            Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
+            {
+                if (!Numbers.TryParse(args.Span(1), out _) || !Numbers.TryParse(args.Span(2), out long timeout))
+                    reply.Error(CommandErrors.NotANumber);
+                else if (timeout < 0) reply.Error("ERR timeout is negative");
+                else reply.Number((session.Server.Shard?.Status.Members.Count(static member => member.Role != "learner") ?? 1) / 2);
+            },
+        },
+    ];
+
+    private static RedisCommand Of(string name, string words, int arity, string does) =>
+        new(name, CommandGroup.Connection, words, arity, does);
+}

@@ -1,0 +1,105 @@
+using Gache.Commands;
+using Gache.Commands.Channels;
+using Gache.Node.Access;
+using Gache.Node.Channels;
+using Gache.Primitives;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Commands that begin and end subscriptions.</summary>
+internal static class SubscribeCommands
+{
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<RedisCommand> All =>
+    [
+        .. Pair("", TopicKind.Channel, "channel", "channels"),
+        .. Pair("P", TopicKind.Pattern, "pattern", "all channels that match patterns"),
+        .. Pair("S", TopicKind.Shard, "channel", "shard channels"),
+    ];
+
+    /// <summary>Returns the error for a command of a client that <see cref="RedisSession.OnlyReceives"/>; null if it is allowed.</summary>
+    public static string? ErrorWhileReceiving(RedisCommand command) =>
+        command is { Group: CommandGroup.Channels, Later: not null } or { Name: "PING" or "QUIT" or "RESET" }
+            ? null
+            : $"ERR Can't execute '{command.Name.ToLowerInvariant()}': "
+                + "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context";
+
+    /// <summary>Answers the PING of a client that <see cref="RedisSession.OnlyReceives"/>.</summary>
+    public static void Pong(in RespArgs args, RespWriter reply)
+    {
+        reply.Array(2);
+        reply.Bulk("pong"u8);
+        reply.Bulk(args.Count == 2 ? args.Span(1) : default);
+    }
+
+    private static RedisCommand[] Pair(string letter, TopicKind kind, string argument, string what) =>
+    [
+        new($"{letter}SUBSCRIBE", CommandGroup.Channels, $"{argument}…", -2, $"receives the messages of {what}")
+        {
+            Needs = Rights.Read, Later = (session, args, reply) => SubscribeAsync(session, args, kind, reply),
+        },
+        new($"{letter}UNSUBSCRIBE", CommandGroup.Channels, $"[{argument}…]", -1, "ends these subscriptions, or all of this kind")
+        {
+            Later = (session, args, reply) => UnsubscribeAsync(session, args, kind, reply),
+        },
+    ];
+
+    private static byte[][] TopicsOf(RespArgs args, TopicKind kind) =>
+        [.. Enumerable.Range(1, args.Count - 1).Select(i => Topics.Of(kind, args.Span(i)))];
+
+    private static async Task SubscribeAsync(RedisSession session, RespArgs args, TopicKind kind, RespWriter reply)
+    {
+        byte[][] topics = TopicsOf(args, kind);
+        Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Connection!.Abort);
+        HashSet<byte[]> added = new(topics.Where(topic => !subscriber.Subscriptions.ContainsKey(topic)), ByteKeys.Instance);
+        int count = CountOf(subscriber, kind);
+        using var gone = new CancellationTokenSource(session.Server.Settings.RedisPatience * 5 / 8); // leaves time to tell the leaders
+        string? error = session.Identify(out Grant grant) ?? ErrorOf(topics, grant.KeyRights);
+        if (error is null && added.Count > 0)
+            error = await session.Server.Channels.SubscribeAsync(subscriber, [.. added], gone.Token).ConfigureAwait(false);
+
+        if (error is not null) reply.Error(error);
+        else foreach (byte[] topic in topics) Confirm(args, topic, count += added.Remove(topic) ? 1 : 0, reply);
+    }
+
+    private static async Task UnsubscribeAsync(RedisSession session, RespArgs args, TopicKind kind, RespWriter reply)
+    {
+        Subscriber subscriber = session.Subscriber ?? new Subscriber(static () => { });
+        byte[][] topics =
+            args.Count > 1 ? TopicsOf(args, kind) : [.. subscriber.Subscriptions.Keys.Where(topic => Topics.KindOf(topic) == kind)];
+        HashSet<byte[]> removed = new(topics.Where(subscriber.Subscriptions.ContainsKey), ByteKeys.Instance);
+        int count = CountOf(subscriber, kind);
+        if (removed.Count > 0) await session.Server.Channels.UnsubscribeAsync(subscriber, removed).ConfigureAwait(false);
+        if (topics.Length == 0) Confirm(args, topic: null, count, reply);
+        foreach (byte[] topic in topics) Confirm(args, topic, count -= removed.Remove(topic) ? 1 : 0, reply);
+    }
+
+    /// <summary>Checks names and rights. A pattern needs only some channel that may be read, because each message is checked.</summary>
+    private static string? ErrorOf(byte[][] topics, KeyRights rights)
+    {
+        foreach (byte[] topic in topics)
+        {
+            if (Topics.NameOf(topic).Length > Topics.MaxNameBytes) return Topics.TooLong;
+            bool isPattern = Topics.KindOf(topic) == TopicKind.Pattern;
+            byte[] name = isPattern ? Glob.BeginningOf(Topics.NameOf(topic)) : Topics.NameOf(topic).ToArray();
+            bool mayMatch = isPattern && rights.Read.Any(prefix => prefix.AsSpan().StartsWith(name));
+            if (!mayMatch && (!rights.Allows(KeyAccess.Read, name) || Store.ReservedKeys.IsReserved(name)))
+                return CommandErrors.NoRight("channel", KeyAccess.Read, Topics.NameOf(topic));
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the number that a confirmation shows. Shard channels are counted apart.</summary>
+    private static int CountOf(Subscriber subscriber, TopicKind kind) =>
+        kind == TopicKind.Shard ? subscriber.CountOf(kind) : subscriber.Count - subscriber.CountOf(TopicKind.Shard);
+
+    private static void Confirm(in RespArgs args, byte[]? topic, int count, RespWriter reply)
+    {
+        reply.Push(3);
+        reply.Bulk(args.Text(0).ToLowerInvariant());
+        if (topic is null) reply.Null();
+        else reply.Bulk(Topics.NameOf(topic));
+        reply.Number(count);
+    }
+}

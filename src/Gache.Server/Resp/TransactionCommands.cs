@@ -1,0 +1,234 @@
+using Gache.Commands;
+using Gache.Commands.Scripts;
+using Gache.Commands.Types;
+using Gache.Node.Access;
+using Gache.Node.Commands;
+using Gache.Node.Steps;
+using Gache.Primitives;
+using Gache.Replication.Node;
+using Gache.Store;
+using Gache.Store.Transactions;
+
+namespace Gache.Server.Resp;
+
+/// <summary>Commands that combine several commands into one transaction.</summary>
+internal static class TransactionCommands
+{
+    private const int MaxWatchedKeys = TxnCommand.MaxOperations;
+
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<RedisCommand> All =>
+    [
+        Of("MULTI", "", 1, "begins a transaction: the next commands wait for EXEC") with
+        {
+            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+            {
+                if (session.Queue is not null)
+                {
+                    reply.Error("ERR MULTI calls can not be nested");
+                    return;
+                }
+
+                session.Queue = new CommandQueue(session.Server.Queued, session.Database);
+                reply.Ok();
+            },
+        },
+        Of("EXEC", "", 1, "runs the transaction, unless a watched key has changed") with
+        {
+            Later = ExecuteAsync, HasCondition = static _ => true,
+        },
+        Of("DISCARD", "", 1, "drops the transaction") with
+        {
+            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+            {
+                if (session.Queue is null)
+                {
+                    reply.Error("ERR DISCARD without MULTI");
+                    return;
+                }
+
+                session.EndTransaction();
+                reply.Ok();
+            },
+        },
+        new RedisCommand(WatchCommand.Row) { IsNeverQueued = true, Later = WatchAsync },
+        Of("UNWATCH", "", 1, "forgets the watched keys") with
+        {
+            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+            {
+                session.Watch.Clear();
+                reply.Ok();
+            },
+        },
+    ];
+
+    private static RedisCommand Of(string name, string words, int arity, string does) =>
+        new(name, CommandGroup.Transactions, words, arity, does) { IsNeverQueued = name != "UNWATCH" };
+
+    private static async Task WatchAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        if (session.Queue is not null)
+        {
+            reply.Error("ERR WATCH inside MULTI is not allowed");
+            return;
+        }
+
+        if (session.Watch.Count + args.Count - 1 > MaxWatchedKeys)
+        {
+            reply.Error($"ERR at most {MaxWatchedKeys} keys can be watched");
+            return;
+        }
+
+        session.Identify(out Grant grant);
+        Invocation watch = session.InvocationOf(RedisCommands.Find("WATCH"u8)!, args);
+        if (RedisSession.Judge(grant, watch, out string? error) is { } permit)
+        {
+            // The keys that are watched already go along. So the shard refuses keys that no transaction could compare together.
+            var call = new CommandCall([watch], [.. session.Watch.All]) { Options = session.Server.OptionsFor(reply) };
+            CommandStep step = await session.Server.RunAsync(permit, call).ConfigureAwait(false);
+            error = step.Error ?? session.Watch.Add(watch, WatchCommand.VersionsOf(step.Result.Value.Span));
+        }
+
+        if (error is null) reply.Ok();
+        else reply.Error(error);
+    }
+
+    private static async Task ExecuteAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        if (session.Queue is not { } queue) reply.Error("ERR EXEC without MULTI");
+        else if (session.IsQueueBroken) reply.Error("EXECABORT Transaction discarded because of previous errors.");
+        else if (session.Watch.State == WatchState.Intact) await ExecuteAsync(session, queue, reply).ConfigureAwait(false);
+        else if (session.Watch is { State: not WatchState.Hopeless, Count: > 0 }) reply.NullArray(); // the client repeats the transaction
+        else reply.Error("EXECABORT Transaction discarded because an earlier WATCH was refused.");
+        if (session.Queue is not null) session.EndTransaction(); // keeps its memory reserved until here
+    }
+
+    private static async Task ExecuteAsync(RedisSession session, CommandQueue queue, RespWriter reply)
+    {
+        string? error = await queue.FindScriptsAsync(session).ConfigureAwait(false);
+        if (error is not null || Authorize(session, queue, out Grant grant, out error) is not { } permit)
+        {
+            reply.Error(error ?? RedisErrors.NoLogin);
+            return;
+        }
+
+        Invocation[] onKeys = [.. queue.Calls.Where(IsForShard)];
+        ReadOnlyMemory<byte> replies = "*0\r\n"u8.ToArray();
+        if (onKeys.Length + session.Watch.Count > 0)
+        {
+            CallOptions options = session.Server.OptionsFor(reply);
+            if (Array.Exists(onKeys, static call => call.Row.ReachOf is not null)) options = options with { Rights = grant.KeyRights };
+            var call = new CommandCall(onKeys, [.. session.Watch.All]) { IsTransaction = true, Options = options };
+            CommandStep step = await session.Server.RunAsync(permit, call).ConfigureAwait(false);
+            replies = step.Result.Value;
+            if (step.Error is not null || step.Result.HasWatchedChanged)
+            {
+                if (step.Error is { } refused) reply.Error(refused);
+                else reply.NullArray();
+                return;
+            }
+        }
+
+        WriteReplies(session, queue, replies.Span, reply);
+    }
+
+    /// <summary>Checks the rights again, because they may have ended since the commands were queued.</summary>
+    private static Permit? Authorize(RedisSession session, CommandQueue queue, out Grant grant, out string? error)
+    {
+        error = session.Identify(out grant);
+        Permit? permit = null;
+        foreach (Invocation command in queue.Calls)
+            if (error is null && RedisSession.Judge(grant, command, out error) is { } given) permit ??= given;
+
+        foreach (WatchedKey watched in session.Watch.All) // the answer tells whether they have changed
+        {
+            if (error is not null) break;
+            if (grant.For(Rights.Read, Databases.NameOf(watched.Key.Span)) is { } given) permit ??= given;
+            else error = RedisErrors.Of(Refused.OfKeys(grant, Rights.Read));
+        }
+
+        return error is null ? permit ?? grant.For(Rights.None) : null;
+    }
+
+    /// <summary>Answers the commands that use no keys, and puts their replies between those of the shard.</summary>
+    private static void WriteReplies(RedisSession session, CommandQueue queue, ReadOnlySpan<byte> ofShard, RespWriter reply)
+    {
+        int maxBytes = session.Server.Settings.MaxReplyBytes;
+        Replies.TakeHead(ref ofShard);
+        reply.Array(queue.Calls.Count);
+        foreach (Invocation call in queue.Calls)
+        {
+            ReadOnlySpan<byte> next = IsForShard(call) ? Replies.Take(ref ofShard) : [];
+            session.Server.Lookups.Count(call.Row, call.Args, next);
+            if (IsForShard(call)) reply.Raw(next);
+            else if (call.Script?.Error is { } error) reply.Error(error);
+            else if (reply.Unflushed > maxBytes) reply.Error("ERR the replies are too long; this command was left out");
+            else ((RedisCommand)call.Row).Answer!(session, call.Args, reply);
+        }
+    }
+
+    private static bool IsForShard(Invocation call) => call.Row.Run is not null && call.Script?.Error is null;
+}
+
+/// <summary>The commands of a transaction that was not carried out yet.</summary>
+/// <param name="budget">Limits the memory of all large transactions together (P10).</param>
+/// <param name="database">The database of the connection.</param>
+internal sealed class CommandQueue(ByteBudget budget, int database) : IDisposable
+{
+    /// <summary>A transaction that is larger than this takes its memory from the budget.</summary>
+    public const int SmallBytes = 16 * 1024;
+
+    private const int CommandBytes = 96; // what a command takes beside its own bytes
+
+    private readonly List<Invocation> calls = [];
+    private readonly BudgetShare share = new(budget);
+    private long bytes;
+
+    /// <summary>The commands.</summary>
+    public IReadOnlyList<Invocation> Calls => calls;
+
+    /// <summary>The database of the next command. A SELECT in the transaction changes it.</summary>
+    public int Database { get; private set; } = database;
+
+    /// <summary>The rights that the commands need together.</summary>
+    public Rights Needs { get; private set; }
+
+    /// <summary>Adds a copy of a command.</summary>
+    /// <returns>The error if there are too many, or if they are too long; else null.</returns>
+    public string? Add(in Invocation invocation)
+    {
+        (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
+        if (calls.Count == ManyLimits.MaxLines || (bytes += args.Length) > TxnCommand.MaxBytes)
+            return $"ERR a transaction has at most {ManyLimits.MaxLines} commands and {TxnCommand.MaxBytes} bytes";
+
+        long held = bytes + ((calls.Count + 1L) * CommandBytes);
+        if (held > SmallBytes && !share.TryGrow(held - share.Bytes))
+            return "TRYAGAIN too many large transactions wait for their EXEC at this node";
+
+        calls.Add(invocation with { Args = args.Keep() });
+        if (command.Name == "SELECT" && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;
+        Needs |= command.NeedsWith(args);
+        return null;
+    }
+
+    /// <summary>Gives the commands their scripts. A script that is wrong or unknown fails only its own command.</summary>
+    /// <returns>The error if the transaction must be tried again; else null.</returns>
+    public async Task<string?> FindScriptsAsync(RedisSession session)
+    {
+        bool hasLeftSocket = false;
+        for (int i = 0; i < calls.Count; i++)
+        {
+            if (calls[i].Row.Script == ScriptArgument.None) continue;
+            if (!hasLeftSocket) await session.Server.Router.Yield(); // many texts take long together
+            hasLeftSocket = true;
+            Script script = await ScriptCommand.FindAsync(session, calls[i]).ConfigureAwait(false);
+            if (script.Error is { } error && CommandErrors.IsTemporary(error)) return error;
+            calls[i] = calls[i] with { Script = script };
+        }
+
+        return null;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => share.Dispose();
+}

@@ -1,0 +1,96 @@
+using Gache.Commands;
+using Gache.Primitives;
+using Gache.Store.Effects;
+
+namespace Gache.Server.Resp;
+
+/// <summary>The keys that a connection watches, until its next transaction.</summary>
+/// <param name="budget">Limits the memory of all long keys together (P10).</param>
+internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
+{
+    private const int BytesOfKey = 64; // beside its own bytes
+
+    private readonly Dictionary<ReadOnlyMemory<byte>, KeyVersion> versions = new(ByteKeys.Instance);
+    private readonly BudgetShare share = new(budget);
+
+    /// <summary>The number of keys.</summary>
+    public int Count => versions.Count;
+
+    /// <summary>The keys with their versions.</summary>
+    public IEnumerable<WatchedKey> All => versions.Select(static one => new WatchedKey(one.Key, one.Value));
+
+    /// <summary>Says whether the next transaction may run.</summary>
+    public WatchState State { get; private set; }
+
+    /// <summary>Returns true if a key is watched.</summary>
+    public bool Contains(ReadOnlyMemory<byte> key) => versions.ContainsKey(key);
+
+    /// <summary>Returns the keys of a command that were missing when the client began to watch them; null if there are none.</summary>
+    /// <remarks>A missing key has no revision. If a command finds it, and it is deleted again, only that command can tell.</remarks>
+    public WatchedKey[]? MissingKeysOf(in Invocation command)
+    {
+        if (versions.Count == 0) return null;
+        var missing = new HashSet<ReadOnlyMemory<byte>>(ByteKeys.Instance);
+        KeyPositions keys = command.Row.Keys;
+        foreach (int i in keys.In(command.Args))
+            if (versions.TryGetValue(command.KeyAt(i), out KeyVersion version) && version.Revision == 0) missing.Add(command.KeyAt(i));
+
+        return missing.Count == 0 ? null : [.. missing.Select(static key => new WatchedKey(key, default))];
+    }
+
+    /// <summary>Adds the keys of a <c>WATCH</c>. A key that is watched already keeps its version.</summary>
+    /// <returns>The error if there is no memory for them; else null.</returns>
+    public string? Add(in Invocation watch, KeyVersion[] present)
+    {
+        RespArgs args = watch.Args;
+        long bytes = versions.Keys.Sum(static key => (long)key.Length + BytesOfKey) + args.Length + (args.Count * BytesOfKey);
+        if (bytes > CommandQueue.SmallBytes && bytes > share.Bytes && !share.TryGrow(bytes - share.Bytes))
+            return "TRYAGAIN too many long keys are watched at this node";
+
+        for (int i = 1; i < args.Count; i++)
+            if (!versions.TryAdd(watch.KeyAt(i).ToArray(), present[i - 1]) && !versions[watch.KeyAt(i)].Matches(present[i - 1])) Break();
+
+        return null;
+    }
+
+    /// <summary>Records that a watched key has changed.</summary>
+    public void Break() => Worsen(WatchState.Changed);
+
+    /// <summary>Records that keys could not be watched. Some clients do not look at the answer to <c>WATCH</c>.</summary>
+    /// <param name="added">The keys that were not watched before.</param>
+    /// <param name="error">The reply.</param>
+    public void Lose(IEnumerable<ReadOnlyMemory<byte>> added, string error)
+    {
+        foreach (ReadOnlyMemory<byte> key in added) versions.Remove(key);
+        Worsen(CommandErrors.IsTemporary(error) ? WatchState.Refused : WatchState.Hopeless);
+    }
+
+    /// <summary>Forgets all keys.</summary>
+    public void Clear()
+    {
+        State = WatchState.Intact;
+        versions.Clear();
+        share.Become(0);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => share.Dispose();
+
+    private void Worsen(WatchState state) => State = state > State ? state : State;
+}
+
+/// <summary>Says whether a transaction may run, from best to worst.</summary>
+internal enum WatchState
+{
+    /// <summary>The versions of the keys decide.</summary>
+    Intact,
+
+    /// <summary>A key is known to have changed.</summary>
+    Changed,
+
+    /// <summary>A <c>WATCH</c> was refused, but may succeed later.</summary>
+    Refused,
+
+    /// <summary>A <c>WATCH</c> would be refused again. The client must not be asked to repeat the transaction.</summary>
+    Hopeless,
+}

@@ -1,0 +1,58 @@
+// Draws a page of a collection's items as a table.
+
+import { el } from './dom.js';
+import { bytesAsText, visible } from './keytext.js';
+import { number, t } from './text.js';
+
+const CELL = 160; // characters; a button shows the rest
+const FIELDS = 12; // of a stream's entry; the line for curl reads all
+
+/** The columns of each type. All but the index are properties of the items. */
+const columns = { hash: ['field', 'value'], list: ['index', 'value'], set: ['member'], zset: ['member', 'score'], stream: ['id', 'fields'] };
+
+let cut = []; // the whole contents of the drawn cells that were too long
+
+/** Returns the type and the number of items in few words, as a row of a list has them. */
+export const summaryOf = ({ type, count }) => `${t(`type.${type}`)} · ${number(count)}`;
+
+/** Returns the content of a cell that was too long, by the number that its button has. */
+export const contentOf = at => cut[at];
+
+/** Draws the items of a result, and the buttons that lead to other pages. */
+export function itemTable({ type, count, items, next, place }, name, isGone) {
+  cut = [];
+  if (!items) return el('p', null, t('items.no-url'));
+  if (count === 0) return el('p', null, t('items.none'));
+  const turn = (to, isPossible) => el('button', { type: 'button', 'data-page': to, 'aria-disabled': !isPossible && 'true' }, t(`page.${to}`));
+  return [
+    // The id differs from page to page, so that another page begins at its top.
+    el('div', { id: `items-${place.offset}`, class: `items ${type}`, tabindex: 0, role: 'group', 'aria-label': t('value-of', { key: name }) },
+      el('table', null,
+        el('thead', null, el('tr', null, columns[type].map(column => el('th', { scope: 'col', class: column }, t(`item.${column}`))))),
+        el('tbody', null, items.map((item, at) =>
+          el('tr', null, columns[type].map(column => el('td', { class: column }, cellOf(column, item, place.offset + at)))))))),
+    !isGone && (next || place.before) && el('p', { class: 'pages' },
+      el('span', null, t('items.range', { first: place.offset + 1, last: place.offset + items.length })),
+      turn('first', place.before), turn('previous', place.before), turn('next', next)),
+  ];
+}
+
+function cellOf(column, item, index) {
+  if (column === 'index') return `${index}`;
+  if (column === 'score') return `${item.score}`;
+  if (column !== 'fields') return textOf(item[column]);
+  return [
+    item.fields.slice(0, FIELDS).map(({ field, value }) => el('div', null, el('b', null, textOf(field)), ' ', textOf(value))),
+    item.fields.length > FIELDS && el('i', null, t('items.more-fields', { n: item.fields.length - FIELDS })),
+  ];
+}
+
+function textOf(content) {
+  if (content === '') return el('i', null, t('items.empty'));
+  const isText = typeof content === 'string';
+  const all = isText ? content : atob(content.base64);
+  const start = all.slice(0, isText ? CELL : CELL / 4);
+  const text = el('bdi', null, isText ? visible(start.toWellFormed()) : bytesAsText(Array.from(start, char => char.charCodeAt(0))));
+  if (start.length === all.length) return text;
+  return [text, ' ', el('button', { type: 'button', 'data-item': cut.push(content) - 1, 'aria-label': t('items.whole'), title: t('items.whole') }, '…')];
+}

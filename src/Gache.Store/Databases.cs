@@ -1,0 +1,45 @@
+using Gache.Store.Slots;
+
+namespace Gache.Store;
+
+/// <summary>The databases of the Redis protocol. Database N, from 1 to 15, is the hidden key prefix <c>\0gache/N/</c>.</summary>
+/// <remarks>A name is a key as a client of one database sees it. The prefix counts for the key's length, and for its slot.</remarks>
+public static class Databases
+{
+    /// <summary>The number of databases.</summary>
+    public const int Count = 16;
+
+    /// <summary>Stands for the database of a key that belongs to gache itself.</summary>
+    public const int None = -1;
+
+    private static readonly byte[][] Prefixes =
+    [
+        [], .. Enumerable.Range(1, Count - 1).Select(static i => (byte[])[.. ReservedKeys.Prefix, .. Digits(i), (byte)'/']),
+    ];
+
+    /// <summary>Returns the prefix of a database's keys. That of database 0 is empty.</summary>
+    public static ReadOnlySpan<byte> PrefixOf(int database) => Prefixes[database];
+
+    /// <summary>Returns the length of the longest name in a database, in bytes.</summary>
+    public static int MaxNameBytes(int database) => StoreLimits.MaxKeyBytes - Prefixes[database].Length;
+
+    /// <summary>Returns the key that the store has for a name.</summary>
+    public static ReadOnlyMemory<byte> KeyOf(int database, ReadOnlyMemory<byte> name) =>
+        database == 0 ? name : (byte[])[.. Prefixes[database], .. name.Span];
+
+    /// <summary>Returns the slot of a name's key.</summary>
+    public static int SlotOf(int database, ReadOnlyMemory<byte> name) => Slot.Of(KeyOf(database, name).Span);
+
+    /// <summary>Returns the database of a stored key, or <see cref="None"/>.</summary>
+    public static int Of(ReadOnlySpan<byte> key) => !ReservedKeys.IsReserved(key) ? 0 : key[ReservedKeys.Prefix.Length..] switch
+    {
+        [>= (byte)'1' and <= (byte)'9' and var digit, (byte)'/', _, ..] => digit - '0',
+        [(byte)'1', >= (byte)'0' and <= (byte)'5' and var digit, (byte)'/', _, ..] => 10 + digit - '0',
+        _ => None,
+    };
+
+    /// <summary>Returns a stored key without the prefix of its database.</summary>
+    public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> key) => key[Prefixes[Math.Max(0, Of(key))].Length..];
+
+    private static byte[] Digits(int number) => number < 10 ? [(byte)('0' + number)] : [(byte)'1', (byte)('0' + number - 10)];
+}

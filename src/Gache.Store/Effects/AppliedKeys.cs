@@ -1,0 +1,193 @@
+using Gache.Store.Blocks;
+using Gache.Store.Items;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+using Gache.Store.Time;
+
+namespace Gache.Store.Effects;
+
+/// <summary>Lets commands read the applied state of a store. Only the store's owner may use it.</summary>
+/// <param name="store">The store.</param>
+public class AppliedKeys(KeyValueStore store) : Keyspace
+{
+    /// <summary>The most work of one command (see <see cref="Spend"/>): about 50 ms, so that it causes no election (P10).</summary>
+    public const long MaxCommandWork = 128L << 20;
+
+    /// <summary>A long command may do this many times as much work. Requests wait meanwhile, so it must end well within a second.</summary>
+    public const int LongFactor = 10;
+
+    /// <summary>No further command begins after this much work: about 10 ms.</summary>
+    private const long MaxWork = 24L << 20;
+
+    /// <summary>The work of finding a key.</summary>
+    private const int WorkOfKey = 2_048;
+
+    /// <summary>The work of passing a slot in a scan.</summary>
+    private const int WorkOfSlot = 256;
+
+    private SlotSet? without;
+    private long work;
+    private long workBefore; // of earlier commands
+
+    /// <inheritdoc/>
+    public override ulong Date => Now.Date;
+
+    /// <inheritdoc/>
+    public override bool HoldsItems => true;
+
+    /// <summary>True if no further command may begin now, because the store's owner has other work.</summary>
+    public virtual bool IsFull => work >= MaxWork;
+
+    /// <summary>True if the present command has reached keys of several slots.</summary>
+    public bool SpansSlots { get; private set; }
+
+    /// <inheritdoc/>
+    public override long WorkLeft => (IsLong ? LongFactor * MaxCommandWork : MaxCommandWork) - (work - workBefore);
+
+    /// <summary>The slot that chose this shard for the present command.</summary>
+    protected int FirstSlot { get; private set; }
+
+    /// <summary>The store.</summary>
+    protected KeyValueStore Store => store;
+
+    /// <summary>The moment at which all commands run.</summary>
+    protected Moment Now { get; private set; }
+
+    /// <summary>Begins a series of commands.</summary>
+    public virtual void Begin(Moment now) => (Now, work) = (now, 0);
+
+    /// <summary>Begins a command. All its changes stay, or none.</summary>
+    /// <param name="slot">The slot that chose this shard for the command.</param>
+    /// <param name="outdated">Slots that this shard must not serve, although its log says so (P9); null for none.</param>
+    public virtual void BeginCommand(int slot, SlotSet? outdated)
+    {
+        (FirstSlot, without, workBefore, SpansSlots) = (slot, outdated, work, false);
+        Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
+    }
+
+    /// <summary>Ends a command.</summary>
+    /// <param name="hasChanged">True if the command has changed a key.</param>
+    /// <returns>How it ended. Unless it is done, it has changed nothing, and its reply is wrong.</returns>
+    public virtual CommandEnd EndCommand(out bool hasChanged)
+    {
+        hasChanged = false;
+        return Verdict;
+    }
+
+    /// <inheritdoc/>
+    public override StoredKey Find(ReadOnlyMemory<byte> key) =>
+        TryReach(key, out int slot) && TryFind(slot, key, out BlockRecord record) ? StateOf(slot, new(record, store.Ledger)) : default;
+
+    /// <inheritdoc/>
+    public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
+    {
+        if (!TryReach(key, out int slot)) return null;
+        if (!TryFind(slot, key, out BlockRecord record)) return new Collection(this, store.Table, slot, key, kind, null);
+        bool fits = record.IsHead && CollectionHead.Parse(record.Value).Kind == kind;
+        return fits ? new Collection(this, store.Table, slot, key, kind, record) : null;
+    }
+
+    /// <inheritdoc/>
+    public override void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) => Refuse(CommandEnd.Failed);
+
+    /// <inheritdoc/>
+    public override void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry) => Refuse(CommandEnd.Failed);
+
+    /// <inheritdoc/>
+    public override bool Remove(ReadOnlyMemory<byte> key)
+    {
+        Refuse(CommandEnd.Failed);
+        return false;
+    }
+
+    /// <inheritdoc/>
+    public override ScanPage? Scan(ScanQuery query)
+    {
+        if (IsRefused) return null;
+        ScanPage page = store.Scan(query with { Without = without });
+        int slots = page.Next.Slot - query.From.Slot;
+        SpansSlots |= query.From.Slot != FirstSlot || query.LastSlot != FirstSlot;
+        int keys = page.End == ScanEnd.Bound ? query.MaxKeys : page.Keys.Count; // a full page may have passed expired keys
+        Spend((slots * WorkOfSlot) + (keys * WorkOfKey));
+        if (page.End == ScanEnd.NotServed) RefuseFor(page.Next.Slot);
+        return IsRefused ? null : page;
+    }
+
+    /// <inheritdoc/>
+    public sealed override void Spend(long bytes)
+    {
+        work += bytes;
+        if (WorkLeft < 0) Refuse(CommandEnd.TooMuchWork);
+    }
+
+    /// <summary>Notes that a collection is about to change. Returns false if the command is refused.</summary>
+    internal virtual bool TryChange(Collection collection)
+    {
+        Refuse(CommandEnd.Failed);
+        return false;
+    }
+
+    /// <summary>Sets an item, given its key in the tree. Returns true if it is new.</summary>
+    internal virtual bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => TryChange(collection);
+
+    /// <summary>Removes items that exist, given the key of the first in the tree. Returns false if the command is refused.</summary>
+    internal virtual bool RemoveItems(Collection collection, ReadOnlySpan<byte> first, long count) => TryChange(collection);
+
+    /// <summary>Finds the record of a key that has not expired.</summary>
+    private protected virtual bool TryFind(int slot, ReadOnlyMemory<byte> key, out BlockRecord record) =>
+        store.TryFind(slot, key.Span, out record);
+
+    /// <summary>Checks that the present command may use a key. This is the only way from a command to a key.</summary>
+    /// <returns>False if the command is refused.</returns>
+    protected bool TryReach(ReadOnlyMemory<byte> key, out int slot)
+    {
+        slot = Slot.Of(key.Span);
+        Spend(WorkOfKey);
+        if (slot == FirstSlot) return Verdict == CommandEnd.Done;
+        SpansSlots = true;
+        if (!IsServed(slot)) RefuseFor(slot);
+        return Verdict == CommandEnd.Done;
+    }
+
+    private StoredKey StateOf(int slot, ValueRef value) =>
+        new(new KeyVersion(value.Revision, value.Due), value.Bytes, value.Expires ? store.Remaining(slot, value.Due, Now) : null)
+        {
+            Head = value.Head,
+        };
+
+    private void RefuseFor(int slot) =>
+        Refuse(store.PhaseOf(slot) is SlotPhase.Handed or SlotPhase.Importing ? CommandEnd.Moving : CommandEnd.OtherShard);
+
+    private bool IsServed(int slot) => store.IsServed(slot) && without?.Contains(slot) is not true;
+}
+
+/// <summary>How a command ended.</summary>
+public enum CommandEnd
+{
+    /// <summary>The command was executed. Its reply may be an error of its own.</summary>
+    Done,
+
+    /// <summary>This shard does not serve the command's first slot.</summary>
+    NotServed,
+
+    /// <summary>Another of its slots is moving to or from this shard.</summary>
+    Moving,
+
+    /// <summary>Another of its slots belongs to another shard.</summary>
+    OtherShard,
+
+    /// <summary>The command takes more work than it may (see <see cref="AppliedKeys.MaxCommandWork"/>).</summary>
+    TooMuchWork,
+
+    /// <summary>The command changes more than one log entry holds.</summary>
+    TooLarge,
+
+    /// <summary>The command's changes do not fit beside those of earlier commands. It may run in the next rehearsal.</summary>
+    EntryFull,
+
+    /// <summary>The command does not make the state smaller, and memory or disk space is short.</summary>
+    NoSpace,
+
+    /// <summary>The caller of the command's function has a reason of its own, or the function has a fault.</summary>
+    Failed,
+}

@@ -1,0 +1,112 @@
+using System.Buffers.Binary;
+using Gache.Primitives;
+using Gache.Store.Commands;
+using Gache.Store.Time;
+
+namespace Gache.Store.Effects;
+
+/// <summary>Reads and writes the log entry that holds the outcome of one <see cref="Rehearsal"/>.</summary>
+/// <remarks>
+/// Format, little-endian, after the head of a <see cref="Command"/>: the leader's date in milliseconds since 1970 (8 bytes), the number of
+/// changed records (4), the length of the receipts (4), the receipts, then effects up to the end (<see cref="KeyEffect"/>).
+/// A receipt is its id (8, 8), a length (4) and bytes.
+/// </remarks>
+public ref struct EffectsEntry
+{
+    /// <summary>The bytes of an entry without receipts and effects.</summary>
+    internal const int EmptyBytes = Command.HeadBytes + sizeof(ulong) + sizeof(int) + sizeof(uint);
+
+    /// <summary>The bytes of a receipt beside its content.</summary>
+    internal const int ReceiptHeadBytes = (2 * sizeof(ulong)) + sizeof(uint);
+
+    private ByteReader receipts;
+    private ByteReader effects;
+
+    /// <summary>The date of the rehearsal, in milliseconds since 1970.</summary>
+    internal ulong Date { get; private init; }
+
+    /// <summary>The number of records that apply changes for the effects. It tells how long that takes.</summary>
+    public int Changes { get; private init; }
+
+    /// <summary>True if effects are left to read.</summary>
+    internal readonly bool HasEffects => effects.Remaining > 0;
+
+    /// <summary>Encodes an entry without effects. It only tells the time and the date, so it needs no rehearsal.</summary>
+    public static byte[] EncodeEmpty(Moment now) => Encode(now, 0, default, default);
+
+    /// <summary>Opens a log entry for its receipts. Returns false if it is another command.</summary>
+    public static bool TryOpen(ReadOnlySpan<byte> command, out EffectsEntry entry)
+    {
+        entry = default;
+        return (CommandKind)command[0] == CommandKind.Effects && TrySplit(command[Command.HeadBytes..], out entry);
+    }
+
+    /// <summary>Reads the next receipt. Returns false if there is none.</summary>
+    public bool TryReadReceipt(out ReceiptId id, out ReadOnlySpan<byte> content)
+    {
+        id = default;
+        content = default;
+        if (receipts.Remaining == 0) return false;
+        id = new ReceiptId(receipts.ReadUInt64(), receipts.ReadUInt64());
+        content = receipts.ReadBlob();
+        return receipts.IsValid;
+    }
+
+    /// <summary>Encodes an entry from encoded receipts and effects.</summary>
+    internal static byte[] Encode(Moment now, int changes, ReadOnlySpan<byte> receipts, ReadOnlySpan<byte> effects)
+    {
+        byte[] entry = GC.AllocateUninitializedArray<byte>(EmptyBytes + receipts.Length + effects.Length);
+        (entry[0], entry[1]) = ((byte)CommandKind.Effects, Command.Format);
+        Command.StampTime(entry, now.StoreTime);
+        BinaryPrimitives.WriteUInt64LittleEndian(entry.AsSpan(Command.HeadBytes), now.Date);
+        BinaryPrimitives.WriteInt32LittleEndian(entry.AsSpan(Command.HeadBytes + sizeof(ulong)), changes);
+        BinaryPrimitives.WriteInt32LittleEndian(entry.AsSpan(EmptyBytes - sizeof(uint)), receipts.Length);
+        receipts.CopyTo(entry.AsSpan(EmptyBytes));
+        effects.CopyTo(entry.AsSpan(EmptyBytes + receipts.Length));
+        return entry;
+    }
+
+    /// <summary>Checks the whole body of an entry. Returns false if a part of it is malformed.</summary>
+    internal static bool TryParse(ReadOnlySpan<byte> body, out EffectsEntry entry)
+    {
+        if (!TrySplit(body, out entry)) return false;
+        EffectsEntry rest = entry;
+        while (rest.receipts.Remaining > 0)
+            if (!rest.TryReadReceipt(out _, out _)) return false;
+
+        while (rest.HasEffects)
+            if (!rest.TryReadEffect(out _)) return false;
+
+        return !Dates.Is(entry.Date) && entry.Changes >= 0;
+    }
+
+    /// <summary>Encodes a receipt.</summary>
+    internal static void Write(ByteWriter writer, ReceiptId id, ReadOnlySpan<byte> content)
+    {
+        writer.WriteUInt64(id.Process);
+        writer.WriteUInt64(id.Number);
+        writer.WriteBlob(content);
+    }
+
+    /// <summary>Reads the next effect. Returns false if there is none, or if it is malformed.</summary>
+    internal bool TryReadEffect(out KeyEffect effect)
+    {
+        effect = default;
+        return HasEffects && KeyEffect.TryRead(ref effects, out effect);
+    }
+
+    private static bool TrySplit(ReadOnlySpan<byte> body, out EffectsEntry entry)
+    {
+        var reader = new ByteReader(body);
+        ulong date = reader.ReadUInt64();
+        int changes = (int)reader.ReadUInt32();
+        ReadOnlySpan<byte> receipts = reader.ReadBlob();
+        entry = new EffectsEntry { Date = date, Changes = changes, receipts = new ByteReader(receipts), effects = reader };
+        return reader.IsValid;
+    }
+}
+
+/// <summary>Names a request that a member has forwarded to its leader, so that the member finds the outcome in the log.</summary>
+/// <param name="Process">The random number of the member's process. So an entry from before a restart never matches.</param>
+/// <param name="Number">The number of the request in that process.</param>
+public readonly record struct ReceiptId(ulong Process, ulong Number);

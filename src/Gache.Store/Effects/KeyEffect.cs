@@ -1,0 +1,97 @@
+using Gache.Primitives;
+using Gache.Store.Items;
+
+namespace Gache.Store.Effects;
+
+/// <summary>The kinds of physical changes.</summary>
+internal enum EffectKind : byte
+{
+    /// <summary>Stores a key, with a new revision.</summary>
+    Put = 1,
+
+    /// <summary>Removes a key.</summary>
+    Remove = 2,
+
+    /// <summary>Changes only the expiry time of a key.</summary>
+    SetDue = 3,
+
+    /// <summary>Stores the head of a collection under a key, with a new revision.</summary>
+    PutHead = 4,
+
+    /// <summary>Gives a message to the observers, with a new revision. Its topic is the key. It changes no record.</summary>
+    Publish = 5,
+
+    /// <summary>Stores an item.</summary>
+    PutItem = 6,
+
+    /// <summary>Removes a number of items, from one on.</summary>
+    RemoveItems = 7,
+
+    /// <summary>Lets all items of a collection be deleted in slices. The key is their prefix.</summary>
+    DropItems = 8,
+}
+
+/// <summary>One physical change.</summary>
+/// <remarks>
+/// Format, little-endian: the kind (1 byte), the key's length (2), the key. Then follow those of these that the kind has: slot (2),
+/// expiry time (8), count (4), the value's length (4) and the value.
+/// </remarks>
+internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
+{
+    public EffectKind Kind { get; } = kind;
+
+    public ReadOnlySpan<byte> Key { get; } = key;
+
+    /// <summary>True if the effect changes a key of the store. All others name their slot.</summary>
+    public bool IsOfKey => Kind <= EffectKind.PutHead;
+
+    public int Slot { get; init; }
+
+    /// <summary>The expiry time as the record holds it, or 0 for never.</summary>
+    public ulong Due { get; init; }
+
+    public int Count { get; init; }
+
+    public ReadOnlySpan<byte> Value { get; init; }
+
+    private bool HasDue => IsOfKey && Kind != EffectKind.Remove;
+
+    private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.Publish or EffectKind.PutItem;
+
+    private bool IsValid => Key.Length > 0 && Slot < Slots.Slot.Count && Value.Length <= StoreLimits.MaxValueBytes && Kind switch
+    {
+        EffectKind.Put or EffectKind.Remove or EffectKind.SetDue => Key.Length <= StoreLimits.MaxKeyBytes,
+        EffectKind.PutHead => Key.Length <= StoreLimits.MaxKeyBytes && CollectionHead.IsOne(Value),
+        EffectKind.Publish => Key.Length <= StoreLimits.MaxTopicBytes,
+        EffectKind.PutItem => ItemKeys.IsOfItem(Key),
+        EffectKind.RemoveItems => ItemKeys.IsOfItem(Key) && Count > 0,
+        EffectKind.DropItems => ItemKeys.IsPrefix(Key),
+        _ => false,
+    };
+
+    /// <summary>Reads an effect. Returns false if it is malformed.</summary>
+    public static bool TryRead(scoped ref ByteReader reader, out KeyEffect effect)
+    {
+        var named = new KeyEffect((EffectKind)reader.ReadByte(), reader.ReadBytes(reader.ReadUInt16()));
+        effect = named with
+        {
+            Slot = named.IsOfKey ? 0 : reader.ReadUInt16(),
+            Due = named.HasDue ? reader.ReadUInt64() : 0,
+            Count = named.Kind == EffectKind.RemoveItems ? (int)reader.ReadUInt32() : 0,
+            Value = named.HasValue ? reader.ReadBlob() : default,
+        };
+        return reader.IsValid && effect.IsValid;
+    }
+
+    /// <summary>Encodes the effect. The value comes last.</summary>
+    public void WriteTo(ByteWriter writer)
+    {
+        writer.WriteByte((byte)Kind);
+        writer.WriteUInt16((ushort)Key.Length);
+        writer.WriteBytes(Key);
+        if (!IsOfKey) writer.WriteUInt16((ushort)Slot);
+        if (HasDue) writer.WriteUInt64(Due);
+        if (Kind == EffectKind.RemoveItems) writer.WriteUInt32((uint)Count);
+        if (HasValue) writer.WriteBlob(Value);
+    }
+}

@@ -1,0 +1,195 @@
+using Gache.Store.Blocks;
+using Gache.Store.Items;
+using Gache.Store.Scans;
+using Gache.Store.Time;
+
+namespace Gache.Store.Effects;
+
+/// <summary>The keys as a command's function sees them. The function is the same wherever it runs.</summary>
+/// <remarks>
+/// A command may be refused in the middle, for example if it reaches a key of another shard. From then on keys are missing and changes
+/// do nothing. The caller drops the command's reply and its changes, so functions need no code for that.
+/// </remarks>
+public abstract class Keyspace
+{
+    /// <summary>The present date, in milliseconds since 1970.</summary>
+    public abstract ulong Date { get; }
+
+    /// <summary>Why the present command is refused; <see cref="CommandEnd.Done"/> while it is not.</summary>
+    public CommandEnd Verdict { get; protected set; }
+
+    /// <summary>True if the present command is refused. A function that loops should stop then.</summary>
+    public bool IsRefused => Verdict != CommandEnd.Done;
+
+    /// <summary>True if commands run outside the replica's step, so that they may take longer.</summary>
+    public bool IsLong { get; set; }
+
+    /// <summary>False below feature level 3. Then no collection can be opened, and hashes and lists stay packed.</summary>
+    public virtual bool HoldsItems => false;
+
+    /// <summary>The work that the present command may still do (see <see cref="Spend"/>).</summary>
+    public abstract long WorkLeft { get; }
+
+    /// <summary>Refuses the present command. The first reason counts.</summary>
+    public void Refuse(CommandEnd why)
+    {
+        if (Verdict == CommandEnd.Done) Verdict = why;
+    }
+
+    /// <summary>Returns the present state of a key. Its value is valid until the next change of any key.</summary>
+    /// <param name="key">1 to 2,048 bytes. They must not change before the request is answered; the same holds for all methods.</param>
+    public abstract StoredKey Find(ReadOnlyMemory<byte> key);
+
+    /// <summary>Sets a key.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">Its new value, which is copied. It must not be a part of a value that <see cref="Find"/> returned.</param>
+    /// <param name="expiry">When the key expires.</param>
+    public abstract void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry);
+
+    /// <summary>Changes only the expiry of a key. Does nothing if the key is missing.</summary>
+    public abstract void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry);
+
+    /// <summary>Removes a key. Returns true if it existed.</summary>
+    public abstract bool Remove(ReadOnlyMemory<byte> key);
+
+    /// <summary>Gives the content of a key, of any type, to another key or to itself. Does nothing if the source is missing.</summary>
+    /// <param name="source">The key that has the content.</param>
+    /// <param name="target">The key that gets it, with a new revision.</param>
+    /// <param name="expiry">When the target expires.</param>
+    /// <param name="removesSource">True to move the content. Within a slot that costs O(1) for a collection.</param>
+    public virtual void Copy(ReadOnlyMemory<byte> source, ReadOnlyMemory<byte> target, Expiry expiry, bool removesSource)
+    {
+        StoredKey found = Find(source);
+        if (!found.Exists) return;
+        Spend(found.Value.Length);
+        Put(target, found.Value.ToArray(), expiry);
+        if (removesSource && !source.Span.SequenceEqual(target.Span)) Remove(source);
+    }
+
+    /// <summary>Opens the collection of a key. A missing key has an empty one. It is valid until the command ends.</summary>
+    /// <returns>Null if the key holds something else, also a <see cref="PackedValue"/>, or if the command is refused.</returns>
+    public virtual Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
+    {
+        Refuse(CommandEnd.Failed);
+        return null;
+    }
+
+    /// <summary>Removes a key, and opens an empty collection in its place.</summary>
+    /// <returns>Null if the command is refused.</returns>
+    public virtual Collection? Create(ReadOnlyMemory<byte> key, ValueKind kind, Expiry expiry)
+    {
+        Refuse(CommandEnd.Failed);
+        return null;
+    }
+
+    /// <summary>Returns true if the present command can turn a packed value into items, now or when it runs again as a long one.</summary>
+    /// <param name="items">The number of items.</param>
+    /// <param name="bytes">The length of their keys and values.</param>
+    public virtual bool CanConvert(long items, long bytes) => false;
+
+    /// <summary>Lets the present command use the reserve above the memory's limit, because workers need it to empty a queue.</summary>
+    /// <remarks>A command that removes a record may use half of it anyway.</remarks>
+    public virtual void AllowReserve()
+    {
+    }
+
+    /// <summary>Publishes a message, after the command's changes of keys. Only a <see cref="Rehearsal"/> can.</summary>
+    /// <param name="topic">1 to <see cref="StoreLimits.MaxTopicBytes"/> bytes.</param>
+    /// <param name="message">The message, which is copied.</param>
+    public virtual void Publish(ReadOnlySpan<byte> topic, ReadOnlySpan<byte> message) => Refuse(CommandEnd.Failed);
+
+    /// <summary>Lists keys. Some may have expired: <see cref="Find"/> decides. Only the keys of a store can be listed.</summary>
+    /// <returns>A page; null if the command is refused.</returns>
+    public virtual ScanPage? Scan(ScanQuery query)
+    {
+        Refuse(CommandEnd.Failed);
+        return null;
+    }
+
+    /// <summary>Counts work that the function does beside these calls, such as a search in a value.</summary>
+    /// <param name="bytes">The work, as the number of bytes that could be copied in the same time.</param>
+    public abstract void Spend(long bytes);
+}
+
+/// <summary>The state of a key. The default is a key that does not exist.</summary>
+/// <param name="version">The version of the key.</param>
+/// <param name="value">Its value.</param>
+/// <param name="expiresIn">The milliseconds until it expires; null if it never does.</param>
+public readonly ref struct StoredKey(KeyVersion version, ReadOnlySpan<byte> value, ulong? expiresIn)
+{
+    /// <summary>True if the key exists.</summary>
+    public bool Exists => Version.Revision != 0;
+
+    /// <summary>The version of the key.</summary>
+    public KeyVersion Version { get; } = version;
+
+    /// <summary>The value; empty if the key does not exist, or has a <see cref="Head"/>.</summary>
+    public ReadOnlySpan<byte> Value { get; } = value;
+
+    /// <summary>The head of the key's collection; null if it has an ordinary value.</summary>
+    public CollectionHead? Head { get; init; }
+
+    /// <summary>The milliseconds until the key expires; null if it never does.</summary>
+    public ulong? ExpiresIn { get; } = expiresIn;
+
+    /// <summary>The key's date or its time to live, as <see cref="Keyspace.Put"/> takes it for another key.</summary>
+    public Expiry Expiry => ExpiresIn is not { } left ? Expiry.Never
+        : Dates.Is(Version.Due) && Version.Due != KeyVersion.UnknownDue ? new Expiry(ExpiryKind.AtDate, Dates.Decode(Version.Due))
+        : new Expiry(ExpiryKind.After, Math.Max(1, left));
+
+    /// <summary>Returns the bytes of the key's record and its items, given the length of the key.</summary>
+    public long RecordBytes(int keyBytes) =>
+        BlockRecord.HeadBytes + keyBytes + Value.Length + (ExpiresIn is null ? 0 : sizeof(ulong)) + (Head?.Bytes ?? 0);
+}
+
+/// <summary>Distinguishes the states of a key. The default is that of a key that does not exist.</summary>
+/// <param name="Revision">The key's revision.</param>
+/// <param name="Due">Its expiry time as the store holds it, because a change of the expiry takes no revision.</param>
+public readonly record struct KeyVersion(ulong Revision, ulong Due)
+{
+    /// <summary>The revision of a change that is not applied yet. No key has it.</summary>
+    public const ulong Pending = ulong.MaxValue;
+
+    /// <summary>Stands for an expiry time that a leader of an earlier version does not tell. No key expires at this date.</summary>
+    public const ulong UnknownDue = Dates.First;
+
+    /// <summary>Returns true if nothing shows that the key has changed between the two versions.</summary>
+    public bool Matches(KeyVersion other) =>
+        Revision == other.Revision && (Due == other.Due || Due == UnknownDue || other.Due == UnknownDue);
+}
+
+/// <summary>Says when a key expires. The default is never.</summary>
+/// <param name="Kind">The kind of the expiry.</param>
+/// <param name="Milliseconds">The time to live, or the date since 1970. It is below 2^63.</param>
+public readonly record struct Expiry(ExpiryKind Kind, ulong Milliseconds = 0)
+{
+    /// <summary>The key never expires.</summary>
+    public static Expiry Never => default;
+
+    /// <summary>The key keeps the expiry that it has.</summary>
+    public static Expiry Keep => new(ExpiryKind.Keep);
+
+    /// <summary>Returns the milliseconds from a date until this expiry: 0 if it has passed, null if it names no time.</summary>
+    public ulong? RemainingAt(ulong date) => Kind switch
+    {
+        ExpiryKind.After => Milliseconds,
+        ExpiryKind.AtDate => Milliseconds - Math.Min(date, Milliseconds),
+        _ => null,
+    };
+}
+
+/// <summary>The kinds of <see cref="Expiry"/>.</summary>
+public enum ExpiryKind
+{
+    /// <summary>The key never expires.</summary>
+    Never,
+
+    /// <summary>The key keeps the expiry that it has.</summary>
+    Keep,
+
+    /// <summary>The key expires after a time to live. Time without a leader does not count.</summary>
+    After,
+
+    /// <summary>The key expires at a date, by the leader's clock.</summary>
+    AtDate,
+}

@@ -1,0 +1,198 @@
+using System.Runtime.CompilerServices;
+using Gache.Primitives;
+using Gache.Store.Blocks;
+using Gache.Store.Items;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+
+namespace Gache.Store.Effects;
+
+/// <summary>Collections. Each change of an item is an effect at once. A head is stored when it is read, or at the end.</summary>
+public sealed partial class Rehearsal
+{
+    /// <summary>The undo log copies a removed record. This work for each of its bytes bounds that memory, too.</summary>
+    private const int WorkOfKeptByte = 6;
+
+    /// <summary>The most bytes of the effect that puts an item, beside the item's key and value (see <see cref="KeyEffect"/>).</summary>
+    private const int MaxItemEffectBytes = 9 + ItemKeys.MaxPrefixBytes;
+
+    private const int SpareBytes = 64 * 1024;
+
+    private readonly Dictionary<ReadOnlyMemory<byte>, Collection> open = new(ByteKeys.Instance); // by the present command
+
+    /// <inheritdoc/>
+    public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
+    {
+        if (open.TryGetValue(key, out Collection? known) && known.Exists) return known.Kind == kind && !IsRefused ? known : null;
+        if (known is { IsNew: true, Due: 0 } && known.Kind == kind && !IsRefused) return known; // a command may name a missing key twice
+        Close(key);
+        Collection? opened = base.Open(key, kind);
+        if (opened is not null) open[key] = opened;
+        return opened;
+    }
+
+    /// <inheritdoc/>
+    public override Collection? Create(ReadOnlyMemory<byte> key, ValueKind kind, Expiry expiry) =>
+        TryReach(key, out int slot) ? Create(slot, key, kind, DueOf(slot, key, expiry)) : null;
+
+    /// <inheritdoc/>
+    public override bool CanConvert(long items, long bytes)
+    {
+        // One budget and some bytes stay free for the rest of the command. Earlier commands can go into an entry of their own.
+        long work = (IsLong ? WorkLeft : LongFactor * MaxCommandWork) - MaxCommandWork;
+        long capacity = maxEntryBytes - SpareBytes - (effects.Length - before.Effects) - messages.Length - writtenBytes;
+        return HasSpace && (items * WorkOfChange) + (2 * bytes) <= work && (items * MaxItemEffectBytes) + bytes <= capacity;
+    }
+
+    /// <inheritdoc/>
+    public override void Copy(ReadOnlyMemory<byte> source, ReadOnlyMemory<byte> target, Expiry expiry, bool removesSource)
+    {
+        if (Find(source).Head is not { } head)
+        {
+            base.Copy(source, target, expiry, removesSource);
+            return;
+        }
+
+        if (Open(source, head.Kind) is not { } from || !TryReach(target, out int slot)) return;
+        ulong due = DueOf(slot, target, expiry); // before the source goes, which may be the target
+        bool isSame = source.Span.SequenceEqual(target.Span), takesItems = isSame || (removesSource && slot == from.Slot);
+        if (takesItems && !Planted.Is(PlantedFault.RenamedHeadDropped))
+        {
+            Close(source);
+            if (TryChange(slot, source, 0)) table.Remove(slot, source.Span);
+        }
+
+        if (Create(slot, target, head.Kind, due) is not { } to || !TryChange(to)) return;
+        to.Count = from.Count;
+        to.State = from.State;
+        if (takesItems) (to.Id, to.Items, to.Bytes) = (from.Id, from.Items, from.Bytes);
+        else
+            foreach (Item item in from.Read()) to.Put(item.Key, item.Value);
+
+        if (removesSource && !isSame) Remove(source);
+    }
+
+    /// <inheritdoc/>
+    public override ScanPage? Scan(ScanQuery query)
+    {
+        foreach (Collection collection in open.Values) Save(collection);
+        Spend(open.Count * 8L);
+        return base.Scan(query);
+    }
+
+    /// <inheritdoc/>
+    internal override bool TryChange(Collection collection)
+    {
+        if (collection.IsClosed) throw new InvalidOperationException("a collection is changed after its key got another content");
+        if (collection.IsNew && table.Blocks.TryFind(collection.Slot, collection.Key.Span, out BlockRecord expired))
+            Drop(collection.Slot, expired);
+
+        (collection.IsNew, collection.IsUnsaved) = (false, true);
+        return !IsRefused;
+    }
+
+    /// <inheritdoc/>
+    internal override bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        Spend((WorkOfChange / 2) + (2L * value.Length));
+        if (value.Length > StoreLimits.MaxValueBytes) Refuse(CommandEnd.TooLarge);
+        if (!TryChange(collection)) return false;
+        new KeyEffect(EffectKind.PutItem, key) { Slot = collection.Slot, Value = value }.WriteTo(effects);
+        BlockRecord? old = undo.Keep(collection.Tree, key);
+        Spend(old is null ? WorkOfChange / 2 : WorkOfKeptByte * old.Value.Length); // a new record costs more than a replaced one
+        long added = old is { } replaced ? value.Length - replaced.Value.Length : CollectionHead.BytesOfItem(key.Length, value.Length);
+        table.Set(collection.Tree, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
+        Note(collection, old is null ? 1 : 0, added);
+        stores = true;
+        CheckEntrySize();
+        return old is null;
+    }
+
+    /// <inheritdoc/>
+    [SkipLocalsInit]
+    internal override bool RemoveItems(Collection collection, ReadOnlySpan<byte> first, long count)
+    {
+        Spend(count * WorkOfChange); // first, so that too many are refused at once
+        if (!TryChange(collection)) return false;
+        new KeyEffect(EffectKind.RemoveItems, first) { Slot = collection.Slot, Count = (int)count }.WriteTo(effects);
+        Unsafe.SkipInit(out BlockCursor cursor);
+        for (; count > 0 && !IsRefused; count--)
+        {
+            cursor.SeekFrom(table.Blocks, collection.Tree, first);
+            BlockRecord old = cursor.Record;
+            Spend(WorkOfKeptByte * old.Length);
+            Note(collection, -1, -CollectionHead.BytesOfItem(old.Key.Length, old.Value.Length));
+            table.Remove(collection.Tree, undo.Keep(collection.Tree, old));
+        }
+
+        NoteRemoval();
+        CheckEntrySize();
+        return !IsRefused;
+    }
+
+    private Collection? Create(int slot, ReadOnlyMemory<byte> key, ValueKind kind, ulong due)
+    {
+        Clear(slot, key);
+        return IsRefused ? null : open[key] = new Collection(this, table, slot, key, kind, null) { Due = due };
+    }
+
+    private void Note(Collection collection, int items, long bytes)
+    {
+        (collection.Items, collection.Bytes) = (collection.Items + items, collection.Bytes + bytes);
+        (growth, changes) = (growth + bytes, changes + 1);
+    }
+
+    /// <summary>Removes the record of a key, also an expired one, and drops its items. Returns false if there was none.</summary>
+    private bool Clear(int slot, ReadOnlyMemory<byte> key)
+    {
+        DropItemsOf(slot, key);
+        return table.Blocks.TryFind(slot, key.Span, out _) && TryChange(slot, key, 0) && table.Remove(slot, key.Span);
+    }
+
+    private void DropItemsOf(int slot, ReadOnlyMemory<byte> key)
+    {
+        Close(key);
+        if (!table.Blocks.IsEmpty(Trees.ItemsOf(slot)) && table.Blocks.TryFind(slot, key.Span, out BlockRecord record)) Drop(slot, record);
+    }
+
+    /// <summary>Lets apply drop the items of a head. They stay in the table until then, so no command reuses their id.</summary>
+    private void Drop(int slot, BlockRecord record)
+    {
+        if (!record.IsHead || IsRefused) return;
+        var head = CollectionHead.Parse(record.Value);
+        int atOnce = (int)Math.Min(head.Items, KeyValueStore.DroppedAtOnce);
+        Spend(atOnce * (WorkOfChange / 4));
+        (growth, changes) = (growth - head.Bytes, changes + atOnce);
+        Span<byte> prefix = ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
+        new KeyEffect(EffectKind.DropItems, prefix) { Slot = slot }.WriteTo(effects);
+    }
+
+    /// <summary>Brings the record of a key up to date with its collection.</summary>
+    private void Save(Collection collection)
+    {
+        if (!collection.IsUnsaved) return;
+        collection.IsUnsaved = false;
+        Span<byte> head = stackalloc byte[CollectionHead.FixedBytes + CollectionHead.MaxStateBytes];
+        head = collection.Head.Write(collection.State, head);
+        if (!TryChange(collection.Slot, collection.Key, head.Length)) return;
+        if (!collection.Exists) table.Remove(collection.Slot, collection.Key.Span);
+        else if (!CollectionHead.IsOne(head)) Refuse(CommandEnd.Failed); // a fault of the command must not reach the log
+        else table.Set(collection.Slot, collection.Key.Span, KeyVersion.Pending, head, collection.Due, isHead: true);
+    }
+
+    private void Close(ReadOnlyMemory<byte> key)
+    {
+        if (open.Count == 0 || !open.Remove(key, out Collection? collection)) return;
+        Save(collection);
+        collection.IsClosed = true;
+    }
+
+    private void CloseAll()
+    {
+        if (open.Count == 0) return;
+        foreach (Collection collection in open.Values) Save(collection);
+        bool isLarge = open.Count > KeptKeys;
+        open.Clear();
+        if (isLarge) open.TrimExcess();
+    }
+}

@@ -1,0 +1,253 @@
+using System.Runtime.InteropServices;
+using Gache.Primitives;
+using Gache.Store.Blocks;
+using Gache.Store.Commands;
+using Gache.Store.Items;
+using Gache.Store.Slots;
+using Gache.Store.Snapshots;
+using Gache.Store.Time;
+
+namespace Gache.Store.Effects;
+
+/// <summary>Runs commands on a store, notes their effects, and takes every change back. DESIGN.md says why.</summary>
+/// <remarks>Nobody else may use the store between <see cref="Begin"/> and <see cref="End"/>.</remarks>
+/// <param name="store">The store.</param>
+/// <param name="maxEntryBytes">The size of the largest log entry.</param>
+public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : AppliedKeys(store)
+{
+    /// <summary>The most bytes of a receipt that need no reservation.</summary>
+    /// <summary>A receipt can hold the reply to a pop of the largest default value. It gets only what the effects leave.</summary>
+    private const int MaxReceiptBytes = 2 << 20;
+
+    private const int EnoughBytes = 4 << 20;
+    private const int KeptBytes = 64 * 1024;
+    private const int KeptKeys = 64;
+
+    /// <summary>The work of a change: it is made, undone, and made again by apply.</summary>
+    private const int WorkOfChange = 4_096;
+
+    private const int WorkOfMessage = 1_024;
+
+    private readonly SlotTable table = store.Table;
+    private readonly UndoLog undo = new(store.Table);
+    private readonly ByteWriter effects = new();
+    private readonly ByteWriter receipts = new();
+    private readonly ByteWriter messages = new(); // of the present command
+    private readonly Dictionary<ReadOnlyMemory<byte>, ChangedKey> changed = new(ByteKeys.Instance); // by the present command
+    private SnapshotCapture? capture;
+    private UInt128 checksum;
+    private (int Undo, int Effects, int Changes) before; // the present command
+    private int changes; // the records that apply will change
+    private long growth; // of the state, by the present command
+    private bool stores;
+    private double reserveShare; // that the present command may use
+    private int reservedBytes;
+    private long writtenBytes; // of the values that the present command has stored, and not replaced
+    private bool hasMetExpired;
+
+    /// <summary>False if memory or disk space is short. Then commands that make the state larger are refused.</summary>
+    public bool HasSpace { get; set; } = true;
+
+    /// <summary>The used share of the reserve above the memory's limit; 1 if there is none. See <see cref="AllowReserve"/>.</summary>
+    public double UsedReserve { get; set; } = 1;
+
+    /// <summary>False if disk space is short. Then no message is published: it needs no memory, but it is in the log.</summary>
+    public bool HasDiskSpace { get; set; } = true;
+
+    /// <summary>True if a command since <see cref="Begin"/> has published a message.</summary>
+    public bool HasMessages { get; private set; }
+
+    /// <summary>The number of commands that have changed keys or published, since the object was created.</summary>
+    public long ChangingCommands { get; private set; }
+
+    /// <summary>The number of commands that have reached keys of several slots, since the object was created.</summary>
+    public long CommandsAcrossSlots { get; private set; }
+
+    /// <summary>The most bytes that <see cref="AddReceipt"/> takes now.</summary>
+    public int ReceiptCapacity => Math.Min(MaxReceiptBytes, maxEntryBytes - EntryBytes - EffectsEntry.ReceiptHeadBytes);
+
+    /// <inheritdoc/>
+    public override bool IsFull => base.IsFull || EntryBytes >= Math.Min(EnoughBytes, maxEntryBytes / 2);
+
+    private int EntryBytes => EffectsEntry.EmptyBytes + receipts.Length + effects.Length;
+
+    /// <inheritdoc/>
+    public override void Begin(Moment now)
+    {
+        base.Begin(now with { Date = Math.Max(now.Date, Store.PassedDate) });
+        (capture, table.Capture) = (table.Capture, null); // a running snapshot must see none of these changes
+        (checksum, hasMetExpired, reservedBytes, changes, HasMessages) = (table.Checksum, false, 0, 0, false);
+    }
+
+    /// <summary>Keeps space in the entry for a receipt of this many bytes, until the next call.</summary>
+    public void ReserveReceipt(int bytes) => reservedBytes = bytes == 0 ? 0 : EffectsEntry.ReceiptHeadBytes + bytes;
+
+    /// <summary>Adds the outcome of a forwarded request to the entry.</summary>
+    /// <param name="id">The request.</param>
+    /// <param name="content">At most <see cref="ReceiptCapacity"/> bytes. The store does not read them.</param>
+    public void AddReceipt(ReceiptId id, ReadOnlySpan<byte> content) => EffectsEntry.Write(receipts, id, content);
+
+    /// <inheritdoc/>
+    public override void BeginCommand(int slot, SlotSet? outdated)
+    {
+        base.BeginCommand(slot, outdated);
+        (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
+    }
+
+    /// <inheritdoc/>
+    public override void AllowReserve() => reserveShare = 1;
+
+    /// <inheritdoc/>
+    public override void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
+    {
+        if (!TryReach(key, out int slot)) return;
+        ulong due = DueOf(slot, key, expiry);
+        ulong revision = KeyVersion.Pending;
+        if (Planted.Is(PlantedFault.RehearsedRevisionKept) && TryFind(slot, key, out BlockRecord old)) revision = old.Revision;
+        DropItemsOf(slot, key);
+        if (TryChange(slot, key, value.Length)) table.Set(slot, key.Span, revision, value, due);
+    }
+
+    /// <inheritdoc/>
+    public override void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry)
+    {
+        if (!TryReach(key, out int slot) || !TryFind(slot, key, out _)) return;
+        ulong due = DueOf(slot, key, expiry);
+        Close(key);
+        if (TryChange(slot, key, valueBytes: null)) table.SetDue(slot, key.Span, due);
+    }
+
+    /// <inheritdoc/>
+    public override bool Remove(ReadOnlyMemory<byte> key) => TryReach(key, out int slot) && TryFind(slot, key, out _) && Clear(slot, key);
+
+    /// <inheritdoc/>
+    public override void Publish(ReadOnlySpan<byte> topic, ReadOnlySpan<byte> message)
+    {
+        Spend(WorkOfMessage + (4L * (topic.Length + message.Length)));
+        if (!HasDiskSpace) Refuse(CommandEnd.NoSpace);
+        if (messages.Length + message.Length > maxEntryBytes) Refuse(CommandEnd.TooLarge);
+        if (!IsRefused) new KeyEffect(EffectKind.Publish, topic) { Slot = FirstSlot, Value = message }.WriteTo(messages);
+    }
+
+    /// <inheritdoc/>
+    public override CommandEnd EndCommand(out bool hasChanged)
+    {
+        CloseAll();
+        if (Verdict == CommandEnd.Done) WriteEffects();
+        if (Verdict != CommandEnd.Done)
+        {
+            effects.Truncate(before.Effects);
+            undo.UndoTo(before.Undo);
+            changes = before.Changes;
+        }
+
+        HasMessages |= messages.Length > 0 && !IsRefused;
+        messages.ClearAndTrim(KeptBytes);
+        bool isLarge = changed.Count > KeptKeys;
+        changed.Clear();
+        if (isLarge) changed.TrimExcess();
+        hasChanged = effects.Length > before.Effects;
+        if (hasChanged) ChangingCommands++;
+        if (SpansSlots && Verdict == CommandEnd.Done) CommandsAcrossSlots++;
+        return Verdict;
+    }
+
+    /// <summary>Takes all changes back.</summary>
+    /// <returns>The entry that must be proposed before any other, or null if the commands need none.</returns>
+    public byte[]? End()
+    {
+        undo.UndoTo(0);
+        (table.Capture, capture) = (capture, null);
+        Invariant.Holds(table.Checksum == checksum, "a rehearsal has not taken all of its changes back");
+
+        // Reads use the time of the last applied entry. Without an entry they would show a key again that a command took for expired.
+        byte[]? entry = effects.Length > 0 || hasMetExpired ? EffectsEntry.Encode(Now, changes, receipts.Written, effects.Written) : null;
+        effects.ClearAndTrim(KeptBytes);
+        receipts.ClearAndTrim(KeptBytes);
+        Invariant.Holds(
+            entry is null || EffectsEntry.TryParse(entry.AsSpan(Command.HeadBytes), out _), "replicas could not read these effects");
+        return entry;
+    }
+
+    /// <inheritdoc/>
+    private protected override bool TryFind(int slot, ReadOnlyMemory<byte> key, out BlockRecord record)
+    {
+        if (open.Count > 0 && open.TryGetValue(key, out Collection? collection)) Save(collection);
+        if (!table.Blocks.TryFind(slot, key.Span, out record)) return false;
+        bool isOver = record.Expires && Store.Remaining(slot, record.Due, Now) == 0;
+        hasMetExpired |= isOver;
+        return !isOver;
+    }
+
+    private static int SizeOf(BlockRecord record) => record.IsLarge ? record.Length + record.Large.Length : record.Length;
+
+    private ulong DueOf(int slot, ReadOnlyMemory<byte> key, Expiry expiry) => expiry.Kind switch
+    {
+        ExpiryKind.Keep => TryFind(slot, key, out BlockRecord present) ? present.Due : 0,
+        ExpiryKind.After => Math.Min(Store.SlotTime(slot, Now) + expiry.Milliseconds, Dates.First - 1),
+        ExpiryKind.AtDate => Dates.Encode(expiry.Milliseconds),
+        _ => 0,
+    };
+
+    /// <summary>Keeps the old record if the command changes it for the first time. Returns false if the command is refused.</summary>
+    /// <remarks>The length of the new value is null if only the expiry changes. The last length of each key is kept.</remarks>
+    private bool TryChange(int slot, ReadOnlyMemory<byte> key, int? valueBytes)
+    {
+        Spend(WorkOfChange + (2L * (valueBytes ?? 0)));
+        if (Verdict != CommandEnd.Done) return false;
+        ref ChangedKey change = ref CollectionsMarshal.GetValueRefOrAddDefault(changed, key, out bool isKnown);
+        if (!isKnown) change = new ChangedKey(slot, undo.Keep(slot, key.Span) is { } old ? SizeOf(old) : 0, null);
+        if (valueBytes is { } bytes)
+        {
+            writtenBytes += bytes - (change.ValueBytes ?? 0);
+            change = change with { ValueBytes = bytes };
+        }
+
+        // The values take memory at once (P10). One more than fits into an entry may be on its way to another key.
+        if (writtenBytes > (long)maxEntryBytes + StoreLimits.MaxValueBytes) Refuse(CommandEnd.TooLarge);
+        return Verdict == CommandEnd.Done;
+    }
+
+    /// <summary>Writes one effect for each key that the command changed, however often it did.</summary>
+    private void WriteEffects()
+    {
+        foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
+        {
+            if (EntryBytes > maxEntryBytes) break;
+            growth -= change.OldBytes;
+            if (table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord now))
+            {
+                (stores, growth) = (true, growth + SizeOf(now));
+                EffectKind kind = change.ValueBytes is null ? EffectKind.SetDue : now.IsHead ? EffectKind.PutHead : EffectKind.Put;
+                if (kind == EffectKind.SetDue) AllowReserve(); // an expiry will free the memory
+                new KeyEffect(kind, key.Span) { Due = now.Due, Value = now.Value }.WriteTo(effects);
+            }
+            else if (change.OldBytes > 0)
+            {
+                NoteRemoval();
+                new KeyEffect(EffectKind.Remove, key.Span).WriteTo(effects);
+            }
+        }
+
+        changes += changed.Count;
+        effects.WriteBytes(messages.Written);
+        bool fits = growth == 0 ? HasDiskSpace : growth < 0 || UsedReserve < reserveShare; // the holder of a lock can always renew it
+        if (stores && !HasSpace && !fits) Refuse(CommandEnd.NoSpace);
+        CheckEntrySize();
+    }
+
+    /// <summary>A producer may remove a record, too. So that opens only half of the reserve, and the rest stays for workers.</summary>
+    private void NoteRemoval() => reserveShare = Math.Max(reserveShare, 0.5);
+
+    private void CheckEntrySize()
+    {
+        bool isAlone = before.Effects == 0 && receipts.Length == 0;
+        if (EntryBytes + reservedBytes > maxEntryBytes) Refuse(isAlone ? CommandEnd.TooLarge : CommandEnd.EntryFull);
+    }
+
+    /// <summary>A key that the present command has changed.</summary>
+    /// <param name="Slot">Its slot.</param>
+    /// <param name="OldBytes">The size of its record before the command; 0 if it had none.</param>
+    /// <param name="ValueBytes">The length of its last value; null if only its expiry has changed.</param>
+    private readonly record struct ChangedKey(int Slot, int OldBytes, int? ValueBytes);
+}

@@ -1,0 +1,185 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using Gache.Store.Blocks;
+using Gache.Store.Effects;
+using Gache.Store.Slots;
+
+namespace Gache.Store.Items;
+
+/// <summary>The items of one key, as a command sees them: a map in byte order with ranks. Each operation costs O(log n).</summary>
+/// <remarks>
+/// The key exists as long as there is an item, and the keyspace stores its head. Bytes that were read are valid until any key or item
+/// changes, or <see cref="Keyspace.Find"/> is called for a changed collection. They may be passed to <see cref="Put"/> and
+/// <see cref="Remove"/>. After the key was set, removed or created anew, the object still reads the old items, and cannot change them.
+/// </remarks>
+[SuppressMessage("Naming", "CA1711", Justification = "The manual calls these types collections.")]
+public sealed class Collection
+{
+    /// <summary>The longest key of an item, in bytes. It may be empty.</summary>
+    public const int MaxKeyBytes = 1_024;
+
+    /// <summary>The work of finding an item (see <see cref="Keyspace.Spend"/>).</summary>
+    private const int WorkOfSearch = 1_024;
+
+    private readonly AppliedKeys keys;
+    private readonly SlotTable table;
+    private byte[] state;
+    private long count;
+    private (long Version, long Rank) firstRank = (-1, 0);
+
+    internal Collection(AppliedKeys keys, SlotTable table, int slot, ReadOnlyMemory<byte> key, ValueKind kind, BlockRecord? record)
+    {
+        (this.keys, this.table, Slot, Key, Kind, state) = (keys, table, slot, key, kind, []);
+        if (record is not { } stored) return;
+        (_, Id, count, Items, Bytes) = CollectionHead.Parse(stored.Value);
+        (Due, IsNew) = (stored.Due, false);
+        state = stored.Value[CollectionHead.FixedBytes..].ToArray();
+    }
+
+    /// <summary>The type.</summary>
+    public ValueKind Kind { get; }
+
+    /// <summary>True if the key exists.</summary>
+    public bool Exists => Items > 0;
+
+    /// <summary>The number of items. Their ranks go from 0 to one less.</summary>
+    public long Items { get; internal set; }
+
+    /// <summary>The memory of the items, in bytes.</summary>
+    public long Bytes { get; internal set; }
+
+    /// <summary>The number of elements as clients count them. The commands of the type keep it right.</summary>
+    public long Count
+    {
+        get => count;
+        set
+        {
+            if (value != count && keys.TryChange(this)) count = value;
+        }
+    }
+
+    /// <summary>The type's own bytes in the head, at most <see cref="CollectionHead.MaxStateBytes"/>. They are empty at first.</summary>
+    public ReadOnlySpan<byte> State
+    {
+        get => state;
+        set
+        {
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(value.Length, CollectionHead.MaxStateBytes);
+            if (value.SequenceEqual(state) || !keys.TryChange(this)) return;
+            if (value.Length == state.Length) value.CopyTo(state);
+            else state = value.ToArray();
+        }
+    }
+
+    internal int Slot { get; }
+
+    internal ReadOnlyMemory<byte> Key { get; }
+
+    /// <summary>The id in the keys of the items. It has no meaning while there is none.</summary>
+    internal ulong Id { get; set; }
+
+    internal ulong Due { get; set; }
+
+    /// <summary>True until the first change if the key was missing. An expired record may still be in its place.</summary>
+    internal bool IsNew { get; set; } = true;
+
+    /// <summary>True if the key's record does not show the last change yet.</summary>
+    internal bool IsUnsaved { get; set; }
+
+    /// <summary>True if the key has been given another content since.</summary>
+    internal bool IsClosed { get; set; }
+
+    internal CollectionHead Head => new(Kind, Id, count, Items, Bytes);
+
+    internal int Tree => Trees.ItemsOf(Slot);
+
+    /// <summary>The rank of the first item among all records of the tree.</summary>
+    private long FirstRank
+    {
+        get
+        {
+            if (firstRank.Version != table.Version)
+                firstRank = (table.Version, table.Blocks.RankOf(Tree, ItemKeys.Prefix(Id, stackalloc byte[ItemKeys.MaxPrefixBytes])));
+
+            return firstRank.Rank;
+        }
+    }
+
+    /// <summary>Finds the value of an item.</summary>
+    [SkipLocalsInit]
+    public bool TryGet(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
+    {
+        keys.Spend(WorkOfSearch);
+        value = default;
+        if (!Exists || !table.Blocks.TryFind(Tree, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), out BlockRecord record)) return false;
+        value = record.Value;
+        return true;
+    }
+
+    /// <summary>Returns the number of items whose keys are less than the given bytes.</summary>
+    [SkipLocalsInit]
+    public long RankOf(ReadOnlySpan<byte> key)
+    {
+        keys.Spend(2 * WorkOfSearch);
+        return Exists ? table.Blocks.RankOf(Tree, Stored(key, stackalloc byte[ItemKeys.MaxBytes])) - FirstRank : 0;
+    }
+
+    /// <summary>Returns the item that has this rank. It must exist.</summary>
+    [SkipLocalsInit]
+    public Item At(long rank)
+    {
+        Unsafe.SkipInit(out BlockCursor cursor);
+        Seek(ref cursor, rank);
+        return new Item(cursor.Record, rank);
+    }
+
+    /// <summary>Lists items from a rank on. The list ends early if the command is refused.</summary>
+    /// <remarks>It goes by ranks, so other collections may change meanwhile.</remarks>
+    public ItemReader Read(long first = 0, long most = long.MaxValue) => new(this, keys, table, first, most, step: 1);
+
+    /// <summary>Lists items from a rank back to the first one, as <see cref="Read"/> does.</summary>
+    public ItemReader ReadBackwards(long last, long most = long.MaxValue) => new(this, keys, table, last, most, step: -1);
+
+    /// <summary>Sets an item. A value above <see cref="StoreLimits.MaxValueBytes"/> refuses the command.</summary>
+    /// <returns>True if the item is new.</returns>
+    [SkipLocalsInit]
+    public bool Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (!Exists) (Id, firstRank) = (ItemKeys.NewId(table.Blocks, Slot), (-1, 0));
+        return keys.PutItem(this, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), value);
+    }
+
+    /// <summary>Removes an item. Returns true if it existed.</summary>
+    [SkipLocalsInit]
+    public bool Remove(ReadOnlySpan<byte> key)
+    {
+        Span<byte> stored = Stored(key, stackalloc byte[ItemKeys.MaxBytes]);
+        keys.Spend(WorkOfSearch);
+        return Exists && table.Blocks.TryFind(Tree, stored, out _) && keys.RemoveItems(this, stored, 1);
+    }
+
+    /// <summary>Removes items from a rank on. They must exist. The log gets a few bytes for all of them.</summary>
+    [SkipLocalsInit]
+    public void RemoveRange(long first, long number)
+    {
+        if (number <= 0) return;
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(number, Items - first);
+        keys.RemoveItems(this, Stored(At(first).Key, stackalloc byte[ItemKeys.MaxBytes]), number);
+    }
+
+    internal void Seek(ref BlockCursor cursor, long rank)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((ulong)rank, (ulong)Items, nameof(rank));
+        keys.Spend(2 * WorkOfSearch);
+        if (rank == 0) cursor.SeekFrom(table.Blocks, Tree, ItemKeys.Prefix(Id, stackalloc byte[ItemKeys.MaxPrefixBytes]));
+        else cursor.SeekRank(table.Blocks, Tree, FirstRank + rank);
+    }
+
+    private Span<byte> Stored(scoped ReadOnlySpan<byte> key, Span<byte> buffer)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, MaxKeyBytes);
+        int prefixBytes = ItemKeys.Prefix(Id, buffer).Length;
+        key.CopyTo(buffer[prefixBytes..]);
+        return buffer[..(prefixBytes + key.Length)];
+    }
+}

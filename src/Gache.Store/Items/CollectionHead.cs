@@ -1,0 +1,49 @@
+using System.Buffers.Binary;
+using Gache.Store.Blocks;
+
+namespace Gache.Store.Items;
+
+/// <summary>The record of a collection under its key. It exists as long as the collection has an item.</summary>
+/// <remarks>Format, little-endian: type (1 byte), id, count, items, bytes (8 each), then the type's own state.</remarks>
+/// <param name="Kind">The type.</param>
+/// <param name="Id">The number with which the keys of its items begin. No other items of the slot have it.</param>
+/// <param name="Count">The number of elements, as clients count them.</param>
+/// <param name="Items">The number of its records. An element may have several.</param>
+/// <param name="Bytes">The memory of these records.</param>
+public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Count, long Items, long Bytes)
+{
+    /// <summary>The most bytes of a type's own state.</summary>
+    public const int MaxStateBytes = 128;
+
+    /// <summary>The bytes before the type's own state.</summary>
+    internal const int FixedBytes = 1 + (4 * sizeof(long));
+
+    /// <summary>The part that clients may see.</summary>
+    public CollectionSize Size => new(Kind, Count);
+
+    /// <summary>Returns true if a value has the form of a head.</summary>
+    internal static bool IsOne(ReadOnlySpan<byte> value) => value.Length is >= FixedBytes and <= FixedBytes + MaxStateBytes
+        && Parse(value) is { Kind: >= ValueKind.Hash and <= ValueKind.Stream, Id: > 0, Count: >= 0, Items: > 0, Bytes: > 0 };
+
+    /// <summary>Returns an item's part of <see cref="Bytes"/>, given the lengths of its key in the tree and of its value.</summary>
+    internal static long BytesOfItem(int keyBytes, int valueBytes) => Block.IndexBytes + BlockRecord.HeadBytes + keyBytes + valueBytes;
+
+    internal static CollectionHead Parse(ReadOnlySpan<byte> value) => new(
+        (ValueKind)value[0],
+        BinaryPrimitives.ReadUInt64LittleEndian(value[1..]),
+        BinaryPrimitives.ReadInt64LittleEndian(value[9..]),
+        BinaryPrimitives.ReadInt64LittleEndian(value[17..]),
+        BinaryPrimitives.ReadInt64LittleEndian(value[25..]));
+
+    /// <summary>Writes the head, and returns the written part of the buffer.</summary>
+    internal Span<byte> Write(ReadOnlySpan<byte> state, Span<byte> buffer)
+    {
+        buffer[0] = (byte)Kind;
+        BinaryPrimitives.WriteUInt64LittleEndian(buffer[1..], Id);
+        BinaryPrimitives.WriteInt64LittleEndian(buffer[9..], Count);
+        BinaryPrimitives.WriteInt64LittleEndian(buffer[17..], Items);
+        BinaryPrimitives.WriteInt64LittleEndian(buffer[25..], Bytes);
+        state.CopyTo(buffer[FixedBytes..]);
+        return buffer[..(FixedBytes + state.Length)];
+    }
+}

@@ -1,0 +1,39 @@
+using System.Buffers.Binary;
+using Gache.Primitives;
+
+namespace Gache.Store.Items;
+
+/// <summary>The type and the size of a collection.</summary>
+/// <remarks>Format: type (1 byte), count (8, little-endian). The kept answers of transactions have it (P5).</remarks>
+/// <param name="Kind">The type.</param>
+/// <param name="Count">The number of elements.</param>
+public readonly record struct CollectionSize(ValueKind Kind, long Count)
+{
+    /// <summary>The length of the format.</summary>
+    public const int Bytes = 1 + sizeof(long);
+
+    /// <summary>True for the types that have the form of a <see cref="PackedValue"/>.</summary>
+    public bool HasPackedForm => Kind is ValueKind.Hash or ValueKind.List;
+
+    /// <summary>Returns the size of a packed hash or list; null for a string.</summary>
+    public static CollectionSize? Of(in PackedValue value) =>
+        value.Kind == ValueKind.String ? null : new(value.Kind, value.Kind == ValueKind.Hash ? value.Count / 2 : value.Count);
+
+    /// <summary>Reads the format. Returns null if it is malformed.</summary>
+    public static CollectionSize? Read(ref ByteReader reader)
+    {
+        var size = new CollectionSize((ValueKind)reader.ReadByte(), (long)reader.ReadUInt64());
+        return reader.IsValid && size is { Kind: >= ValueKind.Hash and <= ValueKind.Stream, Count: >= 0 } ? size : null;
+    }
+
+    /// <summary>Writes the format into a buffer of <see cref="Bytes"/>, and returns the buffer.</summary>
+    public Span<byte> Write(Span<byte> buffer)
+    {
+        buffer[0] = (byte)Kind;
+        BinaryPrimitives.WriteInt64LittleEndian(buffer[1..], Count);
+        return buffer;
+    }
+
+    /// <summary>Appends the format.</summary>
+    public void WriteTo(ByteWriter writer) => writer.WriteBytes(Write(stackalloc byte[Bytes]));
+}

@@ -1,0 +1,43 @@
+using System.Buffers.Binary;
+using Gache.Primitives;
+
+namespace Gache.Store.Items;
+
+/// <summary>Reads and writes the item of a hash's field.</summary>
+/// <remarks>
+/// The key is the field (<see cref="ItemName.WriteScattered"/>). The value is, little-endian: the field's number (8 bytes); for a long
+/// field the length of its rest (4) and the rest; then the field's value.
+/// </remarks>
+public readonly ref struct HashItem
+{
+    private readonly ReadOnlySpan<byte> written;
+    private readonly ReadOnlySpan<byte> rest;
+
+    /// <summary>Reads an item.</summary>
+    public HashItem(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        written = key[ItemName.ScatterBytes..];
+        Number = BinaryPrimitives.ReadUInt64LittleEndian(value);
+        Value = value[sizeof(ulong)..];
+        if (!ItemName.HasRest(written)) return;
+        rest = Value.Slice(sizeof(int), BinaryPrimitives.ReadInt32LittleEndian(Value));
+        Value = Value[(sizeof(int) + rest.Length)..];
+    }
+
+    /// <summary>Gives the order in which the fields were added.</summary>
+    public ulong Number { get; }
+
+    /// <summary>The field. A long one is copied.</summary>
+    public ReadOnlySpan<byte> Field => ItemName.Join(written, rest);
+
+    /// <summary>The field's value.</summary>
+    public ReadOnlySpan<byte> Value { get; }
+
+    /// <summary>Writes the value of an item.</summary>
+    public static void Write(ByteWriter writer, ulong number, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)
+    {
+        writer.WriteUInt64(number);
+        if (ItemName.RestOf(field) is { IsEmpty: false } rest) writer.WriteBlob(rest);
+        writer.WriteBytes(value);
+    }
+}

@@ -1,0 +1,63 @@
+using Gache.Store.Blocks;
+using Gache.Store.Effects;
+using Gache.Store.Slots;
+
+namespace Gache.Store.Items;
+
+/// <summary>Lists the items of a <see cref="Collection"/> for <c>foreach</c>, and counts the work.</summary>
+public ref struct ItemReader
+{
+    private const int WorkOfItem = 128;
+
+    private readonly Collection collection;
+    private readonly Keyspace keys;
+    private readonly SlotTable table;
+    private readonly int step;
+    private BlockCursor cursor;
+    private long version = -1; // of the table, when the cursor was placed
+    private long rank;
+    private long left;
+
+    internal ItemReader(Collection collection, Keyspace keys, SlotTable table, long first, long most, int step) =>
+        (this.collection, this.keys, this.table, this.step, rank, left) = (collection, keys, table, step, first - step, most);
+
+    /// <summary>The present item.</summary>
+    public Item Current { get; private set; }
+
+    /// <summary>Returns this reader.</summary>
+    public readonly ItemReader GetEnumerator() => this;
+
+    /// <summary>Moves to the next item. Returns false if there is none.</summary>
+    public bool MoveNext()
+    {
+        rank += step;
+        if (left <= 0 || rank < 0 || rank >= collection.Items || keys.IsRefused) return false;
+        left--;
+        if (version == table.Version && step > 0) cursor.MoveNext();
+        else if (version != table.Version || !cursor.TryMoveBackInLeaf()) collection.Seek(ref cursor, rank);
+        version = table.Version;
+        Current = new Item(cursor.Record, rank);
+        keys.Spend(WorkOfItem + cursor.Record.Length);
+        return true;
+    }
+}
+
+/// <summary>One record of a collection. Its bytes are in the store; <see cref="Collection"/> says how long they are valid.</summary>
+public readonly ref struct Item
+{
+    internal Item(BlockRecord record, long rank)
+    {
+        Key = record.Key[(1 + record.Key[0])..];
+        Value = record.Value;
+        Rank = rank;
+    }
+
+    /// <summary>The item's key.</summary>
+    public ReadOnlySpan<byte> Key { get; }
+
+    /// <summary>The item's value.</summary>
+    public ReadOnlySpan<byte> Value { get; }
+
+    /// <summary>The number of items before it.</summary>
+    public long Rank { get; }
+}

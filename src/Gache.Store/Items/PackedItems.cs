@@ -1,0 +1,58 @@
+using System.Runtime.InteropServices;
+using Gache.Primitives;
+using Gache.Store.Blocks;
+using Gache.Store.Slots;
+
+namespace Gache.Store.Items;
+
+/// <summary>Gives a large hash or list the bytes of a <see cref="PackedValue"/>. HTTP clients read it in this form.</summary>
+/// <remarks>A transaction reads at apply, so the result is a format (P5). The items of a list are its values, in their order.</remarks>
+internal static class PackedItems
+{
+    /// <summary>A collection with more items is not packed. These take about 30 ms (P10).</summary>
+    private const int MaxItems = 200_000;
+
+    /// <summary>Returns false if the head alone shows that <see cref="Of"/> has no result.</summary>
+    public static bool MayFit(in CollectionHead head, int maxBytes) =>
+        head.Size.HasPackedForm && head.Items <= Math.Min(MaxItems, maxBytes / sizeof(int));
+
+    /// <summary>Returns null if the result would exceed the limit, or if the collection has another type.</summary>
+    public static byte[]? Of(BlockForest blocks, int slot, in CollectionHead head, int maxBytes)
+    {
+        if (!MayFit(head, maxBytes)) return null;
+        var packed = new ByteWriter();
+        PackedValue.WriteHead(packed, head.Kind);
+        List<ulong> numbers = [];
+        List<Range> fields = [];
+        Span<byte> prefix = ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
+        var cursor = default(BlockCursor);
+        cursor.SeekFrom(blocks, Trees.ItemsOf(slot), prefix);
+        for (long left = head.Items; left > 0; left--, cursor.MoveNext())
+        {
+            int from = packed.Length;
+            ReadOnlySpan<byte> value = cursor.Record.Value;
+            if (head.Kind == ValueKind.Hash)
+            {
+                var item = new HashItem(cursor.Record.Key[prefix.Length..], value);
+                value = item.Value;
+                packed.WriteBlob(item.Field);
+                numbers.Add(item.Number);
+                fields.Add(from..(packed.Length + PackedValue.ItemHeadBytes + value.Length));
+            }
+
+            if (packed.Length + PackedValue.ItemHeadBytes + value.Length > maxBytes) return null;
+            packed.WriteBlob(value);
+        }
+
+        byte[] bytes = packed.Written.ToArray();
+        CollectionsMarshal.AsSpan(numbers).Sort(CollectionsMarshal.AsSpan(fields));
+        int at = PackedValue.HeadBytes;
+        foreach (Range field in fields)
+        {
+            packed.Written[field].CopyTo(bytes.AsSpan(at));
+            at += field.End.Value - field.Start.Value;
+        }
+
+        return bytes;
+    }
+}

@@ -1,0 +1,80 @@
+using Gache.Primitives;
+using Gache.Store.Changes;
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+using Gache.Store.Items;
+using Gache.Store.Slots;
+
+namespace Gache.Store;
+
+/// <summary>Entries with effects.</summary>
+public sealed partial class KeyValueStore
+{
+    /// <summary>The records. Only apply changes them for good; a <see cref="Rehearsal"/> takes its changes back.</summary>
+    internal SlotTable Table => table;
+
+    /// <summary>Counts the native memory.</summary>
+    internal Memory.NativeLedger Ledger => ledger;
+
+    private ApplyResult ApplyEffects(in CommandView view)
+    {
+        Invariant.Holds(EffectsEntry.TryParse(view.Value, out EffectsEntry entry), $"entry {AppliedIndex} has effects that cannot be read");
+        PassDate(entry.Date);
+        DeleteWhatIsOver(entry.HasEffects ? DeletedBesideACommand : DeletedByATime);
+        if (sweeping.Count > 0) Sweep(entry.Changes); // so that dropped items go as fast as new ones come
+        while (entry.TryReadEffect(out KeyEffect effect))
+        {
+            int slot = effect.IsOfKey ? Slot.Of(effect.Key) : effect.Slot;
+            Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} changes slot {slot}, which this shard does not serve");
+            if (effect.IsOfKey) ApplyToKey(slot, effect);
+            else if (effect.Kind == EffectKind.Publish) Publish(slot, effect.Key, effect.Value);
+            else ApplyToItems(slot, effect);
+        }
+
+        return new ApplyResult(ApplyStatus.Done, Revision, false);
+    }
+
+    private void Publish(int slot, ReadOnlySpan<byte> topic, ReadOnlySpan<byte> message)
+    {
+        Span<byte> key = stackalloc byte[ReservedKeys.Messages.Length + topic.Length];
+        ReservedKeys.Messages.CopyTo(key);
+        topic.CopyTo(key[ReservedKeys.Messages.Length..]);
+        Revision++;
+        Tell(KeyChangeKind.Message, slot, key, message);
+    }
+
+    private void ApplyToItems(int slot, in KeyEffect effect)
+    {
+        if (effect.Kind == EffectKind.PutItem) PutItem(slot, effect.Key, effect.Value);
+        else if (effect.Kind == EffectKind.DropItems) Drop(slot, effect.Key);
+        else Invariant.Holds(RemoveItems(slot, effect.Key, effect.Count, out _) == effect.Count, "an entry removes items that are missing");
+    }
+
+    /// <summary>Changes a key. If that ends a collection, an effect of its own has dropped the items.</summary>
+    private void ApplyToKey(int slot, in KeyEffect effect)
+    {
+        if (due.NextAt <= time.Applied) ExpireIfOver(slot, effect.Key);
+        switch (effect.Kind)
+        {
+            case EffectKind.Put:
+                table.Set(slot, effect.Key, ++Revision, effect.Value, effect.Due);
+                Tell(KeyChangeKind.Put, slot, effect.Key, effect.Value);
+                break;
+            case EffectKind.PutHead:
+                table.Set(slot, effect.Key, ++Revision, effect.Value, effect.Due, isHead: true);
+                Tell(KeyChangeKind.Put, slot, effect.Key, collection: CollectionHead.Parse(effect.Value).Size);
+                break;
+            case EffectKind.Remove when table.Remove(slot, effect.Key):
+                Revision++;
+                Tell(KeyChangeKind.Delete, slot, effect.Key);
+                break;
+            case EffectKind.SetDue:
+                Invariant.Holds(table.Blocks.TryFind(slot, effect.Key, out _), $"entry {AppliedIndex} sets the expiry of a missing key");
+                table.SetDue(slot, effect.Key, effect.Due);
+                break;
+        }
+
+        NoteChange(slot, effect.Key);
+        if (table.Dues.Version != scheduledVersion) ScheduleChanged(slot);
+    }
+}

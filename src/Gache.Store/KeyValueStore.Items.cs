@@ -1,0 +1,100 @@
+using System.Runtime.CompilerServices;
+using Gache.Primitives;
+using Gache.Store.Blocks;
+using Gache.Store.Items;
+using Gache.Store.Slots;
+
+namespace Gache.Store;
+
+/// <summary>The items of collections. Those of a removed collection are deleted in slices.</summary>
+public sealed partial class KeyValueStore
+{
+    /// <summary>This many items go together with their head. So a small collection needs no mark and no further entry.</summary>
+    internal const int DroppedAtOnce = 8;
+
+    /// <summary>A page, a group of reads and a step of the replica pack no further collection after this much work: about 5 ms.</summary>
+    public const int MaxPackingWork = 32_768;
+
+    private const int PackedBytesOfWork = 128; // they take as long as an item
+
+    private readonly SortedSet<int> sweeping = []; // the served slots that have marks of removed collections
+
+    /// <summary>A counter that rises with the work of <see cref="Pack"/>, by about one for each item. It is not replicated.</summary>
+    public long PackingWork { get; private set; }
+
+    /// <summary>Returns a hash or a list as one <see cref="PackedValue"/>; null if it is too large, or of another type.</summary>
+    /// <param name="slot">The slot of the key.</param>
+    /// <param name="head">The key's present head.</param>
+    /// <param name="maxBytes">The limit of the result. It also limits the work.</param>
+    public byte[]? Pack(int slot, in CollectionHead head, int maxBytes)
+    {
+        if (PackedItems.MayFit(head, maxBytes)) PackingWork += head.Items + (Math.Min(head.Bytes, maxBytes) / PackedBytesOfWork);
+        return PackedItems.Of(table.Blocks, slot, head, maxBytes);
+    }
+
+    /// <summary>Drops the items of a key if it holds a collection. Call this before the key is removed or gets another value.</summary>
+    private void DropItemsOf(int slot, ReadOnlySpan<byte> key)
+    {
+        if (table.Blocks.IsEmpty(Trees.ItemsOf(slot)) || !table.Blocks.TryFind(slot, key, out BlockRecord record) || !record.IsHead) return;
+        Drop(slot, ItemKeys.Prefix(CollectionHead.Parse(record.Value).Id, stackalloc byte[ItemKeys.MaxPrefixBytes]));
+    }
+
+    private void Drop(int slot, ReadOnlySpan<byte> prefix)
+    {
+        Span<byte> mark = ItemKeys.Mark(prefix, stackalloc byte[1 + ItemKeys.MaxPrefixBytes]);
+        if (table.Blocks.TryFind(Trees.ItemsOf(slot), mark, out _)) return; // the head had expired, and an effect drops it again
+        RemoveItems(slot, prefix, DroppedAtOnce, out bool areMore);
+        if (!areMore) return;
+        PutItem(slot, mark, default);
+        sweeping.Add(slot);
+    }
+
+    private void Sweep(int most)
+    {
+        Span<byte> mark = stackalloc byte[1 + ItemKeys.MaxPrefixBytes];
+        while (most > 0 && sweeping.Count > 0)
+        {
+            int slot = sweeping.Min;
+            Invariant.Holds(TryFindDropped(slot, out BlockRecord found), $"slot {slot} is swept, but has no mark");
+            int length = found.Key.Length;
+            found.Key.CopyTo(mark);
+            most -= 1 + RemoveItems(slot, mark[1..length], most, out bool areMore);
+            if (areMore) return;
+
+            // The mark goes with the last item, because the id is free from then on.
+            table.Remove(Trees.ItemsOf(slot), mark[..length]);
+            NoteChange(Trees.ItemsOf(slot), mark[..length]);
+            Schedule(slot);
+        }
+    }
+
+    private bool TryFindDropped(int slot, out BlockRecord mark) =>
+        table.Blocks.TryFirst(Trees.ItemsOf(slot), out mark) && ItemKeys.IsMark(mark.Key);
+
+    private void PutItem(int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        table.Set(Trees.ItemsOf(slot), key, ItemKeys.Revision, value);
+        NoteChange(Trees.ItemsOf(slot), key);
+    }
+
+    /// <summary>Removes items of one collection, from a key on.</summary>
+    /// <returns>Their number.</returns>
+    [SkipLocalsInit]
+    private int RemoveItems(int slot, ReadOnlySpan<byte> from, int most, out bool areMore)
+    {
+        int tree = Trees.ItemsOf(slot);
+        ReadOnlySpan<byte> prefix = ItemKeys.PrefixOf(from);
+        Span<byte> buffer = stackalloc byte[ItemKeys.MaxBytes];
+        Unsafe.SkipInit(out BlockCursor cursor);
+        for (int removed = 0; ; removed++)
+        {
+            cursor.SeekFrom(table.Blocks, tree, from);
+            areMore = !cursor.IsAtEnd && cursor.Record.Key.StartsWith(prefix);
+            if (!areMore || removed == most) return removed;
+            Span<byte> key = buffer[..cursor.Record.Key.Length];
+            cursor.Record.Key.CopyTo(key);
+            table.Remove(tree, key);
+            NoteChange(tree, key);
+        }
+    }
+}

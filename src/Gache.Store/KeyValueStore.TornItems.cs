@@ -1,0 +1,40 @@
+using System.Runtime.InteropServices;
+using Gache.Store.Blocks;
+using Gache.Store.Items;
+using Gache.Store.Slots;
+
+namespace Gache.Store;
+
+/// <summary>The collections of an import that ends without its source. Heads and items have arrived at different times.</summary>
+public sealed partial class KeyValueStore
+{
+    /// <summary>Keeps only collections whose items match their head. The others count as keys that have not arrived.</summary>
+    /// <remarks>This reads the whole slot in one entry. Only a recovery leads to it.</remarks>
+    private void RemoveTornCollections(int slot)
+    {
+        int tree = Trees.ItemsOf(slot);
+        while (TryFindDropped(slot, out BlockRecord mark)) table.Remove(tree, mark.Key.ToArray()); // its items may be missing
+
+        Dictionary<ulong, (long Items, long Bytes)> unclaimed = [];
+        var cursor = default(BlockCursor);
+        for (cursor.SeekBehind(table.Blocks, tree, default); !cursor.IsAtEnd; cursor.MoveNext())
+        {
+            BlockRecord item = cursor.Record;
+            ref (long Items, long Bytes) sum = ref CollectionsMarshal.GetValueRefOrAddDefault(unclaimed, ItemKeys.IdOf(item.Key), out _);
+            sum = (sum.Items + 1, sum.Bytes + CollectionHead.BytesOfItem(item.Key.Length, item.Value.Length));
+        }
+
+        List<byte[]> torn = [];
+        for (cursor.SeekBehind(table.Blocks, slot, default); !cursor.IsAtEnd; cursor.MoveNext())
+        {
+            if (!cursor.Record.IsHead) continue;
+            var head = CollectionHead.Parse(cursor.Record.Value);
+            if (unclaimed.GetValueOrDefault(head.Id) == (head.Items, head.Bytes)) unclaimed.Remove(head.Id);
+            else torn.Add(cursor.Record.Key.ToArray());
+        }
+
+        foreach (byte[] key in torn) table.Remove(slot, key);
+        Span<byte> prefix = stackalloc byte[ItemKeys.MaxPrefixBytes];
+        foreach (ulong id in unclaimed.Keys) Drop(slot, ItemKeys.Prefix(id, prefix));
+    }
+}

@@ -1,0 +1,108 @@
+using System.Text;
+using Gache.Commands.Scripts;
+using Gache.Primitives;
+using Gache.Store;
+using Gache.Store.Effects;
+using Xunit;
+
+namespace Gache.Commands.Tests;
+
+/// <summary>Scripts stay within their bounds while they are compiled, kept and run (P10).</summary>
+public sealed class ScriptBoundsTests
+{
+    [Fact]
+    public void A_script_that_is_used_outlasts_any_number_of_others()
+    {
+        var budget = new ByteBudget(64 * 1024);
+        var cache = new ScriptCache(budget, new ByteBudget(0));
+        Script used = cache.Load(Text(0)), unused = cache.Load(Text(1));
+        for (int i = 2; i < 1_000; i++)
+        {
+            cache.Load(Text(i));
+            Assert.Same(used, cache.Find(used.Hash));
+            Assert.InRange(budget.Taken, 1, budget.LimitBytes);
+        }
+
+        Assert.Null(cache.Find(unused.Hash));
+        cache.Clear();
+        Assert.Equal(0, budget.Taken);
+    }
+
+    [Fact]
+    public void A_long_text_is_compiled_only_if_there_is_memory_for_that()
+    {
+        var compiling = new ByteBudget(1_000_000);
+        var cache = new ScriptCache(new ByteBudget(0), compiling);
+        byte[] blanks = [.. Enumerable.Repeat((byte)' ', 10_001)];
+        Assert.Equal("ERR a script has at most 10000 bytes at this node", cache.Load(blanks).Error);
+        Assert.Null(cache.Load(blanks.AsSpan(1)).Error);
+        compiling.Take(1);
+        Assert.Equal(ScriptCache.Busy, cache.Load(blanks.AsSpan(1)).Error);
+    }
+
+    [Fact]
+    public void A_script_cannot_store_much_more_than_fits_into_its_entry()
+    {
+        using var store = new KeyValueStore();
+        var keys = new Rehearsal(store, maxEntryBytes: 1 << 20) { IsLong = true };
+        keys.Begin(default);
+        Run(keys, "for i = 1, 400 do redis.call('SETRANGE', i, 1000000, 'x') end", 1);
+        Assert.Equal(CommandEnd.TooLarge, keys.Verdict);
+        Assert.InRange(store.Bytes, 1, 16 << 20);
+        keys.EndCommand(out _);
+        keys.End();
+    }
+
+    [Theory]
+    [InlineData(1, CommandEnd.Done)]
+    [InlineData(3, CommandEnd.TooMuchWork)]
+    public void The_scripts_of_a_transaction_share_their_part_of_the_step(int scripts, CommandEnd end)
+    {
+        using var store = new KeyValueStore();
+        var keys = new AppliedKeys(store);
+        keys.Begin(default);
+        Run(keys, "for i = 1, 1e6 do end", scripts);
+        Assert.Equal(end, keys.Verdict);
+    }
+
+    [Fact]
+    public void The_oldest_stored_scripts_go_when_their_bytes_exceed_the_bound()
+    {
+        const int Fitting = StoredScripts.MaxBytes / Script.MaxBytes;
+        using var store = new KeyValueStore();
+        var keys = new Rehearsal(store, maxEntryBytes: int.MaxValue);
+        keys.Begin(default);
+        byte[][] hashes = [.. Enumerable.Range(0, Fitting + 2).Select(static i => Script.HashOf(Text(i)))];
+        CommandRow keep = CommandTable.Find("SCRIPT.KEEP"u8)!;
+        byte[] text = new byte[Script.MaxBytes];
+        foreach (byte[] hash in hashes) Run(new Invocation(keep, RespArgs.Of("SCRIPT.KEEP"u8.ToArray(), hash, text)));
+        Assert.Equal("*3\r\n:0\r\n:1\r\n:1\r\n", Run(StoredScripts.Asking([hashes[1], hashes[2], hashes[^1]])));
+        Run(StoredScripts.Clearing());
+        Assert.Equal(0, store.KeyCount);
+        keys.End();
+
+        string Run(Invocation command)
+        {
+            var call = new CommandCall([command]) { Options = new CallOptions(false, Script.MaxBytes, 1_000) };
+            var reply = ReplyBuffer.Unbudgeted(keys, 1_000);
+            keys.BeginCommand(call.Slot, outdated: null);
+            call.Execute(new CommandContext(keys, reply));
+            Assert.Equal(CommandEnd.Done, keys.EndCommand(out _));
+            return Encoding.ASCII.GetString(reply.Written.Span);
+        }
+    }
+
+    private static void Run(AppliedKeys keys, string text, int times)
+    {
+        var command = new Invocation(CommandTable.Find("EVAL"u8)!, RandomLines.ArgsOf("EVAL", text, "0"))
+        {
+            Script = Script.Compile(Encoding.ASCII.GetBytes(text)),
+        };
+        var options = new CallOptions(false, 1 << 20, 1 << 20) { Rights = KeyRights.All };
+        keys.BeginCommand(0, outdated: null);
+        new CommandCall([.. Enumerable.Repeat(command, times)]) { Options = options, IsTransaction = true }
+            .Execute(new CommandContext(keys, ReplyBuffer.Unbudgeted(keys, 1 << 20)));
+    }
+
+    private static byte[] Text(int number) => Encoding.ASCII.GetBytes($"return {number}");
+}

@@ -1,0 +1,127 @@
+using Gache.Store.Effects;
+using Xunit;
+
+namespace Gache.Commands.Tests;
+
+/// <summary>Commands on strings, where the comparison with a real Redis does not reach or does not run.</summary>
+public sealed class StringTests : IDisposable
+{
+    private const string WrongType = "-" + CommandErrors.WrongType;
+
+    /// <summary>A list with the item "a", as its bytes.</summary>
+    private const string PackedList = "\u00FFgache\u00FE\u0001\u0002\u0001\0\0\0a";
+
+    private readonly TestKeys keys = new();
+
+    [Theory]
+    [InlineData("SET k a => +OK | SET k b IFEQ a => +OK | SET k c IFEQ a => $-1 | GET k => b")]
+    [InlineData("SET k a IFEQ a => $-1 | SET k a IFEQ  => $-1 | EXISTS k => :0 | SET k  => +OK | SET k a IFEQ  => +OK")]
+    [InlineData("SET k a => +OK | SET k b IFEQ x GET => a | SET k b GET IFEQ a => a | GET k => b")]
+    [InlineData("SET k NX EX 50 => +OK | SET k b IFEQ x EX 9 => $-1 | SET k b IFEQ NX KEEPTTL => +OK | TTL k => :50")]
+    [InlineData("SET k a EX 50 => +OK | SET k a IFEQ a EX 9 => +OK | TTL k => :9 | SET k a IFEQ a => +OK | TTL k => :-1")]
+    [InlineData("SET k a NX IFEQ a => -ERR syntax error | SET k a IFEQ a XX => -ERR syntax error | SET k a IFEQ => -ERR syntax error")]
+    [InlineData("RPUSH k a => :1 | SET k b IFEQ a => " + WrongType + " | GETEX k IFEQ a => -ERR syntax error")]
+    public void Set_with_IFEQ_changes_only_the_expected_value(string story) => keys.Play(story);
+
+    [Theory]
+    [InlineData("0.1", "0.2", "0.3")]
+    [InlineData("10.5", "0.1", "10.6")]
+    [InlineData("5.0e3", "2.0e2", "5200")]
+    [InlineData("1000", "0.1", "1000.09999999999999998")]
+    [InlineData("0", "1e30", "1000000000000000000024696061952")]
+    [InlineData("18446744073709551615", "2", "18446744073709551616")] // a tie
+    [InlineData("0", "-1e-18", "0")]
+    [InlineData("0x1.8p1", "-4", "-1")]
+    [InlineData("1e4932", "1e4932", "-ERR increment would produce NaN or Infinity")]
+    [InlineData("1", "1e-5000", "-ERR value is not a valid float")]
+    public void Floats_are_added_with_64_bits_of_precision(string value, string delta, string sum) =>
+        keys.Play($"SET k {value} EX 50 => +OK | INCRBYFLOAT k {delta} => {sum} | TTL k => :50");
+
+    [Theory]
+    [InlineData("SETRANGE k 2 ab => :4 | BITCOUNT k => :6 | BITPOS k 1 => :17 | SETBIT k 30 0 => :1 | GETRANGE k 2 3 => a`")]
+    [InlineData("SET a ab => +OK | SET b c => +OK | BITOP AND k a b => :2 | GET k => a\0 | BITOP OR k none => :0 | EXISTS k => :0")]
+    [InlineData("BITFIELD k SET u8 #1 250 INCRBY u8 8 9 OVERFLOW SAT INCRBY i8 8 -999 OVERFLOW FAIL SET u1 0 2 => *4 :0 :3 :-128 $-1")]
+    [InlineData("MSET a ohmytext b mynewtext => +OK | LCS a b => mytext")]
+    [InlineData("MSET a ohmytext b mynewtext => +OK | LCS a b IDX MINMATCHLEN 4 => *4 matches *1 *2 *2 :4 :7 *2 :5 :8 len :6")]
+    [InlineData("SET key abc => +OK | MEMORY USAGE key SAMPLES 0 => :16 | EXPIRE key 9 => :1 | MEMORY USAGE key => :24")]
+    [InlineData("SET k 1 => +OK | RPUSH l 1 => :1 | OBJECT ENCODING k => raw | OBJECT ENCODING l => listpack | OBJECT REFCOUNT k => :1")]
+    public void Commands_work_on_the_parts_of_a_value(string story) => keys.Play(story);
+
+    /// <summary>Filters and counters often set a bit again. That must not write the whole value to the log, nor break a WATCH.</summary>
+    [Theory]
+    [InlineData("SETBIT k 0 0")]
+    [InlineData("BITFIELD k SET u8 0 97 OVERFLOW FAIL INCRBY u8 0 200")]
+    [InlineData("SETRANGE k 5 ")]
+    [InlineData("RENAME k k")]
+    public void A_command_that_changes_nothing_writes_nothing(string line)
+    {
+        keys.Ask("SET k a");
+        Assert.NotEqual('-', keys.Ask(line)[0]);
+        Assert.Equal(1ul, keys.Store.AppliedIndex);
+    }
+
+    [Theory]
+    [InlineData("SETRANGE k 0 x")]
+    [InlineData("SETBIT k 0 0")]
+    [InlineData("BITFIELD k SET u8 0 0")]
+    [InlineData("BITOP NOT other k")]
+    [InlineData("INCRBYFLOAT k 1")]
+    public void The_bytes_of_a_list_are_out_of_reach(string line) =>
+        keys.Play($"RPUSH k a => :1 | {line} => {WrongType} | LRANGE k 0 -1 => *1 a");
+
+    [Theory]
+    [InlineData("SETRANGE k 0 \u00FF")]
+    [InlineData("SETBIT k 7 1")]
+    [InlineData("BITFIELD k INCRBY u8 0 1")]
+    [InlineData("BITOP OR k k one")]
+    public void A_change_of_some_bytes_does_not_turn_a_string_into_a_list(string line)
+    {
+        string almost = "\u00FE" + PackedList[1..];
+        keys.Ask("MSET", "k", almost, "one", "\u0001", "list", PackedList);
+        Assert.Equal("+list", keys.Ask("TYPE list"));
+        Assert.StartsWith("-ERR the new value would have the form of", keys.Ask(line), StringComparison.Ordinal);
+        Assert.Equal(almost, keys.Ask("GET k"));
+    }
+
+    [Theory]
+    [InlineData("SETRANGE k 1048575 a", "SETRANGE k 1048575 ab")]
+    [InlineData("SETRANGE k 1048575 a", "SETRANGE k 9223372036854775807 a")]
+    [InlineData("SETBIT k 8388607 1", "SETBIT k 8388608 0")]
+    [InlineData("BITFIELD k SET u2 8388606 1", "BITFIELD k SET u8 0 1 SET u2 8388607 1")]
+    public void A_string_grows_only_to_the_largest_value(string fitting, string tooLarge)
+    {
+        Assert.Contains("--max-value", keys.Ask(tooLarge), StringComparison.Ordinal);
+        Assert.Equal(":0", keys.Ask("EXISTS k"));
+        keys.Ask(fitting);
+        Assert.Equal(":1048576", keys.Ask("STRLEN k"));
+    }
+
+    /// <summary>Each command costs far more than finding its keys, so a transaction of them would stop the leader (P10).</summary>
+    [Theory]
+    [InlineData("BITCOUNT large")]
+    [InlineData("BITPOS large 1")]
+    [InlineData("BITFIELD large SET u8 0 0")]
+    [InlineData("BITOP AND k large")]
+    [InlineData("COPY large k REPLACE")]
+    [InlineData("LCS text text LEN")]
+    [InlineData("INCRBYFLOAT k 1e-4900")]
+    [InlineData("STRLEN almost")]
+    public void Many_costly_commands_in_one_call_are_refused(string line)
+    {
+        string almost = PackedList[..9] + new string('\0', 400_001); // empty items, and one byte too many
+        keys.Ask("MSET", "large", new string('\0', 1 << 20), "text", new string('a', 2_000), "almost", almost);
+        RespArgs args = RandomLines.ArgsOf(line.Split(' '));
+        Assert.Equal(CommandEnd.Done, keys.Run(args).End);
+        Assert.Equal(CommandEnd.TooMuchWork, keys.Run([.. Enumerable.Repeat(args, 200)]).End);
+    }
+
+    [Fact]
+    public void LCS_compares_strings_up_to_its_bound()
+    {
+        keys.Ask("MSET", "a", new string('a', 7_999) + "b", "b", "b" + new string('a', 7_999), "long", new string('a', 9_000));
+        Assert.Equal(":7999", keys.Ask("LCS a b LEN"));
+        Assert.StartsWith("-ERR these strings are too long", keys.Ask("LCS a long LEN"), StringComparison.Ordinal);
+    }
+
+    public void Dispose() => keys.Dispose();
+}

@@ -1,0 +1,91 @@
+using System.Text;
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Time;
+using Xunit;
+
+namespace Gache.Commands.Tests;
+
+/// <summary>A store on which commands are rehearsed and applied, with clocks that a test moves.</summary>
+internal sealed class TestKeys : IDisposable
+{
+    private const int MaxEntryBytes = (8 << 20) + (64 << 10); // as in a server
+
+    private readonly Random random = new(1);
+
+    /// <summary>The store.</summary>
+    public KeyValueStore Store { get; } = new();
+
+    /// <summary>The moment of the next command.</summary>
+    public Moment Now { get; set; } = new(StoreTime: 1_000, Date: 1_800_000_000_000);
+
+    /// <summary>The largest value.</summary>
+    public int MaxValueBytes { get; init; } = 1 << 20;
+
+    /// <summary>True if commands have the ten budgets of a long command.</summary>
+    public bool IsLong { get; set; }
+
+    /// <summary>False if memory is above its limit.</summary>
+    public bool HasSpace { get; set; } = true;
+
+    /// <summary>True if memory is only a little above its limit.</summary>
+    public bool HasReserve { get; set; }
+
+    /// <summary>The caller's rights for keys that a command does not name.</summary>
+    public KeyRights Rights { get; set; } = KeyRights.All;
+
+    /// <summary>The size of the last call's log entry; 0 if it had none.</summary>
+    public int LoggedBytes { get; private set; }
+
+    /// <summary>Runs commands and checks their replies, given as "command => reply | command => reply".</summary>
+    public void Play(string story)
+    {
+        foreach (string[] step in story.Split(" | ").Select(static step => step.Split(" => ")))
+            Assert.Equal((step[0], step[1]), (step[0], Ask(step[0])));
+    }
+
+    /// <summary>Runs a command without spaces in its words. Returns the lines of its reply, without the lengths of strings.</summary>
+    public string Ask(string line) => Ask(line.Split(' '));
+
+    /// <summary>Runs a command. Returns the lines of its reply, without the lengths of strings.</summary>
+    public string Ask(params string[] words)
+    {
+        (CommandEnd end, string reply) = Run(RandomLines.ArgsOf(words));
+        Assert.Equal(CommandEnd.Done, end);
+        string[] lines = reply[..^2].Split("\r\n");
+        return string.Join(' ', lines.Where(static line => line == "$-1" || !line.StartsWith('$')));
+    }
+
+    /// <summary>Runs commands as one call.</summary>
+    public (CommandEnd End, string Reply) Run(params RespArgs[] commands)
+    {
+        var keys = new Rehearsal(Store, MaxEntryBytes) { IsLong = IsLong, HasSpace = HasSpace, UsedReserve = HasReserve ? 0 : 1 };
+        var reply = ReplyBuffer.Unbudgeted(keys, 16 << 20);
+        var call = new CommandCall([.. commands.Select(static args => new Invocation(CommandTable.Find(args.Span(0))!, args))])
+        {
+            Options = new(false, MaxValueBytes, 0) { Rights = Rights },
+        };
+        keys.Begin(Now);
+        keys.BeginCommand(call.Slot, outdated: null);
+        call.Execute(new CommandContext(keys, reply) { Random = random });
+        CommandEnd end = keys.EndCommand(out bool hasChanged);
+        Assert.False(hasChanged && call.IsReadOnly);
+        byte[]? effects = keys.End();
+        if (effects is not null) Apply(effects);
+        LoggedBytes = effects?.Length ?? 0;
+        return (end, Encoding.Latin1.GetString(reply.Written.Span));
+    }
+
+    /// <summary>Applies a log entry.</summary>
+    public ApplyResult Apply(byte[] entry) => Store.Apply(Store.AppliedIndex + 1, entry);
+
+    /// <summary>Moves both clocks. They differ if time passes without a leader.</summary>
+    public void Pass(ulong storeMilliseconds, ulong dateMilliseconds)
+    {
+        Now = new Moment(Now.StoreTime + storeMilliseconds, Now.Date + dateMilliseconds);
+        Apply(EffectsEntry.EncodeEmpty(Now));
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => Store.Dispose();
+}

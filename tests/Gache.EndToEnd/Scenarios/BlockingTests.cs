@@ -1,0 +1,154 @@
+using System.Diagnostics;
+using Gache.EndToEnd.Harness;
+
+namespace Gache.EndToEnd.Scenarios;
+
+/// <summary>Blocking and long commands with real processes: at all nodes, and through failovers and moves.</summary>
+public sealed class BlockingTests
+{
+    private static readonly string[] Patient = ["--request-timeout", "60s"];
+
+    [Fact]
+    public async Task A_command_waits_until_an_item_comes_its_time_is_over_or_its_client_is_unblocked_or_gone()
+    {
+        await using Shard shard = await Shard.StartAsync(1, Patient);
+        using RespClient worker = await ConnectAsync(shard.First), producer = await ConnectAsync(shard.First);
+        var clock = Stopwatch.StartNew();
+        Assert.Equal("nil", await worker.AskLineAsync("BLMOVE jobs taken LEFT RIGHT 0.2"));
+        Assert.True(clock.ElapsedMilliseconds >= 190, $"the wait took {clock.ElapsedMilliseconds} ms");
+
+        // Replies before a blocking command are sent at once, and commands behind it wait.
+        await worker.SendAllAsync(Encode("CLIENT ID"), Encode("BLPOP none jobs 0"), Encode("LLEN jobs"));
+        string id = (await worker.ReadAsync())[1..];
+        await BlockedAsync(producer, 1);
+        await producer.AskLinesAsync("SET jobs text", "DEL jobs", "RPUSH jobs a b");
+        Assert.Equal(["[\"jobs\" \"a\"]", ":1"], [await worker.ReadAsync(), await worker.ReadAsync()]);
+
+        await worker.SendAsync(Encode("BZPOPMIN scores 0"));
+        await BlockedAsync(producer, 1);
+        Assert.Equal(":1", await producer.AskLineAsync($"CLIENT UNBLOCK {id} ERROR"));
+        Assert.StartsWith("-UNBLOCKED", await worker.ReadAsync(), StringComparison.Ordinal);
+
+        using (RespClient leaving = await ConnectAsync(shard.First))
+        {
+            await leaving.SendAsync(Encode("BLPOP kept 0"));
+            await BlockedAsync(producer, 1);
+            await leaving.SendAsync(Encode($"ECHO {new string('x', 200_000)}")); // more than the connection's buffer
+        }
+
+        await BlockedAsync(producer, 0);
+        Assert.Equal([":1", ":1"], await producer.AskLinesAsync("RPUSH kept a", "LLEN kept"));
+    }
+
+    [Fact]
+    public async Task A_client_that_pushes_and_pops_does_not_overtake_a_waiting_one()
+    {
+        await using Shard shard = await Shard.StartAsync(1, Patient);
+        using RespClient first = await ConnectAsync(shard.First), second = await ConnectAsync(shard.First);
+        await first.SendAsync(Encode("BLPOP token 0"));
+        await BlockedAsync(second, 1);
+
+        // A node reports a client as blocked just before the leader has it in line. The first reply of nil shows that it has.
+        await Wait.UntilAsync("the second client finds no token", async () =>
+            (await second.AskLinesAsync("RPUSH token t", "BLPOP token 1"))[1] == "nil");
+        Assert.Equal("[\"token\" \"t\"]", await first.ReadAsync());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Commands_at_followers_wait_through_a_killed_leader_and_miss_no_entry(bool hasClusterPorts)
+    {
+        await using Shard shard = hasClusterPorts ? await Shard.StartOfClusterAsync(3, Patient) : await Shard.StartAsync(3, Patient);
+        Node leader = await shard.LeaderAsync();
+        Node[] others = [.. shard.Nodes.Where(node => node != leader)];
+        using RespClient worker = await ConnectAsync(others[0]), reader = await ConnectAsync(others[0]);
+        using RespClient observer = await ConnectAsync(others[0]), producer = await ConnectAsync(others[1]);
+        await AskUntilTakenAsync(producer, "XADD events 1-1 old entry");
+        await worker.SendAsync(Encode("BRPOP jobs 0"));
+        await reader.SendAsync(Encode("XREAD BLOCK 0 STREAMS events $"));
+        await BlockedAsync(observer, 2);
+
+        await leader.Process.KillAsync();
+        Assert.Equal(":1", await AskUntilTakenAsync(producer, "LPUSH jobs a"));
+        await AskUntilTakenAsync(producer, "XADD events 2-1 new entry");
+        Assert.Equal("[\"jobs\" \"a\"]", await worker.ReadAsync());
+        Assert.Equal("[[\"events\" [[\"2-1\" [\"new\" \"entry\"]]]]]", await reader.ReadAsync());
+    }
+
+    [Fact]
+    public async Task More_clients_than_other_calls_may_wait_do_so_at_another_shard_while_their_slot_moves()
+    {
+        const int Workers = 1_100;
+        await using ShardedCluster cluster = await ShardedCluster.StartAsync(1, Patient);
+        string[] shards = await cluster.ShardIdsAsync();
+        int slot = Store.Slots.Slot.Of("jobs"u8);
+        await MoveAsync(shards[0]);
+        using RespClient producer = await ConnectAsync(cluster.Nodes[2]);
+        List<RespClient> workers = [];
+        try
+        {
+            while (workers.Count < Workers)
+            {
+                workers.Add(await ConnectAsync(cluster.Nodes[2]));
+                await workers[^1].SendAsync(Encode("BLPOP jobs 0"));
+            }
+
+            await BlockedAsync(producer, Workers);
+            await MoveAsync(shards[1]);
+            string[] jobs = [.. Enumerable.Range(0, Workers).Select(static i => $"{i}")];
+            Assert.Equal($":{Workers}", await AskUntilTakenAsync(producer, $"RPUSH jobs {string.Join(' ', jobs)}"));
+            string[] taken = await Task.WhenAll(workers.Select(static worker => worker.ReadAsync()));
+            Assert.Equal(jobs.Select(static job => $"[\"jobs\" \"{job}\"]").Order(), taken.Order());
+        }
+        finally
+        {
+            workers.ForEach(static worker => worker.Dispose());
+        }
+
+        async Task MoveAsync(string target)
+        {
+            await cluster.MoveAsync(cluster.Nodes[0], $"[[{slot},{slot}]]", target);
+            await Wait.UntilAsync("the slot has moved", async () => await cluster.MovesLeftAsync() == 0);
+        }
+    }
+
+    [Fact]
+    public async Task One_command_reads_or_removes_a_hundred_thousand_items_and_a_larger_one_changes_nothing()
+    {
+        await using Shard shard = await Shard.StartAsync(3, Patient);
+        Node leader = await shard.LeaderAsync();
+        using RespClient client = await ConnectAsync(shard.Nodes.First(node => node != leader));
+        for (int i = 0; i < 50; i++) await AskUntilTakenAsync(client, $"RPUSH list {string.Join(' ', Enumerable.Repeat('x', 10_000))}");
+        string refusal = await AskUntilTakenAsync(client, "LTRIM list 0 0");
+        Assert.StartsWith("-ERR these commands take too long", refusal, StringComparison.Ordinal);
+        Assert.Equal(100_000, (await AskUntilTakenAsync(client, "LRANGE list 1 100000")).Count(static letter => letter == 'x'));
+        Assert.Equal("OK", await AskUntilTakenAsync(client, "LTRIM list 100000 -1"));
+        Assert.Equal(":400000", await AskUntilTakenAsync(client, "LLEN list"));
+    }
+
+    [Fact]
+    public async Task When_memory_is_full_a_lock_is_renewed_and_a_queue_is_emptied()
+    {
+        await using Shard shard = await Shard.StartAsync(1, [.. Patient, "--max-memory", "16MiB"]);
+        using RespClient client = await ConnectAsync(shard.First);
+        Assert.Equal("OK", await client.AskLineAsync("SET lock me EX 600"));
+        string push = $"RPUSH jobs {new string('x', 100_000)}";
+        await Wait.UntilAsync("memory is full", async () => (await client.AskLineAsync(push)).StartsWith("-OOM", StringComparison.Ordinal));
+
+        Assert.Equal(":1", await client.AskLineAsync("EXPIRE lock 700"));
+        Assert.StartsWith("\"xxx", await client.AskLineAsync("BLMOVE jobs taken LEFT RIGHT 0"), StringComparison.Ordinal);
+        Assert.Equal("OK", await client.AskLineAsync("LTRIM jobs 0 0"));
+    }
+
+    private static byte[] Encode(string line) => RespClient.Encode(line.Split(' '));
+
+    private static Task<RespClient> ConnectAsync(Node node) => RespClient.OpenAsync(node.Port);
+
+    private static Task BlockedAsync(RespClient client, int count) => Wait.UntilAsync($"{count} clients are blocked", async () =>
+        System.Text.RegularExpressions.Regex.IsMatch(await client.AskLineAsync("INFO clients"), $@"blocked_clients:{count}\D"));
+
+    /// <summary>On a busy machine an election may take longer than a node waits for a leader. The node then refuses the command.</summary>
+    private static Task<string> AskUntilTakenAsync(RespClient client, string line) => Wait.ForAsync("a command is not refused", async () =>
+        await client.AskLineAsync(line) is var reply && RedisCaller.IsRefusal(reply) ? null : reply);
+}

@@ -1,0 +1,48 @@
+using Gache.EndToEnd.Harness;
+
+namespace Gache.EndToEnd.Scenarios;
+
+/// <summary>No script harms a shard (P10), and a script outlives the leader that knew it.</summary>
+public sealed class ScriptTests
+{
+    private static readonly string[] Harmful =
+    [
+        "while true do end",
+        "local s = 'x' while true do s = s .. s end",
+        "string.find(string.rep('a', 5000), string.rep('.-', 20) .. 'b')",
+        "local function f() return 1 + f() end while true do pcall(f) end",
+        "local t = {} for i = 1, 1e9 do t = {t} end",
+    ];
+
+    [Fact]
+    public Task Harmful_scripts_end_with_an_error_and_cause_no_election() => Shard.WithoutElectionAsync(3, async shard =>
+    {
+        Node leader = await shard.LeaderAsync();
+        string term = await shard.TermAsync();
+        using RespClient client = await RespClient.OpenAsync(leader.Port);
+        foreach (string rest in Harmful)
+        {
+            string reply = await client.AskAsync("EVAL", $"redis.call('SET', 'k', 1) {rest}", "0");
+            Assert.Matches("^-ERR the script .* has changed nothing", reply);
+        }
+
+        Assert.Equal(("nil", term), (await client.AskLineAsync("GET k"), await shard.TermAsync()));
+    });
+
+    [Fact]
+    public async Task A_connection_that_outlives_a_failover_sees_no_missing_script_and_counts_once()
+    {
+        await using Shard shard = await Shard.StartAsync(3, "--request-timeout", "60s");
+        Node leader = await shard.LeaderAsync();
+        Node[] others = [.. shard.Nodes.Where(node => node != leader)];
+        using RespClient first = await RespClient.OpenAsync(others[0].Port), second = await RespClient.OpenAsync(others[1].Port);
+        string hash = (await first.AskAsync("SCRIPT", "LOAD", "return redis.call('INCR', 'count')")).Trim('"');
+        Task? killing = null;
+        for (int count = 1; count < 200 || killing is not { IsCompleted: true };)
+        {
+            if (count == 20) killing ??= leader.Process.KillAsync();
+            string reply = await (count % 2 == 0 ? first : second).AskAsync("EVALSHA", hash, "0");
+            if (!RedisCaller.IsRefusal(reply)) Assert.Equal($":{count++}", reply); // an election may take long on a busy machine
+        }
+    }
+}

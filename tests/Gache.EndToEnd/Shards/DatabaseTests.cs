@@ -1,0 +1,75 @@
+using Gache.EndToEnd.Harness;
+
+namespace Gache.EndToEnd.Shards;
+
+/// <summary>The databases of Redis clients in a cluster of real shards.</summary>
+public sealed class DatabaseTests
+{
+    private const int Keys = 300;
+
+    private static readonly int[] Used = [0, 1, 15];
+
+    [Fact]
+    public async Task All_databases_survive_moves_and_a_restore_and_HTTP_sees_only_the_first()
+    {
+        await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1, "--redis-mode", "standalone", "--redis-flush");
+        await using var watch = new Watching(cluster.Nodes, "prefix=");
+        await watch.StandsAsync();
+        using RespClient client = await RespClient.OpenAsync(cluster.Nodes[1].Port);
+        foreach (int database in Used.Reverse()) await FillAsync(client, database);
+        await Wait.UntilAsync("the watch has database 0", () => Task.FromResult(watch.Changes.Count(one => one.Key[0] == 'k') == Keys));
+        Assert.Equal(Keys, watch.Changes.Count());
+        Assert.Equal(Keys, (await StoredKeys.ScanAsync(cluster.Nodes[2])).Count);
+
+        await cluster.MoveAsync(cluster.Nodes[0], "[[0,199]]", (await cluster.ShardIdsAsync())[2]);
+        await Wait.UntilAsync("the slots have moved", async () =>
+        {
+            await AssertSizesAsync(client, Keys);
+            return await cluster.MovesLeftAsync() == 0;
+        });
+
+        await RunAsync(cluster.Folder, "backup", cluster.Folder["file"], "--at", cluster.Nodes[0].Api);
+        Assert.Equal("OK", await client.RepeatAsync("FLUSHALL"));
+        await AssertSizesAsync(client, 0);
+
+        await RunAsync(cluster.Folder, "restore", cluster.Folder["file"], "--raft-dir", cluster.Folder["restored"]);
+        await using var restored = new Node("restored", cluster.Folder["restored"]) { HasRaft = false, From = cluster.Folder.Path };
+        await restored.StartReadyAsync();
+        using RespClient there = await RespClient.OpenAsync(restored.Port);
+        await AssertSizesAsync(there, Keys);
+        Assert.Equal("\"15\"", await there.RepeatAsync("GET", "k7"));
+        Assert.Equal(Keys, (await StoredKeys.ScanAsync(restored)).Count);
+        Assert.Matches($"(?s)db0:keys={Keys},.*db1:keys={Keys},.*db15:keys={Keys},", await there.AskLineAsync("INFO keyspace"));
+    }
+
+    [Fact]
+    public async Task A_client_that_sees_the_cluster_counts_and_flushes_the_shard_that_it_asks()
+    {
+        await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1, "--redis-flush");
+        using RespClient first = await RespClient.OpenAsync(cluster.Nodes[0].Port);
+        using RespClient last = await RespClient.OpenAsync(cluster.Nodes[2].Port);
+        foreach (string key in (string[])["b", "c", "a", "d"]) Assert.Equal("OK", await first.RepeatAsync("SET", key, "1"));
+        Assert.Equal((":1", ":2"), (await first.RepeatAsync("DBSIZE"), await last.RepeatAsync("DBSIZE")));
+        Assert.Equal("OK", await last.RepeatAsync("FLUSHALL"));
+        Assert.Equal("[\"1\" \"1\" nil nil]", await first.RepeatAsync("MGET", "b", "c", "a", "d"));
+    }
+
+    private static async Task FillAsync(RespClient client, int database)
+    {
+        Assert.Equal("OK", await client.AskLineAsync($"SELECT {database}"));
+        string[] lines = [.. Enumerable.Range(0, Keys).Select(i => $"SET k{i} {database}")];
+        await Wait.UntilAsync("all keys are written", async () => (await client.AskLinesAsync(lines)).All(reply => reply == "OK"));
+    }
+
+    private static async Task AssertSizesAsync(RespClient client, int keys)
+    {
+        foreach (int database in Used)
+            Assert.Equal(("OK", $":{keys}"), (await client.AskLineAsync($"SELECT {database}"), await client.RepeatAsync("DBSIZE")));
+    }
+
+    private static async Task RunAsync(TestFolder folder, params string[] words)
+    {
+        await using var process = new ChildProcess(words[0], ServerBinary.Path, words, folder.Path);
+        Assert.True(await process.ExitAsync(TimeSpan.FromMinutes(1)) == 0, process.Log.ToString());
+    }
+}

@@ -1,0 +1,219 @@
+using System.Formats.Tar;
+using System.IO.Compression;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Gache.EndToEnd.Harness;
+
+namespace Gache.EndToEnd.Shards;
+
+/// <summary>
+/// Checks that data folders and backups of the released versions open completely. Every key has its value and revision, at the first start
+/// and at the next.
+/// </summary>
+/// <remarks>
+/// They are packed in <c>Released/</c>, with the list of their keys. A folder contains the raft and cluster addresses of its shard's
+/// members. These packed folders use addresses that nothing else uses: 127.50.193.1 to 127.50.193.3, and ports 19501 to 19503.
+/// The archives have no sparse entries, which <see cref="TarReader"/> cannot read.
+/// </remarks>
+public sealed class ReleasedFolderTests : IDisposable
+{
+    private const string HashMark = "sha256:";
+
+    private readonly TestFolder folder = new();
+
+    [Theory]
+    [InlineData(ReleasedProgram.First)]
+    [InlineData(ReleasedProgram.Second)]
+    public Task A_node_by_itself(string version) => OpensWholeAsync(version, "one", [Node(1)]);
+
+    [Theory]
+    [InlineData(ReleasedProgram.First)]
+    [InlineData(ReleasedProgram.Second)]
+    public async Task Three_nodes_of_one_shard(string version)
+    {
+        // The raft addresses are fixed, so two runs of this test on one machine take turns. The first may wait for the server's build.
+        using TcpListener turn = await Wait.ForAsync("no other run has the addresses", TakeTurn, TimeSpan.FromMinutes(9));
+        await OpensWholeAsync(version, "three",
+            [.. Enumerable.Range(1, 3).Select(n => Node(n, "--raft-addr", $"127.50.193.{n}:7001", "--advertise", "127.0.0.1"))]);
+    }
+
+    [Theory]
+    [InlineData(ReleasedProgram.First)]
+    [InlineData(ReleasedProgram.Second)]
+    public Task Three_shards_of_one_node(string version)
+    {
+        int[] ports = [Ports.Free(), Ports.Free(), Ports.Free()];
+        return OpensWholeAsync(version, "shards",
+        [
+            Node(1, "--cluster-port", $"{ports[0]}"),
+            Node(2, "--cluster-port", $"{ports[1]}", "--cluster-members", ShardedCluster.Local(ports[0])),
+            Node(3, "--cluster-port", $"{ports[2]}", "--cluster-members", ShardedCluster.Local(ports[0])),
+        ]);
+    }
+
+    [Fact]
+    public async Task A_backup_of_three_shards()
+    {
+        string backup = folder["backup.gache"];
+        await using (var packed = new GZipStream(File.OpenRead(Packed(ReleasedProgram.Second, "backup.gache.gz")), CompressionMode.Decompress))
+        await using (FileStream file = File.Create(backup))
+        {
+            await packed.CopyToAsync(file, TestContext.Current.CancellationToken);
+        }
+
+        await RunAsync(ServerBinary.Path, "backup", "--verify", backup);
+        await RunAsync(ServerBinary.Path, "restore", backup, "--raft-dir", folder["tmp/node1"]);
+        await ServesAllAsync(ReleasedProgram.Second, "shards", [Node(1)]);
+    }
+
+    public void Dispose() => folder.Dispose();
+
+    /// <summary>Listens at one more fixed address. Only one process can do so, and the kernel frees the address when it ends.</summary>
+    private static Task<TcpListener?> TakeTurn()
+    {
+        var turn = new TcpListener(IPAddress.Parse("127.50.193.100"), 7001);
+        try
+        {
+            turn.Start();
+            return Task.FromResult<TcpListener?>(turn);
+        }
+        catch (SocketException)
+        {
+            turn.Dispose();
+            return Task.FromResult<TcpListener?>(null);
+        }
+    }
+
+    private Node Node(int number, params string[] extra) =>
+        new($"node{number}", folder[$"tmp/node{number}"], null, extra) { HasRaft = false, From = folder.Path };
+
+    private static string Packed(string version, string file) =>
+        Path.Combine(ServerBinary.Root, "tests/Gache.EndToEnd/Released", version, file);
+
+    private static JsonDocument Read(string version, string file) => JsonDocument.Parse(File.ReadAllBytes(Packed(version, file)));
+
+    private async Task RunAsync(string program, params string[] arguments)
+    {
+        await using var process = new ChildProcess(Path.GetFileName(program), program, arguments, folder.Path);
+        Assert.True(await process.ExitAsync() == 0, process.Log.ToString());
+    }
+
+    private async Task OpensWholeAsync(string version, string name, Node[] nodes)
+    {
+        Unpack(Packed(version, $"{name}.tar.gz"));
+        await ServesAllAsync(version, name, nodes);
+    }
+
+    /// <summary>Unpacks an archive, and leaves holes instead of zeros. Each log file is 64 MiB long, and nearly empty.</summary>
+    private void Unpack(string archive)
+    {
+        using var entries = new TarReader(new GZipStream(File.OpenRead(archive), CompressionMode.Decompress));
+        byte[] block = new byte[64 << 10];
+        while (entries.GetNextEntry() is { } entry)
+        {
+            if (entry.EntryType == TarEntryType.Directory)
+            {
+                Directory.CreateDirectory(folder[entry.Name]);
+                continue;
+            }
+
+            using FileStream file = File.Create(folder[entry.Name]);
+            file.SetLength(entry.Length);
+            while (entry.DataStream?.ReadAtLeast(block, block.Length, throwOnEndOfStream: false) is int length and > 0)
+            {
+                if (block.AsSpan(0, length).ContainsAnyExcept((byte)0)) file.Write(block, 0, length);
+                else file.Seek(length, SeekOrigin.Current);
+            }
+        }
+    }
+
+    private async Task ServesAllAsync(string version, string name, Node[] nodes)
+    {
+        using JsonDocument all = Read(version, "expected.json");
+        JsonElement expected = all.RootElement.GetProperty(name);
+        try
+        {
+            for (int start = 1; start <= 2; start++)
+            {
+                foreach (Node node in nodes) node.Start();
+                foreach (Node node in nodes) await node.ReadyAsync(query: "?scope=cluster");
+                foreach (Node node in nodes) await HasAllAsync(node, expected);
+                if (version != ReleasedProgram.First) await HasAllOfRedisAsync(nodes[^1], version);
+                Answer added = await Wait.ForAnswerAsync(() => nodes[0].Client.FollowAsync(HttpMethod.Post, nodes[0].Key("starts") + "?add=1", [], ("Idempotency-Key", $"start{start}")));
+                Assert.Equal($"{start}", added.Text);
+                if (start == 2 && version != ReleasedProgram.First) await GrowsAfterUpgradeAsync(nodes);
+                foreach (Node node in nodes) Assert.Equal(0, await node.StopAsync());
+            }
+        }
+        finally
+        {
+            foreach (Node node in nodes) await node.DisposeAsync();
+        }
+    }
+
+    /// <summary>Takes released hashes and lists beyond the packed form. They must keep their content and its order.</summary>
+    private async Task GrowsAfterUpgradeAsync(Node[] nodes)
+    {
+        await RunAsync(ServerBinary.Tool, "cluster", "upgrade", "--yes", "--at", nodes[0].Api);
+        using var caller = new RedisCaller(nodes[^1]);
+        string[] reads = ["HGETALL early:hash", "HGETALL late:wide", "LRANGE early:list 0 -1"];
+        string[] before = await caller.RepeatAsync(reads);
+        string more = string.Join(' ', Enumerable.Range(0, 400));
+        Assert.Equal(
+            [":200", ":200", ":404"],
+            await caller.AskAsync($"HSET early:hash {more}", $"HSET late:wide {more}", $"RPUSH early:list {more}"));
+        Assert.Equal(
+            ["\"hashtable\"", "\"hashtable\"", "\"quicklist\""],
+            await caller.RepeatAsync([.. reads.Select(static read => $"OBJECT ENCODING {read.Split(' ')[1]}")]));
+
+        foreach (Node node in nodes) await node.Process.KillAsync();
+        foreach (Node node in nodes) node.Start();
+        foreach (Node node in nodes) await node.ReadyAsync(query: "?scope=cluster");
+        string added = string.Join(' ', more.Split(' ').Select(static item => $"\"{item}\""));
+        Assert.Equal(before.Select(old => $"{old[..^1]} {added}]"), await caller.RepeatAsync(reads));
+        Assert.Equal([":1", "\"<key/>\""], await caller.AskAsync("HDEL late:wide field399", "LPOP early:list"));
+    }
+
+    private static async Task HasAllAsync(Node node, JsonElement expected)
+    {
+        var wrong = new List<string>();
+        foreach (JsonProperty key in expected.EnumerateObject())
+        {
+            Answer answer = await Wait.ForAsync($"{node.Name} answers for {key.Name}", async () =>
+            {
+                Answer tried = await node.Client.FollowAsync(HttpMethod.Get, node.Key(key.Name));
+                return tried.Status is 200 or 404 ? tried : null;
+            });
+            if (Differs(answer, key.Value) is { } how) wrong.Add($"{key.Name}: {how}");
+        }
+
+        Assert.True(wrong.Count == 0, string.Join('\n', wrong));
+    }
+
+    private static async Task HasAllOfRedisAsync(Node node, string version)
+    {
+        using JsonDocument commands = Read(version, "redis.json");
+        using RespClient client = await RespClient.OpenAsync(node.Port);
+        foreach (JsonElement command in commands.RootElement.EnumerateArray())
+        {
+            string[] words = [.. command.GetProperty("command").EnumerateArray().Select(word => word.GetString()!)];
+            Assert.Equal(command.GetProperty("reply").GetString(), await client.RepeatAsync(words));
+        }
+    }
+
+    private static string? Differs(Answer answer, JsonElement expected)
+    {
+        if (expected.ValueKind == JsonValueKind.Null) return answer.Status == 404 ? null : "is there, and was deleted";
+        if (answer.Status != 200) return "is lost";
+        string value = expected.GetProperty("value").GetString()!;
+        string found = value.StartsWith(HashMark, StringComparison.Ordinal)
+            ? HashMark + Convert.ToHexStringLower(SHA256.HashData(answer.Body))
+            : Encoding.Latin1.GetString(answer.Body); // one character for each byte
+        if (found != value) return $"has the value {found}, not {value}";
+        if (expected.TryGetProperty("etag", out JsonElement etag) && etag.GetString() != answer.ETag) return $"has the revision {answer.ETag}, not {etag}";
+        return expected.TryGetProperty("expires", out _) && !answer.Headers.ContainsKey("Gache-Expires-In") ? "does not expire any more" : null;
+    }
+}

@@ -1,0 +1,128 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Gache.EndToEnd.Harness;
+
+namespace Gache.EndToEnd.Shards;
+
+/// <summary>
+/// P6, P9 for two shards whose slots are scattered. Also counts what requests on many keys cost there; it does not measure time.
+/// </summary>
+public sealed class ScatteredSlotsTests
+{
+    private const int Keys = 400;
+    private const int SlotsOfRange = 128;
+
+    [Fact]
+    public async Task Scans_deletions_and_watches_take_as_few_steps_as_with_whole_ranges()
+    {
+        using var folder = new TestFolder();
+        int port = Ports.Free();
+        await using Node even = Of("node1", folder, port, 0);
+        await using Node odd = Of("node2", folder, Ports.Free(), 1, "--cluster-members", ShardedCluster.Local(port));
+        Node[] both = [even, odd];
+        foreach (Node node in both) node.Start();
+        foreach (Node node in both) await node.ReadyAsync(TimeSpan.FromSeconds(60), "?scope=cluster");
+
+        await using var watching = new Watching([odd], "prefix=user");
+        await watching.StandsAsync();
+        byte[] lines = Encoding.UTF8.GetBytes(string.Join('\n', Enumerable.Range(0, Keys).Select(i => $$"""{"op":"set","key":"user:{{i}}","value":"{{i}}","idempotency_key":"fill"}"""))); // so a repeat changes nothing
+        await Wait.UntilAsync("all keys are written", async () =>
+            (await even.Client.SendAsync(HttpMethod.Post, $"{even.Url}/batch", lines)).Text.Split('\n').Count(line => line.Contains("\"status\":201", StringComparison.Ordinal)) == Keys);
+        await Wait.UntilAsync("all changes are reported", () => Task.FromResult(watching.Changes.Count() == Keys));
+        Assert.Equal(Keys, watching.Changes.Select(change => change.Key).Distinct().Count());
+
+        foreach (Node node in both)
+        {
+            foreach (string how in (string[])["&limit=100", "&limit=90&values=true"])
+            {
+                await Wait.UntilAsync("a listing takes few pages", async () => // each ends early if a shard does not answer
+                {
+                    (int pages, List<JsonElement> keys) = await ListAsync(node, $"prefix=user{how}");
+                    Assert.Equal(Enumerable.Range(0, Keys).Select(i => $"user:{i}").Order(), keys.Select(key => key.GetProperty("key").GetString()!).Order());
+                    return how.Contains("values", StringComparison.Ordinal) || pages <= 6; // out of 128 ranges
+                });
+            }
+
+            foreach (string how in (string[])["", "&values=true"]) Assert.Equal((1, 0), Count(await ListAsync(node, $"prefix=none{how}")));
+            long before = await EntriesAsync(both);
+            Assert.Equal("""{"deleted":0}""" + "\n", (await Wait.ForAnswerAsync(() => node.Client.SendAsync(HttpMethod.Delete, $"{node.Url}/keys?prefix=none"))).Text);
+            Assert.InRange(await EntriesAsync(both) - before, 0, 5); // the entries that time itself causes
+        }
+
+        int? deleted = await WholePrefix.RunAsync(odd, "user");
+        Assert.True(deleted is null or Keys, $"{deleted} keys");
+        await Wait.UntilAsync("all deletions are reported", () => Task.FromResult(watching.Changes.Count() == 2 * Keys));
+    }
+
+    /// <summary>The first released version does not skip slots of other shards, and its watch ids have the old format.</summary>
+    [Fact]
+    public async Task Scans_and_watch_ids_work_together_with_a_node_of_the_released_version()
+    {
+        using var folder = new TestFolder();
+        int port = Ports.Free();
+        await using Node released = Of("node1", folder, port, 0);
+        await using Node present = Of("node2", folder, Ports.Free(), 1, "--cluster-members", ShardedCluster.Local(port));
+        Node[] both = [released, present];
+        await ReleasedProgram.Named(ReleasedProgram.First).StartAsync(released);
+        present.Start();
+        foreach (Node node in both) await node.ReadyAsync(TimeSpan.FromSeconds(60), "?scope=cluster");
+        for (int i = 0; i < 40; i++) Assert.Equal(200, (await Wait.ForAnswerAsync(() => present.Client.FollowAsync(HttpMethod.Post, present.Key($"user:{i}"), "v"u8.ToArray()))).Status);
+
+        foreach (Node node in both)
+        {
+            (_, List<JsonElement> keys) = await ListAsync(node, "prefix=user&limit=7");
+            Assert.Equal(Enumerable.Range(0, 40).Select(i => $"user:{i}").Order(), keys.Select(key => key.GetProperty("key").GetString()!).Order());
+        }
+
+        foreach ((Node from, Node to) in ((Node, Node)[])[(released, present), (present, released)])
+        {
+            string id = await Wait.ForAsync("a page that tells where to watch from", async () =>
+                (await from.Client.SendAsync(HttpMethod.Get, $"{from.Url}/keys?prefix=user&limit=1")).Json.TryGetProperty("watch", out JsonElement watch) ? watch.GetString() : null);
+            for (int i = 0; i < 10; i++) Assert.Equal(200, (await Wait.ForAnswerAsync(() => from.Client.FollowAsync(HttpMethod.Post, from.Key($"user:{i}"), "w"u8.ToArray()))).Status);
+            await using var watching = new Watching([to], $"prefix=user&from={id}");
+            await Wait.UntilAsync("the changes after the id are reported", () => Task.FromResult(watching.Changes.Select(change => change.Key).Distinct().Count() == 10)); // a repeated write is a change, too
+        }
+    }
+
+    private static (int, int) Count((int Pages, List<JsonElement> Keys) listed) => (listed.Pages, listed.Keys.Count);
+
+    private static async Task<(int Pages, List<JsonElement> Keys)> ListAsync(Node node, string query)
+    {
+        (int pages, var keys, string next) = (0, new List<JsonElement>(), "");
+        do
+        {
+            Answer answer = await Wait.ForAnswerAsync(() => node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/keys?{query}{next}"));
+            Assert.True(answer.Status == 200, answer.Text);
+            keys.AddRange(answer.Json.GetProperty("keys").EnumerateArray());
+            next = answer.Json.TryGetProperty("cursor", out JsonElement cursor) ? $"&cursor={cursor.GetString()}" : "";
+            pages++;
+        }
+        while (next.Length > 0);
+
+        return (pages, keys);
+    }
+
+    private static async Task<long> EntriesAsync(Node[] nodes)
+    {
+        long sum = 0;
+        foreach (Node node in nodes)
+        {
+            string metrics = (await node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/metrics")).Text;
+            string line = metrics.Split('\n').First(one => one.StartsWith("gache_raft_commit_index", StringComparison.Ordinal));
+            sum += long.Parse(line[(line.IndexOf('}', StringComparison.Ordinal) + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries)[^1], CultureInfo.InvariantCulture);
+        }
+
+        return sum;
+    }
+
+    private static Node Of(string name, TestFolder folder, int clusterPort, int remainder, params string[] more)
+    {
+        IEnumerable<string> ranges = Enumerable.Range(0, 16_384 / SlotsOfRange).Where(range => range % 2 == remainder)
+            .Select(range => string.Create(CultureInfo.InvariantCulture, $"{range * SlotsOfRange}-{((range + 1) * SlotsOfRange) - 1}"));
+        return new Node(name, folder[name], null, ["--cluster-port", clusterPort.ToString(CultureInfo.InvariantCulture), "--cluster-slot", string.Join(',', ranges), .. more])
+        {
+            HasRaft = false, From = folder.Path,
+        };
+    }
+}

@@ -1,0 +1,337 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Gache.EndToEnd.Harness;
+
+namespace Gache.EndToEnd.Shards;
+
+/// <summary>
+/// Checks that a rolling upgrade from each released version, and back, loses no write and applies none twice. Replicas of both versions keep
+/// the same state (P5).
+/// </summary>
+public sealed partial class UpgradeTests
+{
+    private const int ChecksumEvery = 4_096; // replicas compare their states at multiples of this index
+    private const int LargeBytes = 1 << 20;
+    private const int LargeKeys = 8;
+    private const int SlotsAMove = 200;
+
+    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(120);
+
+    /// <summary>How often all nodes change to the present version and back.</summary>
+    private static readonly int Rounds = int.TryParse(Environment.GetEnvironmentVariable("GACHE_UPGRADES"), CultureInfo.InvariantCulture, out int rounds) ? rounds : 1;
+
+    /// <summary>
+    /// True in the long form, which compares the replicas after each node's change. The short form does so once each way.
+    /// </summary>
+    private static bool IsLong => Rounds > 1;
+
+    [Fact]
+    public async Task A_shard_changes_to_the_present_version_and_back_node_by_node_under_load()
+    {
+        var released = ReleasedProgram.Named(ReleasedProgram.First);
+        await using Shard shard = await released.StartAsync(() => Shard.StartAsync());
+        await ChangeThereAndBackAsync(shard, released, users: null);
+    }
+
+    [Fact]
+    public async Task A_shard_changes_to_the_present_version_and_back_and_is_then_upgraded_with_users_and_Redis_clients()
+    {
+        var released = ReleasedProgram.Named(ReleasedProgram.Second);
+        using var users = new UpgradeUsers();
+        await using Shard shard = Shard.NotStarted(size: 3, users.Options);
+        foreach (Node node in shard.Nodes) await released.StartReadyAsync(node);
+        await users.CreateAsync(shard.Nodes);
+        await shard.VotersAsync(shard.Nodes.Count);
+        await ChangeThereAndBackAsync(shard, released, users);
+    }
+
+    /// <summary>
+    /// Members of the first released version could not apply such a command, and an operator may still want to return to that version.
+    /// </summary>
+    [Fact]
+    public async Task New_features_are_refused_until_all_members_are_upgraded_and_an_operator_turns_them_on()
+    {
+        var released = ReleasedProgram.Named(ReleasedProgram.First);
+        await using Shard shard = await released.StartAsync(() => Shard.StartAsync());
+        await shard.WriteAsync(shard.First, "{s}session", "data");
+        byte[] touch = """{"then":[{"op":"touch","key":"{s}session","ttl":"1h"},{"op":"get","key":"{s}session"}]}"""u8.ToArray();
+        foreach (Node node in shard.Nodes)
+        {
+            if (node != shard.First)
+            {
+                await IsRefusedAsync(shard, "/txn", touch, node.Api);
+                await IsRefusedAsync(shard, "/cluster/upgrade", "{}"u8.ToArray(), node.Api);
+            }
+
+            Assert.Equal(0, await node.StopAsync());
+            await node.StartReadyAsync();
+        }
+
+        // All nodes can still return to the old version here. The last one does, and is upgraded again.
+        await IsRefusedAsync(shard, "/txn", touch, "type ./gache cluster upgrade");
+        Node last = shard.Nodes[^1];
+        Assert.Equal(0, await last.StopAsync());
+        await released.StartReadyAsync(last);
+        Assert.Equal(0, await last.StopAsync());
+        await last.StartReadyAsync();
+
+        Assert.Matches("\"before\":[13],\"after\":3", (await UpgradeAsync(shard)).Text); // 3 if an attempt without an answer had done it
+        Answer touched = await Wait.ForAsync("a leader answers", async () =>
+            await shard.Client.FollowAsync(HttpMethod.Post, $"{shard.First.Url}/txn", touch) is { Status: not (0 or 503 or 504) } answer ? answer : null);
+        Assert.True(touched.Status == 200 && touched.Text.Contains("data", StringComparison.Ordinal), touched.Text);
+        Assert.Equal("data", await shard.ReadAsync(shard.First, "{s}session"));
+    }
+
+    [Theory]
+    [InlineData(ReleasedProgram.First, false)]
+    [InlineData(ReleasedProgram.Second, true)]
+    public async Task Slots_move_between_nodes_of_a_released_and_the_present_version_under_load(string version, bool hasUsers)
+    {
+        var released = ReleasedProgram.Named(version);
+        using UpgradeUsers? users = hasUsers ? new UpgradeUsers() : null;
+        await using ShardedCluster cluster = ShardedCluster.NotStarted(replicas: 1, users?.Options ?? []);
+        foreach (Node node in cluster.Nodes) await released.StartAsync(node);
+        await cluster.ReadyAsync();
+        if (users is not null) await users.CreateAsync(cluster.Nodes);
+        string[] shards = await cluster.ShardIdsAsync();
+        await using var load = new UpgradeLoad(cluster.Nodes, users);
+        await load.GoOnAsync();
+
+        // The first node has the present version, and the others do not.
+        Assert.Equal(0, await cluster.Nodes[0].StopAsync());
+        await cluster.Nodes[0].StartReadyAsync();
+        await load.GoOnAsync();
+        await load.ChangeUsersAsync();
+        await MoveAsync(cluster, 10_001, shards[0]);
+        await MoveAsync(cluster, 0, shards[1]);
+        await load.GoOnAsync();
+
+        // Now the other way round: the slots move back, and the first node returns to the old version.
+        Assert.Equal(0, await cluster.Nodes[1].StopAsync());
+        await cluster.Nodes[1].StartReadyAsync();
+        await cluster.Nodes[0].Process.KillAsync();
+        await released.StartReadyAsync(cluster.Nodes[0]);
+        await load.GoOnAsync();
+        await load.ChangeUsersAsync();
+        await MoveAsync(cluster, 10_001, shards[1]);
+        await MoveAsync(cluster, 0, shards[0]);
+        await load.GoOnAsync();
+
+        await load.StopAsync();
+        await cluster.ReadyAsync();
+        load.IsAllThere(await StoredAsync(cluster.Nodes[2]));
+    }
+
+    private static async Task ChangeThereAndBackAsync(Shard shard, ReleasedProgram released, UpgradeUsers? users)
+    {
+        string[] members = await MembersAsync(shard);
+        await using var load = new UpgradeLoad(shard.Nodes, users);
+        await load.GoOnAsync();
+
+        try
+        {
+            for (int round = 0; round < Rounds; round++)
+            {
+                await ChangeAllAsync(shard, load, node => node.StartReadyAsync());
+                await ChangeAllAsync(shard, load, released.StartReadyAsync);
+            }
+
+            await load.GoOnAsync();
+            if (load.Counting is { } counting) await UpgradeForGoodAsync(shard, load, counting);
+        }
+        catch (Exception e) when (Differences(shard) is { Length: > 0 } differences)
+        {
+            // The shard keeps replacing a replica that differs. The first error of the test may only be a result of that.
+            throw new InvalidOperationException(differences, e);
+        }
+
+        await load.StopAsync();
+        // A replica that differs from a majority would start again as a new member.
+        Assert.Equal(members, await MembersAsync(shard));
+        await JudgeAsync(shard, load);
+        TestContext.Current.SendDiagnosticMessage($"{load}: all there, each once");
+    }
+
+    /// <summary>Changes all nodes to the present version again, and raises the feature level while the clients go on.</summary>
+    private static async Task UpgradeForGoodAsync(Shard shard, UpgradeLoad load, CountingLoad counting)
+    {
+        foreach (Node node in shard.Nodes)
+        {
+            Assert.Equal(0, await node.StopAsync());
+            await node.StartReadyAsync();
+        }
+
+        await load.GoOnAsync();
+        Assert.Matches("\"before\":[23],\"after\":3", (await UpgradeAsync(shard)).Text);
+        await counting.GoOnAsync(); // on the keys from before
+        counting.SpanSlots();
+        await load.GoOnAsync();
+
+        // This node reads a log with entries of both levels.
+        Node leader = await shard.LeaderAsync();
+        await leader.Process.KillAsync();
+        await leader.StartReadyAsync();
+        await load.GoOnAsync();
+    }
+
+    private static Task<Answer> UpgradeAsync(Shard shard) => Wait.ForAsync("the leader has heard all members", async () =>
+    {
+        Answer answer = await shard.Client.FollowAsync(HttpMethod.Post, $"{shard.First.Url}/cluster/upgrade", "{}"u8.ToArray());
+        return answer.Status == 200 ? answer : null;
+    });
+
+    /// <summary>Waits until the first node refuses a request as the leader. It has the present version, and a leader of the released one answers otherwise.</summary>
+    private static Task IsRefusedAsync(Shard shard, string path, byte[] body, string words) => Wait.UntilAsync($"{path} is refused, and the reason says '{words}'", async () =>
+    {
+        await LeadAsync(shard, shard.First);
+        Answer refused = await shard.Client.SendAsync(HttpMethod.Post, $"{shard.First.Url}{path}", body);
+        if (refused.Status is 0 or 307) return false; // it stood still, and another node may lead now
+        Assert.True(refused.Status == 503, refused.Text); // also during an election
+        return refused.Text.Contains("member-too-old", StringComparison.Ordinal) && refused.Text.Contains(words, StringComparison.Ordinal);
+    });
+
+    /// <summary>
+    /// Changes the program of every node. Each node leads once beside nodes of the other version, and one gets a snapshot from a leader of
+    /// the other version.
+    /// </summary>
+    private static async Task ChangeAllAsync(Shard shard, UpgradeLoad load, Func<Node, Task> start)
+    {
+        Node last = await shard.LeaderAsync();
+        Node[] others = [.. shard.Nodes.Where(node => node != last)];
+
+        // One node falls so far behind that it needs a snapshot.
+        Assert.Equal(0, await others[0].StopAsync());
+        ulong early = await FigureAsync(last, "gache_raft_last_index"); // perhaps of a moment before the node stopped
+        ulong index = early;
+        await Wait.UntilAsync("the leader shows a later index", async () => (index = await FigureAsync(last, "gache_raft_last_index")) > early);
+        await FillAsync(shard, index);
+        await start(others[0]);
+        await Wait.UntilAsync("it loads a snapshot of a leader of the other version", async () => await FigureAsync(others[0], "gache_snapshot_installed_total") > 0);
+        await LeadAsync(shard, others[0], load);
+        await load.ChangeUsersAsync();
+        if (IsLong) await CompareAsync(shard, load);
+
+        // The others start from snapshots and logs that their old version wrote.
+        await LeadAsync(shard, others[1], load);
+        await others[1].Process.KillAsync();
+        await load.GoOnAsync();
+        await start(others[1]);
+        await LeadAsync(shard, others[1], load);
+        await load.ChangeUsersAsync();
+        await CompareAsync(shard, load); // both versions still run, and the checksums cover all earlier steps
+
+        await LeadAsync(shard, last, load);
+        Assert.Equal(0, await last.StopAsync());
+        await load.GoOnAsync();
+        await start(last);
+        await load.ChangeUsersAsync();
+        if (IsLong) await CompareAsync(shard, load);
+    }
+
+    /// <summary>
+    /// Writes until every running node has a new snapshot and has deleted the log entry that follows <paramref name="index"/>.
+    /// </summary>
+    private static Task FillAsync(Shard shard, ulong index) => Wait.UntilAsync("the logs begin later", async () =>
+    {
+        await WriteLargeAsync(shard);
+        foreach (Node node in shard.Running) if (await FigureAsync(node, "gache_raft_first_index") <= index + 1) return false;
+        return true;
+    }, LongWait);
+
+    /// <summary>
+    /// Writes until every node has passed another index at which replicas compare their states, and checks that none found a difference.
+    /// </summary>
+    private static async Task CompareAsync(Shard shard, UpgradeLoad load)
+    {
+        ulong next = ((await FigureAsync(await shard.LeaderAsync(), "gache_raft_last_index") / ChecksumEvery) + 1) * ChecksumEvery;
+        await Wait.UntilAsync($"all apply index {next}", async () =>
+        {
+            await WriteLargeAsync(shard);
+            foreach (Node node in shard.Nodes) if (await FigureAsync(node, "gache_raft_applied_index") < next) return false;
+            return true;
+        }, LongWait);
+        await load.GoOnAsync(); // lets the nodes exchange their checksums
+        Assert.Equal("", Differences(shard));
+    }
+
+    /// <summary>Returns the nodes' log lines about replicas whose states differ.</summary>
+    private static string Differences(Shard shard) =>
+        string.Join('\n', shard.Nodes.SelectMany(node => node.Process.Log.Lines).Where(line => line.Contains("differs from", StringComparison.Ordinal)));
+
+    /// <summary>
+    /// Fills the log quickly with large values. Each key always gets the same value, so it does not matter which writes were applied.
+    /// </summary>
+    private static Task<Answer[]> WriteLargeAsync(Shard shard) => Task.WhenAll(Enumerable.Range(0, LargeKeys).Select(i =>
+        shard.Client.FollowAsync(HttpMethod.Post, shard.Running.First().Key($"large-{i}"), Encoding.UTF8.GetBytes(Large(i)))));
+
+    private static string Large(int key) => new((char)('a' + key), LargeBytes);
+
+    /// <summary>Hands the leadership to <paramref name="node"/> and waits until writes succeed under it.</summary>
+    private static async Task LeadAsync(Shard shard, Node node, UpgradeLoad? load = null)
+    {
+        await Wait.UntilAsync($"{node.Name} leads", async () =>
+        {
+            if (await node.ClusterAsync() is not { } view) return false;
+            if (view.GetProperty("leader").GetString() == node.Api) return true;
+            string id = view.GetProperty("members").EnumerateArray().Single(member => member.GetProperty("apiAddr").GetString() == node.Api).GetProperty("id").GetString()!;
+            string body = $$"""{"shard":"{{view.GetProperty("shard").GetString()}}","to":"{{id}}"}""";
+            await shard.Client.FollowAsync(HttpMethod.Post, $"{node.Url}/cluster/transfer", Encoding.UTF8.GetBytes(body));
+            return false;
+        }, LongWait);
+        if (load is not null) await load.GoOnAsync();
+    }
+
+    /// <summary>Moves some slots to a shard and waits until they have arrived.</summary>
+    private static async Task MoveAsync(ShardedCluster cluster, int first, string to)
+    {
+        await cluster.MoveAsync(cluster.Nodes[2], $"[[{first},{first + SlotsAMove - 1}]]", to);
+        await Wait.UntilAsync("no slot is moving", async () => await cluster.MovesLeftAsync() == 0, LongWait);
+    }
+
+    /// <summary>
+    /// Lets each replica lead once and return all that it stores. All must have the same state, and it must match what the clients know.
+    /// </summary>
+    private static async Task JudgeAsync(Shard shard, UpgradeLoad load)
+    {
+        Dictionary<string, KeyAtNode>? first = null;
+        foreach (Node node in shard.Nodes)
+        {
+            await LeadAsync(shard, node);
+            Dictionary<string, KeyAtNode> stored = await StoredAsync(node);
+            load.IsAllThere(stored);
+            for (int i = 0; i < LargeKeys; i++) Assert.True(stored[$"large-{i}"].Value == Large(i), $"large-{i} has another value");
+            first ??= stored;
+            Assert.Empty(stored.Except(first));
+            Assert.Equal(first.Count, stored.Count);
+        }
+    }
+
+    /// <summary>Returns all keys after the expiring ones are gone.</summary>
+    private static Task<Dictionary<string, KeyAtNode>> StoredAsync(Node node) => Wait.ForAsync("brief keys are gone", async () =>
+    {
+        Dictionary<string, KeyAtNode> stored = await StoredKeys.ScanAsync(node);
+        return stored.Keys.Any(key => key.StartsWith("brief-", StringComparison.Ordinal)) ? null : stored;
+    });
+
+    /// <summary>Returns the ids of the members with their addresses.</summary>
+    private static async Task<string[]> MembersAsync(Shard shard) =>
+        [.. (await (await shard.LeaderAsync()).ClusterAsync())!.Value.GetProperty("members").EnumerateArray().Select(IdAndAddress).Order()];
+
+    private static string IdAndAddress(JsonElement member) => $"{member.GetProperty("id")} {member.GetProperty("apiAddr")}";
+
+    private static async Task<ulong> FigureAsync(Node node, string name)
+    {
+        Answer answer = await Wait.ForAsync($"{node.Name} tells its figures", async () =>
+        {
+            Answer tried = await node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/metrics");
+            return tried.Status == 200 ? tried : null;
+        });
+        string line = answer.Text.Split('\n').Single(line => line.StartsWith(name, StringComparison.Ordinal));
+        return ulong.Parse(Figure().Match(line).Groups[1].ValueSpan, CultureInfo.InvariantCulture);
+    }
+
+    [GeneratedRegex(@"^\w+(?:\{.*\})? (\d+)")]
+    private static partial Regex Figure();
+}

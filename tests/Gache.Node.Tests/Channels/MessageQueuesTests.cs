@@ -1,0 +1,99 @@
+using Gache.Commands.Channels;
+using Gache.Node.Channels;
+using Gache.Primitives;
+using Gache.Replication.History;
+using Xunit;
+
+namespace Gache.Node.Tests.Channels;
+
+/// <summary>Messages wait for their subscribers within bounds (P10).</summary>
+public sealed class MessageQueuesTests
+{
+    private static readonly byte[] News = Topics.Of(TopicKind.Channel, "news"u8);
+    private static readonly SlotPlace[] Since = [new(0, 99, 1, 50), new(100, 16_383, 1, 7)];
+
+    private readonly ByteBudget budget = new(1 << 20);
+
+    [Theory]
+    [InlineData(99, 50, false)]
+    [InlineData(99, 51, true)]
+    [InlineData(100, 7, false)]
+    [InlineData(100, 8, true)]
+    public void A_message_from_before_a_subscription_is_not_delivered(int slot, ulong revision, bool isDelivered)
+    {
+        var queues = new MessageQueues(budget);
+        Subscriber subscriber = Subscribe(queues);
+        queues.Deliver(new ChannelMessage(News, [], key: null), slot, revision);
+        Assert.Equal(isDelivered, queues.TryTake(subscriber, out _));
+    }
+
+    [Fact]
+    public void A_large_message_counts_once_for_all_its_subscribers()
+    {
+        var queues = new MessageQueues(budget);
+        Subscriber[] all = [.. Enumerable.Range(0, 1_000).Select(_ => Subscribe(queues))];
+        for (int i = 0; i < 2; i++) queues.Deliver(new ChannelMessage(News, new byte[400_000], key: null), 0, 100);
+        Assert.All(all, static one => Assert.Equal(2, one.Waiting.Count));
+        foreach (Subscriber one in all) queues.Drop(one);
+        Assert.Equal(0, budget.Taken);
+    }
+
+    [Theory]
+    [InlineData(1 << 20)]
+    [InlineData(int.MaxValue)]
+    public void A_subscriber_that_reads_nothing_is_cut_off_and_the_others_go_on(int limitBytes)
+    {
+        var limit = new ByteBudget(limitBytes);
+        var queues = new MessageQueues(limit);
+        (Subscriber slow, Subscriber quick) = (Subscribe(queues), Subscribe(queues));
+        byte[] payload = new byte[100_000];
+        for (int i = 0; i < 400; i++)
+        {
+            queues.Deliver(new ChannelMessage(News, payload, key: null), 0, 100);
+            Assert.InRange(limit.Taken, 1, Math.Min(limitBytes, MessageQueues.MaxBytesOfOne) + payload.Length);
+            Assert.True(queues.TryTake(quick, out _));
+            queues.Release(quick);
+        }
+
+        Assert.Equal((true, false, 0), (slow.IsCutOff, quick.IsCutOff, limit.Taken));
+    }
+
+    [Fact]
+    public void Messages_that_are_being_written_count_too()
+    {
+        var queues = new MessageQueues(budget);
+        List<Subscriber> all = [];
+        for (byte i = 0; i < 20; i++)
+        {
+            byte[] topic = Topics.Of(TopicKind.Channel, [i]);
+            all.Add(Subscribe(queues, topic));
+            queues.Deliver(new ChannelMessage(topic, new byte[300_000], key: null), 0, 100);
+            Assert.True(queues.TryTake(all[^1], out _));
+        }
+
+        Assert.Equal(3, all.Count(static one => !one.IsCutOff));
+    }
+
+    [Theory]
+    [InlineData("user/*", 500)]
+    [InlineData("*/user", 5)]
+    public void Patterns_are_bounded_by_what_they_cost_a_publisher(string form, int least)
+    {
+        var queues = new MessageQueues(budget);
+        int count = 0;
+        for (; queues.HasSpaceFor([Pattern(count)]); count++) Subscribe(queues, Pattern(count));
+        Assert.InRange(count, least, 2 * least);
+        Assert.True(queues.HasSpaceFor([Pattern(0), News]));
+        queues.Remove(queues.All.First());
+        Assert.True(queues.HasSpaceFor([Pattern(count)]));
+
+        byte[] Pattern(int number) => Topics.Of(TopicKind.Pattern, System.Text.Encoding.ASCII.GetBytes($"{number,1900}{form}"));
+    }
+
+    private static Subscriber Subscribe(MessageQueues queues, byte[]? topic = null)
+    {
+        var subscriber = new Subscriber(static () => { });
+        queues.Add(new Subscription(subscriber, topic ?? News, Since));
+        return subscriber;
+    }
+}

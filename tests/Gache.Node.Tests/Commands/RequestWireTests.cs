@@ -1,0 +1,181 @@
+using System.Text;
+using Gache.Commands;
+using Gache.Commands.Scripts;
+using Gache.Commands.Tests;
+using Gache.Node.Commands;
+using Gache.Node.Steps;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Store.Effects;
+using Xunit;
+
+namespace Gache.Node.Tests.Commands;
+
+/// <summary>Requests, answers and receipts between a client's node and a leader.</summary>
+public sealed class RequestWireTests
+{
+    private static readonly StepEnd[] Ends =
+    [
+        Replied(5) with { HasChanged = true },
+        StepEnd.Refused(new Refusal(RefusalCode.MemoryFull, "füll")),
+        Replied(300) with { HasWatchedChanged = true },
+        new(StepEndKind.MustSplit),
+        new(StepEndKind.MustCompute),
+        default,
+    ];
+
+    [Fact]
+    public void A_request_arrives_as_it_was_sent()
+    {
+        var random = new Random(1);
+        for (int i = 0; i < 500; i++)
+        {
+            ForwardedCalls sent = RandomRequest(random), read = Read(RequestWire.Encode(sent))!;
+            Assert.Equal((sent.Term, sent.Receipt), (read.Term, read.Receipt));
+            Assert.Equal(sent.Calls.Select(Show), read.Calls.Select(Show));
+        }
+    }
+
+    [Fact]
+    public void A_script_goes_as_its_hash_or_with_its_text_and_the_rights_go_along()
+    {
+        Script script = Script.Compile("return 'a text that is longer than its hash of forty digits'"u8);
+        var command = new Invocation(CommandTable.Find("EVAL"u8)!, RespArgs.Of("EVAL"u8.ToArray(), script.Text, "0"u8.ToArray()));
+        var options = new CallOptions(false, 1, 1) { Rights = new KeyRights([[1], []], [[2, 3]]) };
+        var sent = new ForwardedCalls([new CommandCall([command with { Script = script }]) { Options = options }], 0, null);
+        ReadOnlyMemory<byte> byHash = RequestWire.Encode(sent);
+        Assert.Equal(-1, byHash.Span.IndexOf(script.Text));
+        Assert.True(Read(byHash)!.LacksScripts);
+
+        CommandCall read = RequestWire.ReadRequest(RequestWire.Encode(sent, [script]), new ScriptCache(new(0), new(0)))!.Calls[0];
+        Assert.Equal(script.Text, read.Commands[0].Script!.Text);
+        Assert.Equal(options.Rights.Read, read.Options.Rights!.Read);
+        Assert.Equal(options.Rights.Write, read.Options.Rights.Write);
+    }
+
+    [Fact]
+    public void An_answer_arrives_as_it_was_sent() =>
+        Assert.Equal(Ends.Select(Show), RequestWire.ReadEnds(RequestWire.Encode(Ends), Ends.Length)!.Select(Show));
+
+    [Fact]
+    public void The_refusal_of_a_whole_request_counts_for_each_call()
+    {
+        var refusal = new Refusal(RefusalCode.NotServing, "starting");
+        Assert.Equal([refusal, refusal], RequestWire.ReadEnds(RequestWire.Encode(refusal), 2)!.Select(static end => end.Answer.Refusal));
+    }
+
+    [Theory]
+    [InlineData("NEWER", "k")]
+    [InlineData("GET", "k", "too many")]
+    [InlineData("GET", "")]
+    public void A_request_with_a_wrong_command_is_refused(params string[] words)
+    {
+        var call = new CommandCall([new Invocation(CommandTable.Find("GET"u8)!, RandomLines.ArgsOf(words))]) { Options = default };
+        Assert.Null(Read(RequestWire.Encode(new ForwardedCalls([call], 0, null))));
+    }
+
+    [Fact]
+    public void Bytes_that_are_cut_or_go_on_are_refused()
+    {
+        byte[] request = RequestWire.Encode(RandomRequest(new Random(2))).ToArray(), answer = RequestWire.Encode(Ends).ToArray();
+        for (int length = 0; length < request.Length; length++) Assert.Null(Read(request.AsMemory(0, length)));
+        for (int length = 0; length < answer.Length; length++) Assert.Null(RequestWire.ReadEnds(answer.AsMemory(0, length), Ends.Length));
+        Assert.Null(Read((byte[])[.. request, 0]));
+        Assert.Null(RequestWire.ReadEnds((byte[])[.. answer, 0], Ends.Length));
+    }
+
+    [Fact]
+    public void Damaged_bytes_are_refused_or_give_valid_calls()
+    {
+        var random = new Random(3);
+        int refused = 0;
+        for (int i = 0; i < 10_000; i++)
+        {
+            ForwardedCalls? read = Read(Damage(RequestWire.Encode(RandomRequest(random))));
+            refused += read is null ? 1 : 0;
+            Assert.All(read?.Calls.SelectMany(static call => call.Commands) ?? [],
+                static one => Assert.True(one.Row.Takes(one.Args.Count)));
+            if (RequestWire.ReadEnds(Damage(RequestWire.Encode(Ends)), Ends.Length) is { } ends) Assert.Equal(Ends.Length, ends.Length);
+        }
+
+        Assert.InRange(refused, 1_000, 9_900);
+
+        byte[] Damage(ReadOnlyMemory<byte> whole)
+        {
+            byte[] bytes = whole.ToArray();
+            for (int left = random.Next(1, 4); left > 0; left--) bytes[random.Next(bytes.Length)] = (byte)random.Next(256);
+            return bytes;
+        }
+    }
+
+    [Fact]
+    public void A_receipt_that_is_too_long_keeps_short_replies_and_tells_which_calls_have_changed_keys()
+    {
+        StepEnd[] ends = [Replied(5) with { HasChanged = true }, Replied(900) with { HasChanged = true }, Replied(900), default];
+        StepEnd[] read = RequestWire.ReadEnds(RequestWire.EncodeReceipt(ends, 800), ends.Length)!;
+        Assert.Equal(Show(ends[0]), Show(read[0]));
+        Assert.True(read[1] is { IsUnknown: true, MayGoElsewhere: false });
+        Assert.True(read[2] is { IsUnknown: false, MayGoElsewhere: true });
+        Assert.Equal(StepEndKind.Deferred, read[3].Kind);
+    }
+
+    [Fact]
+    public void A_receipt_keeps_a_large_popped_item_but_not_the_reply_to_a_large_read()
+    {
+        StepEnd[] ends = [Replied(100_000), Replied(1 << 20) with { HasChanged = true }];
+        StepEnd[] read = RequestWire.ReadEnds(RequestWire.EncodeReceipt(ends, 2 << 20), ends.Length)!;
+        Assert.True(read[0] is { IsUnknown: false, MayGoElsewhere: true });
+        Assert.Equal(Show(ends[1]), Show(read[1]));
+    }
+
+    [Fact]
+    public void A_receipt_fits_every_capacity()
+    {
+        for (int capacity = RequestWire.LeastBytesOfEnds(Ends.Length); capacity < 400; capacity++)
+        {
+            ReadOnlyMemory<byte> receipt = RequestWire.EncodeReceipt(Ends, capacity);
+            Assert.InRange(receipt.Length, 1, capacity);
+            Assert.True(RequestWire.ReadEnds(receipt, Ends.Length)![0] is { HasChanged: true } or { IsUnknown: true });
+        }
+    }
+
+    private static ForwardedCalls? Read(ReadOnlyMemory<byte> request) =>
+        RequestWire.ReadRequest(request, new ScriptCache(new ByteBudget(1 << 20), new ByteBudget(1 << 20)));
+
+    private static StepEnd Replied(int bytes) => new(StepEndKind.Replied, Value: Encoding.ASCII.GetBytes($"+{new('x', bytes - 3)}\r\n"));
+
+    private static ForwardedCalls RandomRequest(Random random)
+    {
+        return new ForwardedCalls(Some(1, RandomCall), Number(), random.Next(2) == 0 ? null : new ReceiptId(Number(), Number()));
+
+        ulong Number() => (ulong)random.NextInt64(1, long.MaxValue);
+
+        T[] Some<T>(int least, Func<T> make) => [.. Enumerable.Range(0, random.Next(least, 4)).Select(_ => make())];
+
+        CommandCall RandomCall()
+        {
+            bool isTransaction = random.Next(2) == 0;
+            WatchedKey[] watched = Some(0, () => new WatchedKey("watched"u8.ToArray(), new KeyVersion(Number(), Number())));
+            return new CommandCall(isTransaction ? Some(watched.Length > 0 ? 0 : 1, RandomCommand) : [RandomCommand()], watched)
+            {
+                IsTransaction = isTransaction,
+                Options = new CallOptions(random.Next(2) == 0, random.Next(1 << 20), random.Next(1 << 20)),
+            };
+        }
+
+        Invocation RandomCommand()
+        {
+            RespArgs args = RandomLines.ArgsOf(RandomLines.Next(random, RandomLines.OnKeys));
+            return new Invocation(CommandTable.Find(args.Span(0))!, args) { Database = random.Next(16) };
+        }
+    }
+
+    private static string Show(CommandCall call) => string.Join('|', [
+        $"{call.IsTransaction} {call.Options}",
+        .. call.Watched.Select(static one => $"{Encoding.ASCII.GetString(one.Key.Span)} {one.Version}"),
+        .. call.Commands.Select(static one =>
+            $"{one.Database} {string.Join(' ', Enumerable.Range(0, one.Args.Count).Select(i => one.Args.Text(i)))}")]);
+
+    private static string Show(StepEnd end) =>
+        $"{end.Kind} {end.Answer.Refusal} {end.HasChanged} {end.HasWatchedChanged} {Encoding.ASCII.GetString(end.Value.Span)}";
+}

@@ -1,0 +1,83 @@
+using Gache.EndToEnd.Harness;
+
+namespace Gache.Outside.Libraries;
+
+/// <summary>Runs real libraries for locks, limiters, caches and backplanes, unchanged. DESIGN.md lists the scenarios.</summary>
+public sealed class RedisLibraryTests
+{
+    private const int Attempts = 3;
+
+    // The nodes answer late rather than with an error, because a busy machine may pause them for some seconds.
+    private static readonly string[] Options = ["--redis-mode", "standalone", "--request-timeout", "30s"];
+    private static readonly string Sources = Path.Combine(ServerBinary.Root, "tests/Gache.Outside/Libraries");
+    private static readonly TimeSpan Long = TimeSpan.FromMinutes(2);
+
+    [Fact]
+    public async Task The_scenarios_pass_on_a_real_Redis()
+    {
+        using var folder = new TestFolder();
+        await using var redis = new RealRedis(folder.Path);
+        (await redis.ConnectAsync()).Dispose();
+
+        await PlayAsync(folder, [$"127.0.0.1:{redis.Port}", $"127.0.0.1:{redis.Port}"]);
+    }
+
+    [Fact]
+    public async Task The_scenarios_pass_on_one_node()
+    {
+        await using Shard shard = await Shard.StartAsync(1, Options);
+
+        await PlayAsync(shard.Folder, [shard.First.Api, shard.First.Api]);
+    }
+
+    [Fact]
+    public async Task The_scenarios_pass_at_two_followers_while_the_leader_is_killed()
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            await using Shard shard = await Shard.StartAsync(3, Options);
+            Node leader = await shard.LeaderAsync();
+            try
+            {
+                await PlayAsync(shard.Folder, [.. shard.Nodes.Where(node => node != leader).Select(node => node.Api)], async () =>
+                {
+                    await shard.TransferToAsync(leader); // a busy machine may have elected a node that the libraries use
+                    await leader.Process.KillAsync();
+                    await shard.LeaderAsync();
+                });
+                return;
+            }
+            catch (Exception e) when (attempt < Attempts && shard.Nodes.Any(node => node.Process.Log.Contains("answered CLUSTERDOWN")))
+            {
+                // A node waits only three seconds for a leader. Elections on a very busy machine can take longer.
+                TestContext.Current.TestOutputHelper?.WriteLine($"repeated after a long election: {e}");
+            }
+        }
+    }
+
+    /// <summary>Starts the programs of all languages, causes the fault while all scenarios run, and lets them finish.</summary>
+    private static async Task PlayAsync(TestFolder folder, string[] addresses, Func<Task>? fault = null)
+    {
+        var environment = new Dictionary<string, string>
+        {
+            ["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "node")),
+            ["PYTHONDONTWRITEBYTECODE"] = "1",
+        };
+        await using ChildProcess python = Start("python", "/usr/bin/python3", Path.Combine(Sources, "python/main.py"));
+        await using ChildProcess node = Start("node", "node", Path.Combine(Sources, "node/main.js"));
+        await using ChildProcess dotnet = Start("dotnet", ServerBinary.BuiltWithThis("tests/Gache.RedisLibraries", "Gache.RedisLibraries"));
+        ChildProcess[] programs = [python, node, dotnet];
+
+        await Wait.UntilAsync("all scenarios have started", () => Task.FromResult(programs.All(HasStarted)), Long);
+        if (fault is not null) await fault();
+        await File.WriteAllTextAsync(folder["finish"], "", TestContext.Current.CancellationToken);
+
+        int[] exitCodes = await Task.WhenAll(programs.Select(program => program.ExitAsync(Long)));
+        Assert.True(exitCodes.All(code => code == 0), string.Join("\n\n", programs.Where((_, i) => exitCodes[i] != 0).Select(p => p.Log)));
+
+        ChildProcess Start(string name, string file, params string[] arguments) =>
+            new(name, file, [.. arguments, .. addresses], folder.Path, environment);
+
+        static bool HasStarted(ChildProcess program) => program.HasExited || program.Output.Lines.Contains("started");
+    }
+}

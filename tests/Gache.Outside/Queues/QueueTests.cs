@@ -1,0 +1,32 @@
+using Gache.EndToEnd.Harness;
+
+namespace Gache.Outside.Queues;
+
+/// <summary>Runs Sidekiq, Celery, BullMQ and Hangfire, unchanged. DESIGN.md describes the trial.</summary>
+public sealed class QueueTests
+{
+    [Fact]
+    public async Task The_queues_do_every_job_on_a_real_Redis()
+    {
+        using var folder = new TestFolder();
+        await using var redis = new RealRedis(folder.Path);
+        (await redis.ConnectAsync()).Dispose();
+
+        AssertNoneLost(await new QueueTrial(Jobs: 20, Kills: 0).RunAsync([$"127.0.0.1:{redis.Port}"], () => Task.CompletedTask));
+    }
+
+    [Fact]
+    public async Task The_queues_do_every_acknowledged_job_at_a_follower_while_the_leader_is_killed()
+    {
+        // The nodes answer late rather than with an error, because a busy machine may pause them for some seconds.
+        await using Shard shard = await Shard.StartAsync(3, "--redis-mode", "standalone", "--request-timeout", "30s");
+
+        AssertNoneLost(await QueueTrial.WithDefaults(jobs: 300, kills: 1).RunAsync(shard));
+    }
+
+    private static void AssertNoneLost(QueueResult[] results)
+    {
+        foreach (QueueResult result in results) TestContext.Current.SendDiagnosticMessage($"{result}");
+        Assert.All(results, result => Assert.True(result is { Lost: [], Acknowledged: > 0, Retried: > 0 }, $"{result}"));
+    }
+}

@@ -1,0 +1,74 @@
+using Gache.EndToEnd.Harness;
+using Gache.Outside.Libraries;
+
+namespace Gache.Outside.Queues;
+
+/// <summary>The processes of one queue, in a folder of their own, and their journal.</summary>
+internal sealed class RunningQueue : IAsyncDisposable
+{
+    private const int LongestBacklog = 300;
+    private const string Python = "/usr/bin/python3";
+
+    private static readonly string Sources = Path.Combine(ServerBinary.Root, "tests/Gache.Outside/Queues");
+
+    private readonly TestFolder folder = new();
+    private readonly ChildProcess[] processes;
+
+    private RunningQueue(string name, Dictionary<string, string> environment, params string[][] commands)
+    {
+        Name = name;
+        Journal = new JobJournal(folder["journal"]);
+        processes = [.. commands.Select(command => new ChildProcess(name, command[0], command[1..], folder.Path, environment))];
+    }
+
+    public string Name { get; }
+
+    public JobJournal Journal { get; }
+
+    /// <summary>Starts the workers and the producers of all queues.</summary>
+    /// <param name="addresses">One server, or several Sentinels.</param>
+    /// <param name="pauseMilliseconds">The pause of a producer after each job.</param>
+    public static async Task<RunningQueue[]> StartAllAsync(IEnumerable<string> addresses, int pauseMilliseconds)
+    {
+        var environment = new Dictionary<string, string>
+        {
+            ["ADDRESSES"] = string.Join(',', addresses),
+            ["PAUSE_MS"] = $"{pauseMilliseconds}",
+            ["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "bullmq")),
+            ["PYTHONPATH"] = Path.Combine(Sources, "celery"),
+            ["PYTHONDONTWRITEBYTECODE"] = "1",
+            ["NO_COLOR"] = "1", // Celery refuses the value that xunit may set
+        };
+        string ruby = Path.Combine(Sources, "sidekiq/jobs.rb");
+        string dotnet = ServerBinary.BuiltWithThis("tests/Gache.RedisLibraries", "Gache.RedisLibraries");
+        return
+        [
+            new("Sidekiq", environment, ["/usr/bin/sidekiq", "-r", ruby], ["/usr/bin/ruby", ruby]),
+            new("Celery", environment, [Python, "-m", "celery", "-A", "jobs", "worker"], [Python, "-m", "jobs"]),
+            new("BullMQ", environment, ["node", Path.Combine(Sources, "bullmq/jobs.js")]),
+            new("Hangfire", environment, [dotnet, "hangfire"]),
+        ];
+    }
+
+    /// <summary>Reads the journal, holds the producer back if the workers are far behind, and returns the count of jobs done.</summary>
+    /// <exception cref="InvalidOperationException">A process has failed.</exception>
+    public int Poll()
+    {
+        ChildProcess? ended = processes.FirstOrDefault(process => process.HasExited);
+        Journal.Refresh();
+        if (ended is not null && !Journal.IsFinished) throw new InvalidOperationException($"a process of {Name} has ended:\n{ended.Log}");
+        if (Journal.Acknowledged - Journal.Done > LongestBacklog) File.WriteAllText(folder["wait"], "");
+        else File.Delete(folder["wait"]);
+        return Journal.Done;
+    }
+
+    /// <summary>Tells the producer to send no more jobs.</summary>
+    public void Finish() => File.WriteAllText(folder["finish"], "");
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (ChildProcess process in processes) await process.DisposeAsync();
+        Journal.Dispose();
+        folder.Dispose();
+    }
+}

@@ -1,0 +1,52 @@
+using Gache.EndToEnd.Harness;
+
+namespace Gache.Outside;
+
+/// <summary>Sends the same random commands to gache and to a real <c>redis-server</c>, and compares the replies.</summary>
+internal static class RedisComparison
+{
+    private const int Commands = 10_000;
+    private const int MostDifferences = 20;
+
+    /// <summary>Runs one comparison on new servers.</summary>
+    /// <param name="seed">Chooses the commands. An even seed uses version 3 of the protocol.</param>
+    /// <param name="next">Returns the next command.</param>
+    /// <param name="normalize">Takes a command and its reply, and removes what may differ, such as the order of a set.</param>
+    public static async Task RunAsync(int seed, Func<Random, string[]> next, Func<string[], string, string> normalize)
+    {
+        using var folder = new TestFolder();
+        await using var redis = new RealRedis(folder.Path);
+        await using var node = new Node("node", folder["node"], null, "--request-timeout", "2m") { HasRaft = false };
+        await node.StartReadyAsync();
+        using RespClient theirs = await redis.ConnectAsync();
+        using RespClient ours = await RespClient.OpenAsync(node.Port);
+        if (seed % 2 == 0)
+        {
+            await theirs.AskAsync("HELLO", "3");
+            await ours.AskAsync("HELLO", "3");
+        }
+
+        var random = new Random(seed);
+        var log = new List<string>();
+        var differences = new List<string>();
+        while (log.Count < Commands)
+        {
+            string[][] batch = [.. Enumerable.Range(0, random.Next(1, 20)).Select(_ => next(random))];
+            byte[][] bytes = [.. batch.Select(RespClient.Encode)];
+            await Task.WhenAll(theirs.SendAllAsync(bytes), ours.SendAllAsync(bytes));
+            foreach (string[] words in batch)
+            {
+                string expected = await theirs.ReadAsync();
+                string answer = await ours.ReadAsync();
+                string command = string.Join(' ', words.Select(word => word.Length is > 0 and < 30 ? word : $"({word.Length} bytes)"));
+                log.Add($"{Shorten(command)} => {Shorten(expected)}");
+                if (normalize(words, expected) != normalize(words, answer) && differences.Count < MostDifferences)
+                    differences.Add($"gache answered {Shorten(answer)} after:\n{string.Join('\n', log.TakeLast(8))}");
+            }
+        }
+
+        Assert.True(differences.Count == 0, string.Join("\n\n", differences));
+    }
+
+    private static string Shorten(string text) => text.Length < 200 ? text : text[..200] + "…";
+}

@@ -1,0 +1,66 @@
+using System.Globalization;
+using Hangfire;
+using Hangfire.Logging;
+using Hangfire.Redis.StackExchange;
+using Hangfire.Server;
+
+namespace Gache.RedisLibraries;
+
+/// <summary>Hangfire's part of the trial of queues: the workers and the producer. See tests/Gache.Outside/Queues/DESIGN.md.</summary>
+internal static class HangfireJobs
+{
+    private static readonly TextWriter Journal = TextWriter.Synchronized(new StreamWriter("journal", append: true) { AutoFlush = true });
+
+    /// <summary>Runs until the process is killed.</summary>
+    public static void Run()
+    {
+        string addresses = Environment.GetEnvironmentVariable("ADDRESSES")!;
+        GlobalConfiguration.Configuration
+            .SetDataCompatibilityLevel(CompatibilityLevel.Version_180)
+            .UseColouredConsoleLogProvider(LogLevel.Error)
+            .UseRedisStorage(addresses.Contains(',') ? $"{addresses},serviceName=queues" : addresses);
+        using var workers = new BackgroundJobServer(new BackgroundJobServerOptions { SchedulePollingInterval = TimeSpan.FromSeconds(1) });
+        Produce();
+        Thread.Sleep(Timeout.Infinite);
+    }
+
+    /// <summary>Does one job. Hangfire supplies the context.</summary>
+    [AutomaticRetry(DelaysInSeconds = [1])]
+    public static void Perform(int number, PerformContext? context)
+    {
+        if (number % 10 == 3 && context!.GetJobParameter<int>("RetryCount") == 0)
+        {
+            Note("failed", number);
+            throw new InvalidOperationException("the first attempt fails");
+        }
+
+        Note("done", number);
+    }
+
+    private static void Produce()
+    {
+        int pauseMilliseconds = int.Parse(Environment.GetEnvironmentVariable("PAUSE_MS")!, CultureInfo.InvariantCulture);
+        for (int number = 0; !File.Exists("finish"); number++)
+        {
+            try
+            {
+                Note("sent", number);
+                if (number % 10 == 7) BackgroundJob.Schedule(() => Perform(number, null), TimeSpan.FromSeconds(1));
+                else BackgroundJob.Enqueue(() => Perform(number, null));
+                Note("acknowledged", number);
+            }
+            catch (BackgroundJobClientException error)
+            {
+                Console.WriteLine($"job {number}: {error.InnerException?.Message}");
+            }
+
+            Thread.Sleep(pauseMilliseconds);
+            while (File.Exists("wait")) Thread.Sleep(10);
+        }
+
+        Note("finished", 0);
+    }
+
+    private static void Note(string what, int number) =>
+        Journal.WriteLine($"{what} {number} {DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()}");
+}

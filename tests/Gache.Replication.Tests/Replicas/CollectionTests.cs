@@ -1,0 +1,152 @@
+using System.Buffers.Binary;
+using Gache.Replication.Requests;
+using Gache.Replication.Tests.Node;
+using Gache.Replication.Waiting;
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Items;
+using Xunit;
+
+namespace Gache.Replication.Tests.Replicas;
+
+/// <summary>Waits for items, and entries that change many of them (P10).</summary>
+public sealed class CollectionTests
+{
+    private static readonly byte[] Key = [(byte)'k'];
+
+    [Fact]
+    public void Waits_are_woken_by_their_arrival_and_each_after_the_try_of_the_one_before()
+    {
+        using var room = Room.OfVoters(3);
+        Task<bool> third = Wait(room, arrival: 30), first = Wait(room, arrival: 10), second = Wait(room, arrival: 20);
+        room.Tick(30);
+        Assert.False(first.IsCompleted);
+
+        Push(room, 2);
+        Assert.Equal([true, false, false], [first.IsCompleted, second.IsCompleted, third.IsCompleted]);
+        Pop(room, 1);
+        room.Leader.Replica.ItemWaits.EndTurn(10);
+        room.Settle();
+        Assert.Equal([true, false], [second.IsCompleted, third.IsCompleted]);
+        Pop(room, 1);
+        room.Leader.Replica.ItemWaits.EndTurn(20);
+        room.Tick(30);
+        Assert.False(third.IsCompleted);
+        Push(room, 1);
+        Assert.True(room.Answered(third, withinTicks: 1));
+    }
+
+    [Fact]
+    public void A_woken_wait_has_its_turn_in_each_of_its_lines()
+    {
+        using var room = Room.OfVoters(1);
+        Task<bool> first = Wait(room, arrival: 1, lines: 2), second = Wait(room, arrival: 2, lines: 2);
+        Push(room, 1);
+        Assert.Equal([true, false], [first.IsCompleted, second.IsCompleted]);
+    }
+
+    [Fact]
+    public void Many_items_wake_many_waits_at_once()
+    {
+        using var room = Room.OfVoters(1);
+        Task<bool>[] waits = [.. Enumerable.Range(1, 50).Select(arrival => Wait(room, arrival))];
+        Push(room, 100);
+        Assert.All(waits, static wait => Assert.True(wait.IsCompleted));
+    }
+
+    [Fact]
+    public void The_next_wait_is_woken_if_a_woken_one_does_not_try()
+    {
+        using var room = Room.OfVoters(1);
+        Push(room, 1);
+        Task<bool> silent = Wait(room, arrival: 1), next = Wait(room, arrival: 2);
+        room.Tick(5);
+        Assert.Equal([true, false], [silent.IsCompleted, next.IsCompleted]);
+        Assert.True(room.Answered(next, withinTicks: 10));
+    }
+
+    [Fact]
+    public void A_wait_that_was_given_up_takes_no_turn_and_the_others_end_with_the_leadership()
+    {
+        using var room = Room.OfVoters(3);
+        using var gone = new CancellationTokenSource();
+        Task<bool> left = room.Leader.Replica.ItemWaits.WaitAsync(TestPermit.Instance, new ListWait(1), gone.Token);
+        Task<bool> second = Wait(room, arrival: 2), third = Wait(room, arrival: 3);
+        gone.Cancel();
+        Push(room, 1);
+        Assert.Equal([false, true], room.Answered([left, second], withinTicks: 1));
+
+        Pop(room, 1);
+        Seat old = room.Leader;
+        _ = old.Replica.TransferLeadershipAsync();
+        Assert.False(room.Answered(third));
+        Assert.False(room.Answered(old.Replica.ItemWaits.WaitAsync(TestPermit.Instance, new ListWait(4), CancellationToken.None)));
+    }
+
+    [Fact]
+    public void An_entry_that_changes_many_items_is_applied_on_another_thread_and_causes_no_election()
+    {
+        using var room = Room.OfVoters(3);
+        for (int i = 0; i < 51; i++) Push(room, 400);
+        room.Tick(10);
+        (Seat leader, ulong term) = (room.Leader, room.Leader.Core.Term);
+        foreach (Seat seat in room.Seats) seat.HoldsOtherThreads = true;
+        Task answer = leader.Replica.RunAsync(new Change(static list => list.RemoveRange(0, 20_399))).AsTask();
+        room.Tick(150);
+        Assert.False(answer.IsCompleted);
+        Assert.All(room.Seats, static seat => Assert.Equal(20_400, CountAt(seat)));
+
+        foreach (Seat seat in room.Seats) seat.HoldsOtherThreads = false;
+        room.Until("all have applied it", () => answer.IsCompleted && room.Seats.All(static seat => CountAt(seat) == 1));
+        Push(room, 1);
+        Assert.Equal((2, term), (CountAt(leader), leader.Core.Term));
+    }
+
+    private static long CountAt(Seat seat) => seat.Store.TryGet(Key, out ValueRef value) ? value.Head!.Value.Count : 0;
+
+    private static Task<bool> Wait(Room room, long arrival, int lines = 1) =>
+        room.Leader.Replica.ItemWaits.WaitAsync(TestPermit.Instance, new ListWait(arrival, lines), CancellationToken.None);
+
+    private static void Push(Room room, int count) => Run(room, list =>
+    {
+        byte[] place = new byte[sizeof(int)];
+        int last = list.Exists ? BinaryPrimitives.ReadInt32BigEndian(list.At(list.Items - 1).Key) : 0;
+        for (int i = 1; i <= count; i++)
+        {
+            BinaryPrimitives.WriteInt32BigEndian(place, last + i);
+            list.Put(place, default);
+        }
+    });
+
+    private static void Pop(Room room, int count) => Run(room, list => list.RemoveRange(0, count));
+
+    private static void Run(Room room, Action<Collection> change)
+    {
+        Task answer = room.Leader.Replica.RunAsync(new Change(change)).AsTask();
+        room.Settle();
+        room.Until("the change is applied", () => answer.IsCompleted);
+    }
+
+    private sealed class ListWait(long arrival, int lines = 1)
+        : ItemWait(arrival, [.. Enumerable.Range(0, lines).Select(static length => new AwaitedKey(Key, new byte[length]))], bytes: 1)
+    {
+        public override long Available(AppliedKeys applied, int index) => applied.Find(Key).Head?.Count ?? 0;
+    }
+
+    private sealed class Change(Action<Collection> change) : StoreRequest
+    {
+        public override int Count => 1;
+
+        public override int Bytes => 1;
+
+        public override bool Run(AppliedKeys keys, Refusal? noSpace)
+        {
+            keys.BeginCommand(Store.Slots.Slot.Of(Key), null);
+            Collection list = keys.Open(Key, ValueKind.List)!;
+            change(list);
+            list.Count = list.Items;
+            Assert.Equal(CommandEnd.Done, keys.EndCommand(out _));
+            return true;
+        }
+    }
+}

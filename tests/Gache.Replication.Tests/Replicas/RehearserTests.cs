@@ -1,0 +1,307 @@
+using Gache.Replication.Proposals;
+using Gache.Replication.Reads;
+using Gache.Replication.Requests;
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+using Xunit;
+
+namespace Gache.Replication.Tests.Replicas;
+
+/// <summary>P1, P6 and P11 for rehearsed requests, and for the receipts of forwarded ones.</summary>
+public sealed class RehearserTests
+{
+    private static readonly byte[] Key = [(byte)'k'];
+
+    [Fact]
+    public void Requests_that_wait_together_share_one_entry_and_see_each_other_and_earlier_writes()
+    {
+        using var room = Room.OfVoters(3);
+        Seat leader = room.Leader;
+        ulong before = leader.Core.LastIndex;
+        Task<WriteAnswer> plain = leader.Replica.WriteAsync(Command.EncodeSet(Key, new byte[10])).AsTask();
+        Grow[] requests = [.. Enumerable.Range(0, 5).Select(_ => new Grow())];
+        Assert.All(room.Answered([.. requests.Select(request => request.RunAtAsync(leader))]), Assert.Null);
+        Assert.Null(room.Answered(plain).Refusal);
+        Assert.Equal([10, 11, 12, 13, 14], requests.Select(request => request.Seen));
+        Assert.Equal(before + 2, leader.Core.LastIndex);
+        room.Until("all have applied it", () => room.Seats.All(seat => LengthAt(seat) == 15));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_leader_that_is_cut_off_gives_no_reply_and_learns_later_that_its_request_had_no_effect(bool changes)
+    {
+        using var room = Room.OfVoters(3);
+        Seat old = room.Leader;
+        room.Tick(5);
+        room.Loses = (from, to, _) => from == old || to == old;
+        Task<Refusal?> answer = new Grow { Changes = changes }.RunAtAsync(old);
+        Task<WriteAnswer> plain = old.Replica.WriteThroughFailoverAsync(Command.EncodeSet(Key, "x"u8)).AsTask();
+        room.Until("another leads", () => room.Seats.Any(seat => seat != old && seat.Leads && seat.Core.HasCommittedInTerm));
+        Assert.False(answer.IsCompleted || plain.IsCompleted);
+        room.Loses = static (_, _, _) => false;
+        Assert.Equal(changes ? RefusalCode.Superseded : RefusalCode.NotLeader, room.Answered(answer)?.Code);
+        Assert.Equal(RefusalCode.Superseded, room.Answered(plain).Refusal?.Code);
+        Assert.All(room.Seats, seat => Assert.Null(LengthAt(seat)));
+    }
+
+    [Fact]
+    public void A_deposed_leader_answers_the_requests_that_its_successor_commits()
+    {
+        using var room = Room.OfVoters(3);
+        Seat old = room.Leader;
+        room.Tick(5);
+        room.Loses = (_, to, _) => to == old;
+        Task<Refusal?> answer = new Grow().RunAtAsync(old);
+        Task<WriteAnswer> plain = old.Replica.WriteThroughFailoverAsync(Command.EncodeSet("other"u8, "x"u8)).AsTask();
+        room.Until("another leads", () => !old.Leads && room.Seats.Any(seat => seat.Leads && seat.Core.HasCommittedInTerm));
+        room.Loses = static (_, _, _) => false;
+        Assert.Null(room.Answered(answer));
+        Assert.Null(room.Answered(plain).Refusal);
+        Assert.Equal(1, LengthAt(old));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_member_finds_the_outcome_of_a_forwarded_request_after_the_leader_has_died(bool hasArrived)
+    {
+        using var room = Room.OfVoters(3);
+        (Seat old, Seat member) = (room.Leader, room.Seats[1]);
+        room.Tick(5);
+        using ReceiptWait wait = member.Replica.ExpectReceipt(old.Core.Term);
+        room.Loses = (from, to, _) => to == old || (from == old && !hasArrived);
+        _ = new Grow(wait).RunAtAsync(old);
+        room.Settle();
+        old.Kill();
+        Receipt found = room.Answered(wait.Outcome);
+        Assert.Equal(hasArrived ? ReceiptKind.Executed : ReceiptKind.NotExecuted, found.Kind);
+        Assert.Equal(hasArrived ? [0] : [], found.Content.ToArray());
+        Assert.Equal(hasArrived ? 1 : null, LengthAt(member));
+        Assert.True(wait.TermOver.IsCancellationRequested);
+
+        // A copy of the request that arrives late must not run after the member was told so.
+        Assert.Equal(RefusalCode.Superseded, room.Answered(new Grow(wait).RunAtAsync(room.Leader))?.Code);
+    }
+
+    [Fact]
+    public void A_member_that_loads_a_snapshot_does_not_call_a_request_not_executed()
+    {
+        using var room = Room.OfVoters(3);
+        (Seat leader, Seat member) = (room.Leader, room.Seats[2]);
+        using ReceiptWait wait = member.Replica.ExpectReceipt(leader.Core.Term);
+        room.Loses = (from, to, _) => from == member || to == member;
+        room.Tick(100);
+        Assert.Null(room.Answered(new Grow(wait).RunAtAsync(leader)));
+        room.WriteUntilSnapshotAt(leader, leader.Core.LastIndex);
+        room.Write("later");
+        room.Loses = static (_, _, _) => false;
+        Assert.Equal(ReceiptKind.Unknown, room.Answered(wait.Outcome).Kind);
+    }
+
+    /// <summary>P10: each step also takes ticks and sends heartbeats.</summary>
+    [Theory]
+    [InlineData(ReadLevel.Linearizable)]
+    [InlineData(ReadLevel.Stale)]
+    public void Reads_that_take_long_do_not_share_a_step(ReadLevel level)
+    {
+        using var room = Room.OfVoters(3);
+        Replica leader = room.Leader.Replica;
+        int steps = 0;
+        List<int> servedIn = [];
+        leader.TakePassedTicks = () =>
+        {
+            steps++;
+            return 0;
+        };
+        Task[] reads;
+        using (leader.Gather())
+            reads = [.. Enumerable.Range(0, 4).Select(_ => leader.RunAsync(new LongRead(level, () => servedIn.Add(steps))).AsTask())];
+
+        room.Until("all are answered", () => reads.All(read => read.IsCompleted));
+        Assert.Equal(4, servedIn.Distinct().Count());
+    }
+
+    [Fact]
+    public void A_shard_below_level_three_refuses_requests_and_logs_nothing()
+    {
+        using var room = Room.OfVoters(1, level: FeatureLevels.Second);
+        room.Tick(5);
+        ulong before = room.Leader.Core.LastIndex;
+        Assert.Equal(RefusalCode.MemberTooOld, room.Answered(new Grow().RunAtAsync(room.Leader))?.Code);
+        Assert.Equal(before, room.Leader.Core.LastIndex);
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(3, true)]
+    [InlineData(3, false)]
+    public void A_key_whose_date_passes_during_a_stop_is_gone_for_the_first_request(int voters, bool isRead)
+    {
+        using var room = Room.OfVoters(voters);
+        var date = new Expiry(ExpiryKind.AtDate, (ulong)room.Time.GetUtcNow().AddSeconds(30).ToUnixTimeMilliseconds());
+        Assert.Null(room.Answered(new Grow { Expiry = date }.RunAtAsync(room.Leader)));
+        foreach (Seat seat in room.Seats) seat.Kill();
+        room.Time.Advance(TimeSpan.FromMinutes(1));
+        foreach (Seat seat in room.Seats) seat.Start();
+
+        // Each node keeps its request until there is a leader.
+        Task<bool?>[] found = [.. room.Seats.Select(seat => isRead ? ReadAsync(seat) : DeleteAsync(seat))];
+        Assert.Equal([false], room.Answered(found).OfType<bool>());
+
+        static async Task<bool?> ReadAsync(Seat seat)
+        {
+            using ReadAnswer read = await seat.Replica.ReadAsync(Key, ReadLevel.Linearizable).ConfigureAwait(false);
+            return read.Refusal is null ? read.IsFound : null;
+        }
+
+        static async Task<bool?> DeleteAsync(Seat seat) =>
+            await seat.Replica.WriteAsync(Command.EncodeDelete(Key)).ConfigureAwait(false) is { Refusal: null } done ? done.Existed : null;
+    }
+
+    [Fact]
+    public void A_long_request_causes_no_election_and_nothing_comes_between_it_and_its_entry()
+    {
+        using var room = Room.OfVoters(3);
+        Seat leader = room.Leader;
+        (ulong term, leader.HoldsOtherThreads) = (leader.Core.Term, true);
+        var request = new Grow(isLong: true);
+        Task<Refusal?> answer = request.RunAtAsync(leader);
+        room.Tick(5);
+        Task<WriteAnswer> plain = leader.Replica.WriteAsync(Command.EncodeSet(Key, new byte[10])).AsTask();
+        Task<ReadAnswer> stale = leader.Replica.ReadAsync(Key, ReadLevel.Stale).AsTask();
+        Task<int> looked = leader.Replica.InspectAsync(static _ => 0);
+        room.Tick(150);
+        Assert.False(answer.IsCompleted || plain.IsCompleted || stale.IsCompleted || looked.IsCompleted);
+
+        leader.HoldsOtherThreads = false;
+        Assert.Null(room.Answered(answer));
+        Assert.Null(room.Answered(plain).Refusal);
+        room.Answered(stale).Dispose();
+        Assert.Equal((0, 10, term), (request.Seen, LengthAt(leader), leader.Core.Term));
+    }
+
+    [Fact]
+    public void A_long_request_runs_again_if_another_leader_has_written_meanwhile()
+    {
+        using var room = Room.OfVoters(3);
+        Seat first = room.Leader;
+        first.HoldsOtherThreads = true;
+        var request = new Grow(isLong: true);
+        Task<Refusal?> answer = request.RunAtAsync(first);
+        room.Tick(5);
+        room.Loses = (from, to, _) => from == first || to == first;
+        room.Until("another leads", () => !first.Leads && room.Seats.Any(static seat => seat.Leads && seat.Core.HasCommittedInTerm));
+        room.Loses = static (_, _, _) => false;
+        Assert.Null(room.Answered(room.Leader.Replica.WriteAsync(Command.EncodeSet(Key, new byte[10])).AsTask()).Refusal);
+        room.Tick(10);
+        _ = room.Leader.Replica.TransferLeadershipAsync(first.Identity.Node);
+        room.Until("the first leads again", () => first.Leads);
+
+        first.HoldsOtherThreads = false;
+        Assert.Null(room.Answered(answer));
+        Assert.Equal((10, 11), (request.Seen, LengthAt(first)));
+    }
+
+    [Fact]
+    public void Other_requests_get_as_much_time_as_long_ones()
+    {
+        using var room = Room.OfVoters(3);
+        Seat leader = room.Leader;
+        leader.HoldsOtherThreads = true;
+        Task<Refusal?>[] answers = [new Grow(isLong: true).RunAtAsync(leader), new Grow(isLong: true).RunAtAsync(leader)];
+        room.Tick(50);
+        leader.HoldsOtherThreads = false;
+        Assert.Null(room.Answered(answers[0]));
+        Assert.Null(room.Answered(new Grow().RunAtAsync(leader)));
+        room.Tick(30);
+        Assert.False(answers[1].IsCompleted);
+        Assert.Null(room.Answered(answers[1]));
+        Assert.Equal(3, LengthAt(leader));
+    }
+
+    [Fact]
+    public void A_replica_does_not_close_while_its_store_is_lent()
+    {
+        using var room = Room.OfVoters(3);
+        Seat leader = room.Leader;
+        leader.HoldsOtherThreads = true;
+        Task<Refusal?> answer = new Grow(isLong: true).RunAtAsync(leader);
+        room.Tick(5);
+        Assert.False(leader.Replica.Close(TimeSpan.Zero));
+        leader.HoldsOtherThreads = false;
+        Assert.Equal(RefusalCode.ShuttingDown, room.Answered(answer)?.Code);
+        Assert.True(leader.Replica.Close(TimeSpan.Zero));
+    }
+
+    [Fact]
+    public void Followers_apply_a_message_without_waiting_for_a_heartbeat()
+    {
+        using var room = Room.OfVoters(3);
+        room.Tick(5);
+        Task<Refusal?> answer = new Grow { Publishes = true }.RunAtAsync(room.Leader);
+        room.Settle();
+        Assert.True(answer.IsCompleted);
+        Assert.All(room.Seats, static seat => Assert.Equal(1, LengthAt(seat)));
+    }
+
+    private static int? LengthAt(Seat seat) => seat.Store.TryGet(Key, out ValueRef value) ? value.Bytes.Length : null;
+
+    private sealed class LongRead : StoreRequest
+    {
+        private readonly Action served;
+
+        public LongRead(ReadLevel level, Action served) => (IsReadOnly, Level, this.served) = (true, level, served);
+
+        public override int Count => 1;
+
+        public override int Bytes => 1;
+
+        public override bool Run(AppliedKeys keys, Refusal? noSpace)
+        {
+            keys.BeginCommand(0, null);
+            keys.Spend(AppliedKeys.MaxCommandWork / 2);
+            served();
+            return true;
+        }
+    }
+
+    /// <summary>Makes the key's value one byte longer. Its receipt is the length that it found.</summary>
+    private sealed class Grow : StoreRequest
+    {
+        private readonly ReceiptId? receipt;
+
+        public Grow(ReceiptWait? wait = null, bool isLong = false) => (receipt, Term, IsLong) = (wait?.Id, wait?.Term ?? 0, isLong);
+
+        public bool Publishes { get; init; }
+
+        public bool Changes { get; init; } = true;
+
+        public Expiry Expiry { get; init; }
+
+        public int Seen { get; private set; }
+
+        public override int Count => 1;
+
+        public override int Bytes => 1;
+
+        public async Task<Refusal?> RunAtAsync(Seat seat)
+        {
+            await seat.Replica.RunAsync(this).ConfigureAwait(false);
+            return Refusal;
+        }
+
+        public override bool Run(AppliedKeys keys, Refusal? noSpace)
+        {
+            keys.BeginCommand(0, null);
+            Seen = keys.Find(Key).Value.Length;
+            if (Changes) keys.Put(Key, new byte[Seen + 1], Expiry);
+            if (Publishes) keys.Publish("c"u8, "hello"u8);
+            keys.EndCommand(out _);
+            if (receipt is { } id) ((Rehearsal)keys).AddReceipt(id, [(byte)Seen]);
+            return true;
+        }
+    }
+}

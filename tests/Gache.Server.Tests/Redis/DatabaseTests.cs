@@ -1,0 +1,225 @@
+using System.Text;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Replication;
+using Gache.Server.Tests.Access;
+using Gache.Store;
+using Gache.Store.Commands;
+using Xunit;
+
+namespace Gache.Server.Tests.Redis;
+
+/// <summary>Commands on a whole database: they list, count and remove its keys and no others, within the caller's rights (P13).</summary>
+public sealed class DatabaseTests
+{
+    private const string OwnKey = "\0gache/own";
+
+    public static TheoryData<Way> Ways => [Way.Leader, Way.Follower, Way.TwoShards];
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task Each_database_lists_and_counts_its_own_keys(Way way)
+    {
+        await using RedisNode node = await StartAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLinesAsync("SET a 0", "SET b 0", "SELECT 1", "SET {a}1 1", "HSET {b}1 f 1", "RPUSH {b}2 1", "SELECT 10", "SET c 1");
+        foreach ((int database, string[] keys) in ((int, string[])[])[(0, ["a", "b"]), (1, ["{a}1", "{b}1", "{b}2"]), (10, ["c"]), (2, [])])
+        {
+            Assert.Equal(["OK", $":{keys.Length}"], await client.AskLinesAsync($"SELECT {database}", "DBSIZE"));
+            Assert.Equal(keys, Words(await client.AskLineAsync("KEYS *")).Order(StringComparer.Ordinal));
+            Assert.Equal(keys, await ScanAsync(client, "COUNT 1"));
+            Assert.Contains(Words(await client.AskLineAsync("RANDOMKEY")).Single(), keys.DefaultIfEmpty("nil"));
+        }
+
+        await client.AskLineAsync("SELECT 1");
+        Assert.Equal(["{b}1", "{b}2"], await ScanAsync(client, "MATCH {b}*"));
+        Assert.Equal(["{a}1"], await ScanAsync(client, "TYPE string"));
+        Assert.Equal(["{b}1"], await ScanAsync(client, "TYPE HASH COUNT 1"));
+        Assert.Equal(["{b}2"], await ScanAsync(client, "TYPE list"));
+        Assert.Empty(await ScanAsync(client, "TYPE zset"));
+    }
+
+    [Theory]
+    [InlineData("*")]
+    [InlineData("\0gache/*")]
+    public async Task Database_0_shows_no_reserved_key_also_before_the_upgrade(string pattern)
+    {
+        await using RedisNode node = await RedisNode.StartAsync(Way.OldLeader);
+        node.First.LooksAtKeys = true;
+        node.First.Fill([OwnKey, "\0gache/1/a"]);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal(["[]", ":0", "nil"], await client.AskLinesAsync($"KEYS {pattern}", "DBSIZE", "RANDOMKEY"));
+    }
+
+    [Fact]
+    public async Task A_random_key_may_be_any_key()
+    {
+        await using RedisNode node = await StartAsync(Way.Leader);
+        node.First.Fill(["{a}1", "{a}2", "b"]);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal(3, (await client.AskLinesAsync([.. Enumerable.Repeat("RANDOMKEY", 300)])).Distinct().Count());
+    }
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task A_flush_removes_the_keys_of_its_databases_and_no_others(Way way)
+    {
+        await using RedisNode node = await StartAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        foreach (string prefix in (string[])["", "\0gache/1/", "\0gache/2/", "\0gache/15/"])
+            Fill(node, way, Enumerable.Range(0, prefix.Length > 0 ? 20 : 2_500).Select(i => $"{prefix}k{i}"));
+
+        Assert.Equal(["OK", "OK", ":0"], await client.AskLinesAsync("SELECT 1", "FLUSHDB", "DBSIZE"));
+        Assert.Equal(["OK", ":2500", "OK", ":0"], await client.AskLinesAsync("SELECT 0", "DBSIZE", "FLUSHDB ASYNC", "DBSIZE"));
+        Assert.Equal(["OK", "OK", ":20"], await client.AskLinesAsync("SET a 1", "SELECT 2", "DBSIZE"));
+        Assert.Equal(["OK", ":0"], await client.AskLinesAsync("FLUSHALL sync", "DBSIZE"));
+        Assert.Equal(["OK", ":0", "OK", ":0"], await client.AskLinesAsync("SELECT 15", "DBSIZE", "SELECT 0", "DBSIZE"));
+        Assert.NotNull(ShardOf(node, way, OwnKey).Stored(Encoding.UTF8.GetBytes(OwnKey)));
+    }
+
+    [Theory]
+    [InlineData("FLUSHDB")]
+    [InlineData("SELECT 1", "FLUSHALL")]
+    public async Task Database_0_is_flushed_only_with_the_option(params string[] lines)
+    {
+        await using RedisNode node = await StartAsync(Way.Leader, static settings => settings);
+        node.First.Fill(["a", "\0gache/1/a"]);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Matches("^-ERR .*--redis-flush", (await client.AskLinesAsync(lines))[^1]);
+        Assert.Equal(["OK", ":1", "OK", ":0"], await client.AskLinesAsync("SELECT 1", "DBSIZE", "FLUSHDB", "DBSIZE"));
+        Assert.NotNull(node.First.Stored("a"u8));
+    }
+
+    [Theory]
+    [InlineData("-ERR syntax error", "FLUSHDB now")]
+    [InlineData("-ERR syntax error", "FLUSHALL SYNC ASYNC")]
+    [InlineData("-ERR syntax error", "SCAN 0 TYPE")]
+    [InlineData("-ERR FLUSHDB can be no part of a transaction", "MULTI", "FLUSHDB")]
+    [InlineData("-ERR unknown command 'SWAPDB': a database is a part of its keys", "SWAPDB 0 1")]
+    public async Task A_bad_command_is_refused_and_changes_nothing(string error, params string[] lines)
+    {
+        await using RedisNode node = await StartAsync(Way.Leader);
+        node.First.Fill(["a"]);
+        using RespClient client = await node.ConnectAsync();
+        Assert.StartsWith(error, (await client.AskLinesAsync(lines))[^1], StringComparison.Ordinal);
+        Assert.NotNull(node.First.Stored("a"u8));
+    }
+
+    [Theory]
+    [InlineData(0, "nil")]
+    [InlineData(1, "[OK]")]
+    public async Task A_flush_breaks_the_watch_of_a_key_that_it_removes(int flushed, string outcome)
+    {
+        await using RedisNode node = await StartAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync(), other = await node.ConnectAsync();
+        await client.AskLinesAsync("SET a 1", "WATCH a");
+        Assert.Equal(["OK", "OK", "OK"], await other.AskLinesAsync($"SELECT {flushed}", "SET a2 1", "FLUSHDB"));
+        Assert.Equal(outcome, (await client.AskLinesAsync("MULTI", "SET b 1", "EXEC"))[^1]);
+    }
+
+    [Fact]
+    public async Task A_flush_that_stops_says_that_nothing_was_changed_only_if_that_is_true()
+    {
+        await using RedisNode node = await StartAsync(Way.TwoShards);
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLinesAsync("SET a 1", "SET b 1");
+        node.Second.RefusalOf = _ => new Refusal(RefusalCode.NoQuorum, "the reason");
+        Assert.Matches("^-ERR outcome unknown.*only some keys", await client.AskLineAsync("FLUSHDB"));
+        Assert.Equal("-TRYAGAIN the reason", await client.AskLineAsync("FLUSHDB"));
+    }
+
+    /// <summary>The flush takes twice the time after which other commands get "outcome unknown".</summary>
+    [Fact]
+    public async Task A_long_flush_is_answered_at_its_end()
+    {
+        var patience = TimeSpan.FromSeconds(1);
+        await using RedisNode node = await StartAsync(Way.Leader, settings => WithFlush(settings) with { RedisPatience = patience });
+        using RespClient client = await node.ConnectAsync();
+        node.First.Fill(Enumerable.Range(0, 16).Select(database => $"{Encoding.UTF8.GetString(Databases.PrefixOf(database))}a"));
+        node.First.GateOf = _ => Task.Delay(patience / 8, TestContext.Current.CancellationToken); // a slow leader
+        Assert.Equal("OK", await client.AskLineAsync("FLUSHALL"));
+    }
+
+    /// <summary>P5: such a leader would not understand the deletion without a prefix.</summary>
+    [Fact]
+    public async Task A_leader_of_an_earlier_version_gets_no_flush_of_database_0()
+    {
+        await using TestNode node = await TestNode.StartAsync(WithFlush);
+        using var leader = new MemoryShard { IsOld = true, LooksAtKeys = true };
+        LeaderCalls.Follow(node, leader).IsReleased = true;
+        leader.Fill(["a"]);
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Matches("^-ERR .*cluster upgrade", await client.AskLineAsync("FLUSHDB"));
+        Assert.Equal(0, leader.Writes);
+    }
+
+    [Fact]
+    public async Task Rights_apply_to_keys_as_the_client_names_them()
+    {
+        byte[][] ofA = ["a"u8.ToArray()];
+        await using TestNode node = await SecuredNode.StartAsync(
+            ("app", new AccessUser { Read = ofA, Write = ofA }), ("reader", new AccessUser { Read = [[]] }),
+            ("writer", new AccessUser { Write = [[]] }), ("zero", new AccessUser { Read = [[0]], Write = [[0]] }));
+        node.Shard.LooksAtKeys = true;
+        node.Shard.Fill(["\0gache/3/a1", "\0gache/3/b1"]);
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        string[] lines = ["KEYS a*", "KEYS b*", "DBSIZE", "RANDOMKEY", "FLUSHDB"];
+        Assert.Equal("+----", await TryAsync("app"));
+        Assert.Equal("[\"a1\"]", await client.AskLineAsync("KEYS a*"));
+        Assert.Equal("-----", await TryAsync("zero"));
+        Assert.Equal("++++-", await TryAsync("reader"));
+        Assert.Equal("----+", await TryAsync("writer"));
+        Assert.Null(node.Shard.Stored("\0gache/3/b1"u8));
+        Assert.NotNull(node.Shard.Stored(ReservedKeys.Access));
+
+        async Task<string> TryAsync(string user)
+        {
+            Assert.Equal(["OK", "OK"], await client.AskLinesAsync($"AUTH {SecuredNode.TokenOf(user)}", "SELECT 3"));
+            string[] replies = await client.AskLinesAsync(lines);
+            return string.Concat(replies.Select(
+                static reply => reply[0] != '-' ? "+" : reply.StartsWith("-NOPERM", StringComparison.Ordinal) ? "-" : reply));
+        }
+    }
+
+    private static ApiSettings WithFlush(ApiSettings settings) => settings with { AllowsRedisFlush = true };
+
+    private static async Task<RedisNode> StartAsync(Way way, Func<ApiSettings, ApiSettings>? change = null)
+    {
+        RedisNode node = await RedisNode.StartAsync(way, change ?? WithFlush);
+        foreach (MemoryShard shard in (MemoryShard[])[node.First, node.Second])
+        {
+            shard.LooksAtKeys = true;
+            shard.Apply(FeatureLevels.Encode(FeatureLevels.Third));
+        }
+
+        Fill(node, way, [OwnKey]);
+        return node;
+    }
+
+    private static MemoryShard ShardOf(RedisNode node, Way way, string key) =>
+        way == Way.TwoShards && RedisNode.ShardOf(key) == 1 ? node.Second : node.First;
+
+    private static void Fill(RedisNode node, Way way, IEnumerable<string> keys)
+    {
+        foreach (string key in keys) ShardOf(node, way, key).Fill([key]);
+    }
+
+    private static string[] Words(string reply) => reply.Split(['[', ']', '"', ' '], StringSplitOptions.RemoveEmptyEntries);
+
+    private static async Task<string[]> ScanAsync(RespClient client, string options)
+    {
+        var keys = new List<string>();
+        string cursor = "0";
+        do
+        {
+            string[] words = Words(await client.AskLineAsync($"SCAN {cursor} {options}"));
+            keys.AddRange(words[1..]);
+            cursor = words[0];
+            Assert.True(ulong.TryParse(cursor, out _), string.Join(' ', words));
+        }
+        while (cursor != "0");
+
+        return [.. keys.Order(StringComparer.Ordinal)];
+    }
+}

@@ -1,0 +1,75 @@
+using System.Text;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
+using Gache.Server.Tests.Access;
+using Xunit;
+
+namespace Gache.Server.Tests.Redis;
+
+/// <summary>The rights and refusals of commands on strings and keys, on their way to the shard.</summary>
+public sealed class KeyCommandTests
+{
+    /// <summary>The user may read r, write w, and do both with b (P13).</summary>
+    [Theory]
+    [InlineData("COPY r w", "COPY w b", "COPY b r")]
+    [InlineData("RENAME b w", "RENAME w b", "RENAME r b", "RENAME b r")]
+    [InlineData("RENAMENX b w", "RENAMENX w b", "RENAMENX r b", "RENAMENX b r")]
+    [InlineData("BITOP OR w r b", "BITOP OR b r w", "BITOP NOT w w", "BITOP OR r b")]
+    [InlineData("LCS r b", "LCS r w", "LCS w r")]
+    [InlineData("SET b 2 IFEQ 1", "SET w 2 IFEQ 1", "SET r 2 IFEQ 1")]
+    [InlineData("BITFIELD r GET u8 0", "BITFIELD w SET u8 0 1", "BITFIELD r GET u8 0 incrby u8 0 1", "BITFIELD w GET u8 0")]
+    [InlineData("SETBIT b 0 1", "SETBIT w 0 1", "SETRANGE w 0 a", "INCRBYFLOAT w 0")]
+    [InlineData("MEMORY USAGE r", "MEMORY USAGE w", "OBJECT ENCODING w", "EXPIRETIME w")]
+    public async Task Each_key_needs_the_rights_for_what_the_command_does_with_it(string allowed, params string[] refused)
+    {
+        var user = new AccessUser { Read = [Bytes("r"), Bytes("b")], Write = [Bytes("w"), Bytes("b")] };
+        await using TestNode node = await SecuredNode.StartAsync(("app", user));
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskAsync("AUTH", "app", SecuredNode.TokenOf("app"));
+        Assert.Equal("OK", await client.AskLineAsync("SET b 1"));
+        Assert.All(await client.AskLinesAsync(refused), reply => Assert.StartsWith("-NOPERM", reply, StringComparison.Ordinal));
+        Assert.NotEqual('-', (await client.AskLineAsync(allowed))[0]);
+    }
+
+    [Theory]
+    [InlineData("MEMORY DOCTOR", "MEMORY has USAGE key")]
+    [InlineData("MEMORY STATS x", "MEMORY has USAGE key")]
+    [InlineData("OBJECT", "OBJECT has ENCODING")]
+    [InlineData("OBJECT HELP", "OBJECT has ENCODING")]
+    [InlineData("OBJECT IDLETIME k", "not tracked")]
+    public async Task A_form_that_gache_does_not_have_gets_a_clear_error(string line, string error)
+    {
+        await using RedisNode node = await RedisNode.StartAsync(Way.Follower);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Matches($"^-ERR .*{error}", (await client.AskLinesAsync("SET k 1", line))[^1]);
+    }
+
+    [Theory]
+    [InlineData(Way.TwoShards, "RENAME b a")]
+    [InlineData(Way.TwoShards, "BITOP OR a b")]
+    [InlineData(Way.OldLeader, "RENAME b c")]
+    public async Task Keys_that_cannot_change_together_stay_as_they_are(Way way, string line)
+    {
+        await using RedisNode node = await RedisNode.StartAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        Assert.StartsWith("-CROSSSLOT", (await client.AskLinesAsync("SET b 1", line))[^1], StringComparison.Ordinal);
+        Assert.Equal("[nil \"1\" nil]", await client.AskLineAsync("MGET a b c"));
+    }
+
+    /// <summary>Replicas of earlier versions end if they meet a longer time to live in the log.</summary>
+    [Theory]
+    [InlineData(Way.OldLeader, "SET k 2 EX 315360001")]
+    [InlineData(Way.OldLeader, "SETEX k 315360001 2")]
+    [InlineData(Way.OldFollower, "EXPIREAT k 253402300799")]
+    [InlineData(Way.OldFollower, "MULTI", "SET k 2", "EXPIRE k 315360001", "SET k 3", "EXEC")]
+    public async Task Below_level_3_an_expiry_beyond_ten_years_is_refused(Way way, params string[] lines)
+    {
+        await using RedisNode node = await RedisNode.StartAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal("OK", await client.AskLineAsync("SET k 1 EX 315360000"));
+        Assert.Matches("^-ERR invalid expire time.* cluster upgrade", (await client.AskLinesAsync(lines))[^1]);
+        Assert.Equal(["\"1\"", ":315360000"], await client.AskLinesAsync("GET k", "TTL k"));
+    }
+
+    private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
+}

@@ -1,0 +1,176 @@
+using System.Text;
+using Gache.Cluster;
+using Gache.Cluster.Calls;
+using Gache.Cluster.Gossip;
+using Gache.Cluster.Gossip.Records;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Clients;
+using Gache.Node.Commands;
+using Gache.Node.Routing;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Server.Tests.Routing;
+using Gache.Store.Slots;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Gache.Server.Tests.Redis;
+
+/// <summary>The ways of a command from the client's node to its shard.</summary>
+public enum Way
+{
+    /// <summary>The node leads the only shard.</summary>
+    Leader,
+
+    /// <summary>The node forwards to the leader of the only shard.</summary>
+    Follower,
+
+    /// <summary>The node leads a shard below level 3.</summary>
+    OldLeader,
+
+    /// <summary>The node forwards to the leader of a shard below level 3.</summary>
+    OldFollower,
+
+    /// <summary>The node forwards to two shards. The first has the keys b, c and k; the second has a and d.</summary>
+    TwoShards,
+}
+
+/// <summary>A node for Redis clients, with the shards behind it.</summary>
+internal sealed class RedisNode : IAsyncDisposable, ICalls
+{
+    private const int Half = Slot.Count / 2;
+
+    private static readonly ClusterId Cluster = new(3);
+
+    private readonly HandClock clock = new();
+    private readonly List<(Gossiper Gossip, RequestHandler Handler)> leaders = [];
+    private ClusterNode? cluster;
+
+    private RedisNode(TestNode node, bool isOld, bool isSlow) =>
+        (Node, First, Second) = (node, new MemoryShard { IsOld = isOld, IsSlow = isSlow }, new MemoryShard { IsSlow = isSlow });
+
+    public TestNode Node { get; }
+
+    /// <summary>The only shard, or the one with the lower half of the slots.</summary>
+    public MemoryShard First { get; }
+
+    /// <summary>The shard with the upper half of the slots, if there are two.</summary>
+    public MemoryShard Second { get; }
+
+    public static int ShardOf(string key) => Slot.Of(Encoding.UTF8.GetBytes(key)) / Half;
+
+    public static async Task<RedisNode> StartAsync(Way way, Func<ApiSettings, ApiSettings>? change = null, bool isSlow = false)
+    {
+        var node = new RedisNode(await TestNode.StartAsync(change), way is Way.OldLeader or Way.OldFollower, isSlow);
+        if (way == Way.TwoShards) node.JoinTwoShards();
+        else if (way is Way.Follower or Way.OldFollower) LeaderCalls.Follow(node.Node, node.First);
+        else node.Node.Host.Serve(node.First);
+        return node;
+    }
+
+    public Task<RespClient> ConnectAsync() => RespClient.OpenAsync(Node.EndPoint);
+
+    /// <summary>Lets the node hear that the upper half of the slots has moved to a shard, whether that is true or not.</summary>
+    public void AnnounceUpperHalf(int shard, ulong epoch)
+    {
+        for (int i = 0; i < leaders.Count; i++)
+        {
+            List<SlotRange> slots = i == 0 ? [new SlotRange(0, Half - 1, 1)] : [];
+            if (i == shard) slots.Add(new SlotRange(Half, Slot.Count - 1, epoch));
+            leaders[i].Gossip.Update(leaders[i].Gossip.Own with { Slots = slots });
+        }
+
+        for (int ticks = 0; !Knows(0, 0) || !Knows(Half, shard); ticks++)
+        {
+            Assert.True(ticks < 1_000, "the node has not heard of the slots");
+            clock.Pass(ClusterTimes.Tick);
+            foreach ((Gossiper gossip, _) in leaders) gossip.Tick();
+            cluster!.Tick();
+        }
+
+        bool Knows(int slot, int owner) => cluster!.RouteOf(slot).Peer?.ClusterAddress == AddressOf(owner);
+    }
+
+    public void Call(
+        string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done)
+    {
+        var from = new Caller(MemoryShard.Node, Cluster, 1);
+        (Gossiper gossip, RequestHandler handler) = leaders[address == AddressOf(0) ? 0 : 1];
+        if (kind == CallKind.Commands) handler.Handle(from, kind, body, Answer);
+        else if (kind is CallKind.GossipDigest or CallKind.GossipDelta) Answer(gossip.Handle(from, kind, body.Span));
+        else TestNode.HandlerOf(address == AddressOf(0) ? First : Second).Handle(from, kind, body, Answer);
+
+        void Answer(ReadOnlyMemory<byte> answer) => done(new CallResult(CallOutcome.Answered, answer, ""));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Node.DisposeAsync();
+        First.Dispose();
+        Second.Dispose();
+    }
+
+    private static string AddressOf(int shard) => $"shard{shard}:9001";
+
+    private void JoinTwoShards()
+    {
+        AddLeader(First);
+        AddLeader(Second);
+        Node.Shard.Status = MemoryShard.Leading() with
+        {
+            Shard = default,
+            Cluster = default,
+            Role = ReplicaRole.Outside,
+            Members = [],
+            AppliedIndex = 0,
+            MayServe = false,
+        };
+        cluster = new ClusterNode(new ClusterNodeOptions
+        {
+            Status = () => Node.Shard.Status,
+            Replica = () => null,
+            IsFolderEmpty = () => false,
+            Calls = this,
+            Requests = new TwoNodes.Nothing(),
+            Gossip = (first, wake) => GossipOf(first, this, wake, AddressOf(0), AddressOf(1)),
+            RoutesOnly = true,
+            ApiAddress = "router:8001",
+            ClusterAddress = "router:9001",
+            Logger = NullLogger.Instance,
+        });
+        AnnounceUpperHalf(shard: 1, epoch: 1);
+        Node.Host.Parts.Router.Attach(cluster, this, () => Node.Shard.Status);
+    }
+
+    private void AddLeader(MemoryShard shard)
+    {
+        int number = leaders.Count;
+        shard.Own(SlotSet.Of(number * Half, ((number + 1) * Half) - 1));
+        var record = new NodeRecord
+        {
+            Node = new NodeId(20 + (uint)number),
+            Cluster = Cluster,
+            Shard = new ShardId(30 + (uint)number),
+            ApiAddress = $"shard{number}:8001",
+            ClusterAddress = AddressOf(number),
+            Role = NodeRole.Leader,
+            Term = 1,
+        };
+        var router = new Router(TimeProvider.System, Router.ToThreadPool, TimeSpan.FromMinutes(1));
+        var memory = new ByteBudget(long.MaxValue / 2);
+        var handler = new RequestHandler(() => shard, router, memory, new CommandParts(memory, NullLogger.Instance));
+        leaders.Add((GossipOf(record, new Nobody(), static () => { }), handler));
+    }
+
+    private Gossiper GossipOf(NodeRecord first, ICalls calls, Action wake, params string[] seeds) => new(
+        first, new GossipOptions { Node = first.Node, ProcessNonce = 1, Seeds = seeds, Wake = wake }, calls, clock, new Random(1),
+        new TwoNodes.NoPeers());
+
+    /// <summary>The leaders only answer.</summary>
+    private sealed class Nobody : ICalls
+    {
+        public void Call(
+            string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done) =>
+            done(new CallResult(CallOutcome.NotSent, default, "nobody is there"));
+    }
+}

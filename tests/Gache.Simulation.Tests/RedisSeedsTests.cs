@@ -1,0 +1,87 @@
+using System.Runtime.CompilerServices;
+using Gache.Commands;
+using Gache.Simulation.Redis;
+using Gache.Simulation.Workload;
+using Xunit;
+
+namespace Gache.Simulation.Tests;
+
+/// <summary>Redis clients at all nodes send commands, pipelines and transactions, under faults, moves and upgrades.</summary>
+[Collection("worlds")]
+public class RedisSeedsTests
+{
+    private const ulong DefaultCount = 3;
+
+    /// <summary>One shard without a cluster port, with one other client beside the Redis clients.</summary>
+    internal static WorldOptions Options { get; } = new()
+    {
+        Duration = TimeSpan.FromSeconds(70),
+        OwnKeysClients = 0,
+        HasExpiryBursts = false,
+        TraceLines = SeedVariables.TraceLines,
+        Workload = new WorkloadOptions { Clients = 1 },
+        ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts()),
+    };
+
+    internal static WorldOptions OfShards { get; } =
+        Options with { Shards = 2, Workload = ShardSeedsTests.Options.Workload with { Clients = 1 } };
+
+    /// <summary>Queues in a shard without faults.</summary>
+    internal static WorldOptions OfQueues { get; } = Options with
+    {
+        Duration = TimeSpan.FromSeconds(30),
+        Faults = [],
+        ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts(), RedisPlot.CalmQueues),
+    };
+
+    [Fact]
+    public void No_seed_breaks_a_Redis_command_in_one_shard()
+    {
+        if (Play(Options) is not { } counts) return;
+        foreach (CommandRow row in CommandTable.All)
+            Assert.True(counts[row.Name] > 0, $"no client sent {row.Name}: add it to {nameof(CommandSamples)}");
+
+        Assert.True(counts[RedisCounts.Unknown] > 10, "few faults hit a command");
+    }
+
+    [Fact]
+    public void No_seed_breaks_a_Redis_command_or_a_subscription_while_slots_move()
+    {
+        if (Play(OfShards, count: 2) is { } counts) Assert.True(counts[RedisCounts.Messages] > 50, "few messages were received");
+    }
+
+    [Fact]
+    public void Clients_at_a_living_member_see_no_failover()
+    {
+        if (Play(Options with { Faults = [] }, RedisPlot.LostLeaders) is not { } counts) return;
+        Assert.True(counts[RedisCounts.LostLeaders] > 10, "few leaders were lost");
+        Assert.True(counts[RedisCounts.ThroughFailover] > 10, "few requests were under way when their leader was lost");
+    }
+
+    [Fact]
+    public void Workers_are_woken_in_time_while_slots_move() =>
+        Play(OfShards with { Duration = TimeSpan.FromSeconds(50), Faults = [] }, RedisPlot.CalmQueues, count: 1);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_same_seed_gives_the_same_history_of_Redis_clients(bool hasShards) =>
+        PlayedSeeds.AreRepeatable((hasShards ? OfShards : Options) with { Duration = TimeSpan.FromSeconds(20) }, 1);
+
+    /// <summary>Plays worlds, and fails if a workload has checked little. Returns null if a variable chose a single seed.</summary>
+    private static RedisCounts? Play(
+        WorldOptions options, RedisPlot plot = RedisPlot.AnyFaults, ulong count = DefaultCount, [CallerMemberName] string test = "")
+    {
+        var counts = new RedisCounts();
+        options = options with { ServerPart = (world, random) => new RedisWorld(world, random, counts, plot) };
+        int worlds = PlayedSeeds.Play(options, count, test).Count;
+        TestContext.Current.TestOutputHelper?.WriteLine($"{counts}");
+        string[] checks = plot == RedisPlot.CalmQueues ? [RedisCounts.Jobs, RedisCounts.Wakings] :
+        [
+            RedisCounts.Tallies, RedisCounts.Conflicts, RedisCounts.SumsAcrossSlots, RedisCounts.Orders, RedisCounts.Expiries,
+            RedisCounts.Scripts, RedisCounts.Jobs, RedisCounts.Wakings,
+        ];
+        Assert.All(checks, name => Assert.True(counts[name] >= 2 * worlds, $"few {name}"));
+        return worlds == 0 ? null : counts;
+    }
+}

@@ -1,0 +1,235 @@
+using Gache.Cluster;
+using Gache.Cluster.Calls;
+using Gache.Log;
+using Gache.Log.Files;
+using Gache.Node.Life;
+using Gache.Raft;
+using Gache.Replication;
+using Gache.Replication.Transport;
+using Gache.Simulation.Calls;
+using Gache.Simulation.Clock;
+using Gache.Simulation.Invariants;
+using Gache.Simulation.Network;
+using Gache.Store;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Gache.Simulation.Nodes;
+
+/// <summary>One process that runs the real <see cref="ShardNode"/>. It does what the server's host and a supervisor do around it.</summary>
+#pragma warning disable CA1001 // A simulated process ends as a real one may: nobody disposes of its node.
+internal sealed class SimulatedNode : INodeThreads
+#pragma warning restore CA1001
+{
+    private static readonly TimeSpan MostStartTime = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MostEndTime = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan MostRepair = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly World world;
+    private readonly SeededRandom random;
+    private KeyValueStore? opened; // the store of a member that is loaded, also before it runs
+    private NodeState tracedState;
+    private bool isStopping;
+    private bool hasEnded;
+
+    /// <summary>Starts the process. Its first event happens a moment later.</summary>
+    public SimulatedNode(World world, Machine machine, SimulatedProcess process, SeededRandom random)
+    {
+        (this.world, Machine, this.random, Process, KnownLevel) = (world, machine, random, process, machine.KnownLevel);
+        Time = new ProcessTime(world.Scheduler, machine.Clock, process);
+        Scheduler = new ProcessScheduler(process);
+        process.After(random.Between(TimeSpan.Zero, MostStartTime), Start);
+        world.Add(this);
+    }
+
+    /// <summary>The simulated process.</summary>
+    public SimulatedProcess Process { get; }
+
+    /// <summary>The machine on which it runs.</summary>
+    public Machine Machine { get; }
+
+    /// <summary>The feature level of the process's program.</summary>
+    public uint KnownLevel { get; }
+
+    /// <summary>The time as the process sees it.</summary>
+    public TimeProvider Time { get; }
+
+    /// <inheritdoc/>
+    public TaskScheduler Scheduler { get; }
+
+    /// <summary>The real node; null in the first moment of the process.</summary>
+    public ShardNode? Shard { get; private set; }
+
+    /// <summary>Calls to other nodes; null in the first moment of the process.</summary>
+    public SimulatedCalls? Calls { get; private set; }
+
+    /// <summary>The node's part in the cluster; null in a world of one shard, and in the first moment of the process.</summary>
+    public ClusterNode? Cluster { get; private set; }
+
+    /// <summary>The running member; null while there is none.</summary>
+    public SimulatedMember? Member { get; private set; }
+
+    /// <summary>The replica of the running member.</summary>
+    public Replica? Replica => Member?.Replica;
+
+    /// <summary>The consensus core of the running member.</summary>
+    public RaftCore? Core => Member?.Loaded.Core;
+
+    /// <summary>The store of the running member.</summary>
+    public KeyValueStore? Store => Member?.Loaded.Store;
+
+    /// <summary>The log of the running member in stable storage, as an observer sees it.</summary>
+    public SyncedLog? Disk => Member?.Disk;
+
+    /// <summary>True if the member could not read its data, and waits for the others to replace it.</summary>
+    public bool IsSilent => Member?.Loaded.SilentBecause is not null;
+
+    /// <summary>Runs an action soon, as an event of this process. It takes the place of the thread pool.</summary>
+    public void Run(Action work) => Process.After(TimeSpan.Zero, work);
+
+    /// <inheritdoc/>
+    public IMemberThreads CreateForMember(FolderIdentity who, ReplicaStart start, ShardNodeOptions options)
+    {
+        world.LoadedIn.Add(Shard!.State);
+        Machine.SeeOpened(who, hasData: start.SilentBecause is null);
+        Machine.Shard.SeeOpened(Machine, who, start.Store);
+        if (world.IsCluster) start.Store.SlotChanging = (slot, before, after) => world.SeeSlot(this, slot, before, after);
+        if (world.Changes is { } changes) start.Store.Observe(changes.ObserverOf(who.Shard, start.Store));
+        world.ServerPart?.Open(this, start.Store);
+        Recovered log = start.Recovered;
+        world.Trace?.Add(Process.Name, $"is node {who.Node}, log {log.FirstIndex}–{log.LastIndex}, term {log.HardState.Term}");
+        opened = start.Store;
+        return new SimulatedMember(world.Scheduler, this, start) { Started = member => Member = member, Closed = SeeClosed };
+    }
+
+    /// <summary>Checks the node after an event of its process. The task of its end would continue on another thread.</summary>
+    public void Poll()
+    {
+        if (Shard is null || hasEnded) return;
+        if (world.Trace is { } trace && Shard.State != tracedState) trace.Add(Process.Name, $"is in the state {tracedState = Shard.State}");
+        if (Shard.Ended.IsCompleted) HandleEnd(Shard.Ended.Result);
+    }
+
+    /// <summary>Ends the process at once.</summary>
+    public void End()
+    {
+        Process.Kill();
+        opened?.Dispose();
+        opened = null;
+    }
+
+    /// <summary>Stops a member in good order, as SIGTERM does, and starts it again.</summary>
+    public void Stop()
+    {
+        if (isStopping || Member is null) return;
+        isStopping = true;
+        Run(() => _ = Shard!.StopAsync(StopTimeout).ContinueWith(
+            _ => CloseAndRestart(), CancellationToken.None, TaskContinuationOptions.HideScheduler, Scheduler));
+    }
+
+    private void Start()
+    {
+        try
+        {
+            Calls = world.Network.OpenClusterPort(Machine.ClusterAddress, Machine.RaftAddress, Process, DescribeCaller);
+            var linkOptions =
+                new ClusterLinkOptions(Machine.ClusterAddress, Machine.Members, Calls, Process.Nonce) { Moves = NodeSizes.Moves };
+            ShardNodeOptions options = CreateOptions();
+            ClusterLink? link = world.IsCluster ? new ClusterLink(linkOptions, options) : null;
+            Shard = new ShardNode(link?.NodeOptions ?? options);
+            ICallHandler requests = world.ServerPart?.Enter(this) ?? new NoRequests();
+            Cluster = link?.Attach(Shard, requests);
+            Calls.Serve(Cluster ?? requests);
+            if (Cluster is not null) StartTicks(Cluster);
+            Shard.Start();
+            world.ServerPart?.Start(this);
+        }
+        catch (Exception failure) when (failure is FileFailedException or LogFailedException)
+        {
+            HandleEnd(NodeLife.EndOf(failure));
+        }
+    }
+
+    private ShardNodeOptions CreateOptions() => new()
+    {
+        Folder = Machine.DataFolder,
+        RaftAddress = Machine.RaftAddress,
+        ApiAddress = Machine.ApiAddress,
+        JoinAddresses = Machine.ChooseJoinList(),
+        Slots = world.IsCluster && Machine == Machine.Shard.Machines[0] && !Machine.Shard.IsFounded ? Machine.Shard.Slots : null,
+        KnownLevel = KnownLevel,
+        BootstrapLevel = Machine.FoundsAt,
+        Replica = NodeSizes.Replica,
+        Log = NodeSizes.Log,
+        Raft = NodeSizes.Core,
+        Files = Machine.Disk,
+        Time = Time,
+        Threads = this,
+        Random = random.Fork(),
+        Transport = Listen,
+        JoinClient = new SimulatedJoins(world, this),
+        Loggers = world.Trace?.LoggersFor(Process.Name) ?? NullLoggerFactory.Instance,
+    };
+
+    private SimulatedTransport Listen(PeerIdentity identity, ITransportEvents events)
+    {
+        SimulatedTransport transport = world.Network.Listen(Machine.RaftAddress, Process);
+        transport.SetIdentity(identity);
+        transport.Start(events);
+        return transport;
+    }
+
+    private ClusterIdentity DescribeCaller() =>
+        Cluster?.Identity ?? (Shard?.Status is { } status ? new ClusterIdentity(status.Node, status.Cluster, Process.Nonce) : default);
+
+    private void StartTicks(ClusterNode cluster)
+    {
+        int rested = 0;
+        _ = new SimulatedTicker(world.Scheduler, Machine.Clock, Process, ClusterTimes.Tick, () =>
+        {
+            if (++rested < cluster.QuietTicks) return;
+            (int passed, rested) = (rested, 0);
+            cluster.Tick(passed);
+        });
+    }
+
+    private void SeeClosed()
+    {
+        (opened, Member) = (null, null);
+        if (Shard!.State == NodeState.Rejoining && !Machine.HasOldFolder && !Machine.IsSpoilt)
+            world.Fail(new("a member with all its data is replaced", $"{Process.Name} rejoins"));
+    }
+
+    private void HandleEnd(NodeEnd end)
+    {
+        hasEnded = true;
+        if (Machine.HasLostPower) return; // this only looks like the end of the node; the world switches the machine off
+        world.Trace?.Add(Process.Name, $"ends by itself: {end.Reason}: {end.Detail}");
+        bool isExpected = end.Reason switch
+        {
+            NodeEndReason.DiskFailed => Machine.MayDiskFail || Machine.IsSpoilt,
+            NodeEndReason.FolderNotUsable => Machine.Shard.IsToBeRecovered, // gossip still counts the lost leader as alive
+            _ => false,
+        };
+        if (isExpected) CloseAndRestart();
+        else world.Fail(new($"a node ended: {end.Reason}", $"{Process.Name}: {end.Detail}"));
+    }
+
+    /// <summary>Ends the process after a last moment, and lets a supervisor start it again.</summary>
+    private void CloseAndRestart() => Process.After(random.Between(TimeSpan.Zero, MostEndTime), () =>
+    {
+        Shard?.Close();
+        if (Machine.HasLostPower) return;
+        Machine.Kill();
+        world.Scheduler.After(random.Between(TimeSpan.Zero, MostRepair), Machine.Start);
+    });
+
+    /// <summary>Handles no forwarded requests. Clients are redirected instead.</summary>
+    private sealed class NoRequests : ICallHandler
+    {
+        public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+        {
+            // No answer. The caller has a timeout.
+        }
+    }
+}

@@ -1,0 +1,82 @@
+namespace Gache.Simulation.Redis;
+
+/// <summary>Draws commands of all kinds. A new command needs a sample here; a test checks that.</summary>
+internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
+{
+    /// <summary>The number of keys that the commands use.</summary>
+    public const int Keys = 8;
+
+    // Lower-case letters stand for the key of a string (s), a hash (h), a list (l), a set (t), a sorted set (z), a stream (x), a copy (o)
+    // or any of them (k), for a field or a member (f), and for a number (n). No reply depends on the time, and no command waits.
+    // Only the keys of strings (w) get values that may be long (v), so that every transaction fits into an entry.
+    // No key expires while a world lasts: a time to live has more than a day, and a date is in 1970 or in 2070.
+    private static readonly string[] All =
+    [
+        "GET s", "SET s n", "SET k n NX", "SET s n XX KEEPTTL", "SET s n GET", "SET s n EX 900000", "SET s n PXAT 3155760000000",
+        "SETNX s n", "SETEX s 900000 n", "PSETEX s 900000000 n", "GETSET s n", "GETDEL s",
+        "GETEX s", "GETEX s EX 900000", "GETEX s PERSIST",
+        "MGET k k k", "MSET s n s n", "MSETNX s n k n", "APPEND s n", "STRLEN s", "GETRANGE s 0 1",
+        "SET w v", "SET w v GET", "GETSET w v", "APPEND w v", "MSET w v w v",
+        "INCR s", "DECR s", "INCRBY s n", "DECRBY s n", "INCRBYFLOAT s 0.5",
+        "SET s n IFEQ n", "SET s 1", "SET s n IFEQ 1 GET", "SETRANGE s n n", "SUBSTR s 0 1", "LCS s s LEN",
+        "SETBIT s n 1", "GETBIT s n", "BITCOUNT s", "BITPOS s 1", "BITOP XOR w s s", "BITFIELD s INCRBY u8 n n", "BITFIELD_RO s GET u8 n",
+        "HSET h f n f n", "HMSET h f n", "HSETNX h f n", "HDEL h f f", "HGET h f", "HMGET h f f", "HGETALL h", "HEXISTS h f", "HLEN h",
+        "HKEYS h", "HVALS h", "HSTRLEN h f", "HINCRBY h f n", "HINCRBYFLOAT h f 0.5",
+        "HRANDFIELD h", "HSCAN h 0", "PFADD s f", "PFCOUNT s", "PFMERGE s s",
+        "RPUSH l f n", "LPUSH l n f", "LPUSHX l f", "RPUSHX l f", "LRANGE l 0 -1", "LLEN l", "LINDEX l 1", "LPOS l f", "LSET l 0 f",
+        "LINSERT l BEFORE f n", "LREM l 1 f", "LTRIM l 1 12", "LPOP l", "RPOP l 2", "LMPOP 2 o l LEFT", "LMOVE l l LEFT RIGHT",
+        "RPOPLPUSH l o", "BLPOP l 1", "BRPOP o l 1", "BLMOVE o l LEFT LEFT 1", "BRPOPLPUSH l l 1", "BLMPOP 1 1 l RIGHT COUNT 2",
+        "SADD t f f n", "SREM t f", "SCARD t", "SMEMBERS t", "SISMEMBER t f", "SMISMEMBER t f f", "SMOVE t o f", "SPOP t", "SRANDMEMBER t",
+        "SSCAN t 0", "SINTER t t", "SINTERCARD 2 t t", "SUNION t o", "SDIFF t o", "SINTERSTORE o t t", "SUNIONSTORE t t o",
+        "SDIFFSTORE o t o",
+        "ZADD z n f n n", "ZINCRBY z n f", "ZREM z f", "ZCARD z", "ZSCORE z f", "ZMSCORE z f f", "ZRANK z f", "ZREVRANK z f",
+        "ZCOUNT z 10 60", "ZLEXCOUNT z - +", "ZRANGE z 0 -1 WITHSCORES", "ZREVRANGE z 0 2", "ZRANGEBYSCORE z n +inf",
+        "ZREVRANGEBYSCORE z n 0", "ZRANGEBYLEX z - +", "ZREVRANGEBYLEX z + -", "ZRANGESTORE o z 0 3", "ZREMRANGEBYRANK z 6 -1",
+        "ZREMRANGEBYSCORE z 80 +inf", "ZREMRANGEBYLEX z [g +", "ZPOPMIN z", "ZPOPMAX z 2", "ZMPOP 1 z MIN", "BZPOPMIN z 1", "BZPOPMAX z 1",
+        "BZMPOP 1 1 z MAX", "ZRANDMEMBER z", "ZSCAN z 0", "ZUNION 2 z t", "ZINTER 2 z t", "ZINTERCARD 2 z t", "ZDIFF 2 z t",
+        "ZUNIONSTORE o 2 z t", "ZINTERSTORE o 2 z z", "ZDIFFSTORE z 2 z t",
+        "XADD x 1-* f n", "XADD x MAXLEN 4 1-* f n", "XLEN x", "XRANGE x - +", "XREVRANGE x + - COUNT 2", "XDEL x 1-2", "XTRIM x MAXLEN 2",
+        "XSETID x 1-50", "XREAD STREAMS x 1-1", "XGROUP CREATE x g 0 MKSTREAM", "XGROUP DELCONSUMER x g f", "XINFO GROUPS x",
+        "XREADGROUP GROUP g f COUNT 2 STREAMS x >", "XACK x g 1-0 1-1", "XPENDING x g", "XCLAIM x g f 0 1-1 1-2", "XAUTOCLAIM x g f 0 0",
+        "SORT l ALPHA LIMIT 0 9 STORE o", "SORT_RO t ALPHA DESC",
+        "RENAME k o", "RENAME h o", "RENAME t o", "RENAME z o", "COPY l o REPLACE", "COPY x o REPLACE", "EVAL there-and-back 2 k o",
+        "DEL k", "DEL k k", "UNLINK k k k", "EXISTS k k", "TOUCH k", "TYPE k",
+        "EXPIRE k 900000", "EXPIRE k 900000 NX", "EXPIRE k 0", "PEXPIRE k 900000000 XX", "EXPIREAT k 3155760000", "EXPIREAT k 1",
+        "PEXPIREAT k 3155760000000", "TTL k", "PTTL k", "PERSIST k", "EXPIRETIME k", "PEXPIRETIME k",
+        "RENAME s w", "RENAMENX k w", "COPY k w", "COPY s w REPLACE", "OBJECT ENCODING k", "MEMORY USAGE k",
+        "MOVE s 1", "COPY s w DB 2", "EVAL swap 1 s s n", "EVALSHA fail 1 s n", "EVAL_RO read 1 k k", "EVALSHA_RO read 1 s k",
+    ];
+
+    // These give a key items of its own: more than go together with their head, but few enough for the slow moves of a world.
+    private static readonly string[] Growths =
+    [
+        "EVAL grow-hash 1 h", "EVAL grow-list 1 l", "SADD t f0 f1 f2 n n n n n n n n", "ZADD z n f0 n f1 n f2 n n n n n n",
+        "EVAL grow-stream 1 x",
+    ];
+
+    private readonly Stack<string> deck = []; // so that even a short world meets every command
+
+    /// <summary>Draws a command on some of <see cref="Keys"/> keys. Now and then a key has the wrong type.</summary>
+    public string Draw(string[] keys)
+    {
+        if (deck.Count == 0)
+            foreach (string sample in All.OrderBy(_ => random.Next())) deck.Push(sample);
+
+        return Fill(deck.Pop(), keys);
+    }
+
+    /// <summary>Draws a command that takes a collection beyond the packed form. It may fill most of an entry.</summary>
+    public string Growth(string[] keys) => Fill(random.Pick(Growths), keys);
+
+    private string Fill(string sample, string[] keys) => string.Join(' ', sample.Split(' ').Select(part => part switch
+    {
+        "s" or "h" or "l" or "t" or "z" or "x" when random.Chance(0.05) => random.Pick(keys),
+        "s" or "w" => keys[random.Next(2)],
+        "h" or "l" or "t" or "z" or "x" or "o" => keys[2 + "hltzxo".IndexOf(part, StringComparison.Ordinal)],
+        "k" => random.Pick(keys),
+        "f" => $"f{random.Next(3)}",
+        "n" => $"{1 + random.Next(99)}",
+        "v" => redis.NewValue(),
+        _ => part,
+    }));
+}

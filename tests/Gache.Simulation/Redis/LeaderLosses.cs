@@ -1,0 +1,66 @@
+using Gache.Simulation.Network;
+using Gache.Simulation.Nodes;
+using Gache.Store.Commands;
+
+namespace Gache.Simulation.Redis;
+
+/// <summary>Kills and pauses leaders, one at a time, and checks that clients at the other members see no failover.</summary>
+internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
+{
+    private static readonly TimeSpan MostWait = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan MostAbsence = TimeSpan.FromSeconds(4);
+
+    private readonly Dictionary<Machine, TimeSpan> backSince = [];
+    private TimeSpan judgedSince = TimeSpan.MaxValue;
+    private TimeSpan lostAt;
+    private Machine? absent;
+
+    /// <summary>The world's time at which a leader came back from its pause for the last time.</summary>
+    public TimeSpan ResumedAt { get; private set; }
+
+    /// <summary>Kills or pauses the leader soon, if the shard is whole and has feature level 3.</summary>
+    public void LoseLeaderAfter(TimeSpan delay)
+    {
+        World world = redis.World;
+        if (world.IsHealed || absent is not null || !world.Shards[0].IsWhole()) return;
+        if (world.Machines.Exists(static machine => machine.Run!.Replica!.Status.FeatureLevel < FeatureLevels.Third)) return;
+        if (judgedSince == TimeSpan.MaxValue) (judgedSince, world.Network.Conditions) = (redis.Now, NetworkConditions.Healed);
+        Machine leader = absent = world.Shards[0].Leader!;
+        backSince[leader] = TimeSpan.MaxValue;
+        world.Scheduler.After(delay, () =>
+        {
+            bool isKilled = random.Chance(0.5);
+            world.Trace?.Add("nemesis", $"{(isKilled ? "Kill" : "Pause")} {leader.Name}");
+            if (isKilled) leader.Kill();
+            else leader.Pause();
+            lostAt = redis.Now;
+            redis.Count(RedisCounts.LostLeaders);
+            world.Scheduler.After(random.Between(TimeSpan.Zero, MostAbsence), () => BringBack(leader));
+        });
+    }
+
+    /// <summary>Returns true if only other members were lost since a request was sent at <paramref name="began"/>.</summary>
+    public bool HasSpared(Machine asked, TimeSpan began) => began >= judgedSince && began >= backSince.GetValueOrDefault(asked);
+
+    /// <summary>Checks the replies to a request that was sent at <paramref name="began"/>. Returns the broken rule, or null.</summary>
+    public string? Check(Machine asked, TimeSpan began, RedisReply[] replies, bool mayWait)
+    {
+        if (!HasSpared(asked, began)) return null;
+        if (began <= lostAt) redis.Count(RedisCounts.ThroughFailover);
+        return !Array.TrueForAll(replies, static reply => reply.IsExecuted) ? "a client at a living member saw a failover"
+            : !mayWait && redis.Now - began > MostWait ? "a client at a living member waited too long"
+            : null;
+    }
+
+    private void BringBack(Machine lost)
+    {
+        if (lost.Process!.IsPaused) ResumedAt = redis.Now;
+        lost.Resume();
+        lost.Start();
+        redis.World.Scheduler.After(TimeSpan.FromMilliseconds(500), () =>
+        {
+            if (redis.World.Shards[0].IsWhole()) (backSince[lost], absent) = (redis.Now, null);
+            else BringBack(lost);
+        });
+    }
+}

@@ -1,0 +1,64 @@
+using Gache.Commands;
+
+namespace Gache.Simulation.Redis;
+
+/// <summary>
+/// Each client sends all kinds of commands on keys of its own. It runs the same functions on a lone store, in the order of its connection,
+/// and leaves out the refused ones. The replies must be equal. So this checks the way of a command, and not its function.
+/// </summary>
+internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRedisWorkload, IDisposable
+{
+    private const int MostCommands = 8;
+    private const double Grows = 0.15;
+
+    private readonly LoneStore model = new();
+    private readonly CommandSamples samples = new(redis, random);
+    private readonly Dictionary<int, string[]> keysOfClients = [];
+
+    /// <inheritdoc/>
+    public async Task ActAsync(RedisSocket connection, int focus)
+    {
+        if (!keysOfClients.TryGetValue(connection.Client, out string[]? keys))
+        {
+            string? tag = random.Chance(0.5) ? redis.NewTag() : null;
+            keysOfClients[connection.Client] = keys = [.. Enumerable.Range(0, CommandSamples.Keys).Select(_ => redis.NewKey(tag))];
+        }
+
+        int count = random.Chance(0.2) ? 1 : 1 + random.Next(MostCommands);
+        string[] commands = random.Chance(Grows) ? [samples.Growth(keys)] : [.. Enumerable.Range(0, count).Select(_ => samples.Draw(keys))];
+        bool isTransaction = random.Chance(0.25);
+        RedisReply[] replies =
+            await (isTransaction ? connection.ExecAsync(commands) : connection.SendAsync(commands)).ConfigureAwait(false);
+        for (int i = 0; i < commands.Length && !replies[i].IsUnknown; i++)
+            if (replies[i].IsExecuted) Compare(commands[i], replies[i]);
+
+        if (!Array.Exists(replies, static reply => reply.IsUnknown)) return;
+        keysOfClients.Remove(connection.Client); // the command may take effect at any later time
+        await connection.SendAsync($"DEL {string.Join(' ', keys)}").ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => model.Dispose();
+
+    /// <summary>For a command that has chosen at random, returns one that finds the same choice in the model, with the reply 1.</summary>
+    private static string? ProofOf(string line, RedisReply reply) => reply.IsNull || reply.IsError ? null : line.Split(' ') switch
+    {
+        ["SPOP", var key] => $"SREM {key} {reply.Text}",
+        ["SRANDMEMBER", var key] => $"SISMEMBER {key} {reply.Text}",
+        ["HRANDFIELD", var key] => $"HEXISTS {key} {reply.Text}",
+        ["ZRANDMEMBER", var key] => $"EVAL has-member 1 {key} {reply.Text}",
+        _ => null,
+    };
+
+    private void Compare(string line, RedisReply reply)
+    {
+        Invocation command = RedisSocket.Parse(line);
+        redis.Count(command.Row.Name);
+        string? proof = ProofOf(line, reply);
+        RedisReply expected = model.Execute(proof is null ? command : RedisSocket.Parse(proof));
+        bool mayDiffer = command.Row.Name is "TTL" or "PTTL" or "EXPIRETIME" or "PEXPIRETIME" or "MEMORY";
+        bool isRight = proof is not null ? expected.Wire == ":1\r\n"
+            : expected.Wire == reply.Wire || (mayDiffer && expected.Number > 0 && reply.Number > 0);
+        if (!isRight) redis.World.Fail(new("a reply differs from the model", $"{line} -> {reply}, but {proof ?? "there"} -> {expected}"));
+    }
+}

@@ -1,0 +1,196 @@
+using Gache.Cluster.Calls;
+using Gache.Simulation.Network;
+using Gache.Simulation.Nodes;
+using Gache.Store;
+using Gache.Store.Commands;
+
+namespace Gache.Simulation.Redis;
+
+/// <summary>The Redis clients of a world. They act in bursts, so that their requests share rehearsals and meet faults.</summary>
+internal sealed class RedisWorld : IServerPart, IDisposable
+{
+    private const int Clients = 6;
+    private const int MostActions = 4;
+    private const int Tags = 4;
+    private const double FollowsBurst = 0.75;
+    private const double MeetsFault = 0.15;
+    private const double MeetsTransfer = 0.15;
+    private static readonly TimeSpan MostGap = TimeSpan.FromMilliseconds(900);
+    private static readonly TimeSpan MostSpread = TimeSpan.FromMilliseconds(3);
+    private static readonly TimeSpan MostUntilFault = TimeSpan.FromMilliseconds(20);
+
+    private readonly SeededRandom random;
+    private readonly RedisCounts counts;
+    private readonly RedisPlot plot;
+    private readonly Dictionary<Machine, RedisPart> nodes = [];
+    private readonly IRedisWorkload[] workloads;
+    private readonly ModelledKeys modelled;
+    private readonly LeaderLosses? losses;
+    private readonly bool[] isBusy = new bool[Clients];
+    private long places;
+    private int keys;
+    private bool isStopped;
+
+    /// <summary>Creates the clients. They do not act before <see cref="Begin"/>.</summary>
+    /// <param name="world">The world.</param>
+    /// <param name="random">The random source of the clients.</param>
+    /// <param name="counts">Counts what the clients meet.</param>
+    /// <param name="plot">What happens to the clients.</param>
+    public RedisWorld(World world, SeededRandom random, RedisCounts counts, RedisPlot plot = RedisPlot.AnyFaults)
+    {
+        (World, this.random, this.counts, this.plot) = (world, random, counts, plot);
+        losses = plot == RedisPlot.LostLeaders ? new LeaderLosses(this, random.Fork()) : null;
+        var tallies = new Tallies(this, random.Fork());
+        var queues = new Queues(this, random.Fork());
+        modelled = new ModelledKeys(this, random.Fork());
+        workloads = plot == RedisPlot.CalmQueues ? [queues] :
+        [
+            tallies, tallies, tallies, new Transfers(this, random.Fork()), new OrderedPairs(this, random.Fork()), modelled, modelled,
+            new ExpiringKeys(this, random.Fork(), losses), new Publications(this, random.Fork()), queues,
+        ];
+    }
+
+    /// <summary>The world.</summary>
+    public World World { get; }
+
+    /// <summary>The world's time.</summary>
+    public TimeSpan Now => World.Scheduler.Now;
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> Keys { get; } = [.. Enumerable.Range(0, Tags).Select(static i => $"{{s{i}}}")];
+
+    /// <inheritdoc/>
+    public int Judged { get; private set; }
+
+    /// <inheritdoc/>
+    public bool IsIdle { get; private set; }
+
+    /// <summary>True if the leaders of all shards have feature level 3.</summary>
+    public bool IsUpgraded => World.Shards.TrueForAll(static shard => shard.Leader?.Run?.Store?.FeatureLevel >= FeatureLevels.Third);
+
+    /// <inheritdoc/>
+    public ICallHandler Enter(SimulatedNode node) => nodes[node.Machine] = new RedisPart(World, node, random.Fork());
+
+    /// <inheritdoc/>
+    public void Start(SimulatedNode node) => nodes[node.Machine].Serve();
+
+    /// <inheritdoc/>
+    public void Open(SimulatedNode node, KeyValueStore store)
+    {
+    }
+
+    /// <inheritdoc/>
+    public void Begin() => World.Scheduler.After(random.Between(TimeSpan.Zero, MostGap), () =>
+    {
+        if (plot == RedisPlot.CalmQueues) World.Network.Conditions = NetworkConditions.Healed;
+        if (!isStopped) Burst();
+        if (!isStopped || isBusy.Contains(true)) Begin();
+        else Launch(FinishAsync);
+    });
+
+    /// <inheritdoc/>
+    public void Stop() => isStopped = true;
+
+    /// <inheritdoc/>
+    public void Dispose() => modelled.Dispose();
+
+    /// <summary>Connects to a random machine. Returns null if it is down.</summary>
+    public RedisSocket? Connect(int client) => nodes.GetValueOrDefault(random.Pick(World.Machines)) is { Process.IsAlive: true } node
+        ? new RedisSocket(this, client, node, random)
+        : null;
+
+    /// <summary>Returns true if no fault excuses a delay of a request that was sent at <paramref name="began"/>.</summary>
+    public bool IsUndisturbed(Machine asked, TimeSpan began) =>
+        began >= World.CalmSince || plot == RedisPlot.CalmQueues || losses?.HasSpared(asked, began) is true;
+
+    /// <summary>Returns the tag of a random slot. In a cluster it is one of those that move.</summary>
+    public string NewTag() => World.IsCluster ? random.Pick(Keys) : $"{{r{random.Next(10_000)}}}";
+
+    /// <summary>Returns a key that was never used, with this tag or in a random slot.</summary>
+    public string NewKey(string? tag = null) => $"{tag ?? NewTag()}r{++keys}";
+
+    /// <summary>Returns a value that is sometimes long. A few long ones fill a rehearsal, and so cut pipelines.</summary>
+    /// <remarks>A full entry has no space for the replies of a receipt, so values are short if clients must see no failover.</remarks>
+    public string NewValue() =>
+        new((char)('a' + random.Next(26)), losses is null && random.Chance(0.7) ? random.Next(1_500, RedisPart.Options.MaxValueBytes) : 3);
+
+    /// <summary>Returns the next position in the order of all events.</summary>
+    public long NextPlace() => ++places;
+
+    /// <summary>Adds one to a count of <see cref="RedisCounts"/>.</summary>
+    public void Count(string name) => counts.Add(name);
+
+    /// <summary>Starts work. If it throws, the world ends.</summary>
+    public void Launch(Func<Task> work) => _ = work().ContinueWith(
+        failed => World.Fail(new("a Redis request threw", $"{failed.Exception}")),
+        CancellationToken.None,
+        TaskContinuationOptions.NotOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
+        TaskScheduler.Default);
+
+    /// <summary>Called when a client gets the replies to a request that it sent at <paramref name="began"/>.</summary>
+    public void SeeAnswer(RedisSocket connection, TimeSpan began, string[] commands, RedisReply[] replies, bool mayWait)
+    {
+        Judged++;
+        foreach (RedisReply reply in replies)
+            Count(reply.IsUnknown ? RedisCounts.Unknown : reply.IsRefused ? RedisCounts.Refused : RedisCounts.Executed);
+
+        World.Trace?.Add($"redis {connection.Client}", Describe());
+        if (losses?.Check(connection.Machine, began, replies, mayWait) is { } rule) World.Fail(new(rule, Describe()));
+
+        string Describe() => $"at {connection.Machine.Name}, {(Now - began).Ticks / TimeSpan.TicksPerMicrosecond} us: "
+            + $"{string.Join("; ", commands.Select(Cut))} -> {string.Join("; ", replies.Select(static reply => Cut($"{reply}")))}";
+
+        static string Cut(string text) => text.Length > 200 ? $"{text[..200]}…" : text;
+    }
+
+    private void Burst()
+    {
+        (IRedisWorkload common, int focus) = (random.Pick(workloads), random.Next());
+        (bool meetsFault, TimeSpan delay) = (random.Chance(MeetsFault), random.Between(TimeSpan.Zero, MostUntilFault));
+        if (!meetsFault && random.Chance(MeetsTransfer)) World.Scheduler.After(delay, World.Nemesis.TransferLeadership);
+        else if (meetsFault && losses is null) World.Scheduler.After(delay, World.Nemesis.CauseFault);
+        else if (meetsFault) losses!.LoseLeaderAfter(delay);
+
+        for (int i = 0; i < Clients; i++)
+        {
+            if (isBusy[i] || Connect(i) is not { } connection) continue;
+            isBusy[i] = true;
+            IRedisWorkload workload = random.Chance(FollowsBurst) ? common : random.Pick(workloads);
+            World.Scheduler.After(random.Between(TimeSpan.Zero, MostSpread), () => Launch(() => ActAsync(connection, workload, focus)));
+        }
+    }
+
+    private async Task ActAsync(RedisSocket connection, IRedisWorkload workload, int focus)
+    {
+        for (int left = 1 + random.Next(MostActions); left > 0; left--) await workload.ActAsync(connection, focus).ConfigureAwait(false);
+        isBusy[connection.Client] = false;
+    }
+
+    private async Task FinishAsync()
+    {
+        foreach (IRedisWorkload workload in workloads)
+        {
+            if (Connect(0) is { } connection && await workload.TryFinishAsync(connection).ConfigureAwait(false)) continue;
+            Begin();
+            return;
+        }
+
+        if (nodes.Values.FirstOrDefault(static node => node is { Process.IsAlive: true, ReservedBytes: not 0 }) is { } leaking)
+            World.Fail(new("commands keep memory", $"{leaking.Process.Name} has {leaking.ReservedBytes} bytes reserved"));
+
+        IsIdle = true;
+    }
+}
+
+/// <summary>The conditions that the Redis clients of a world meet.</summary>
+internal enum RedisPlot
+{
+    /// <summary>All faults of the world.</summary>
+    AnyFaults,
+
+    /// <summary>One shard without other faults loses leaders. Clients must not notice.</summary>
+    LostLeaders,
+
+    /// <summary>A world without faults has only queues. Workers must be woken in time while slots move and leaders change.</summary>
+    CalmQueues,
+}

@@ -1,0 +1,46 @@
+using System.Text;
+using Gache.Commands.Scripts;
+
+namespace Gache.Simulation.Redis;
+
+/// <summary>The scripts of simulated clients. A command line has the name of its script in place of the text or the hash.</summary>
+internal static class SampleScripts
+{
+    private const string Transfer = """
+        redis.call('DECRBY', KEYS[1], ARGV[1])
+        redis.call('INCRBY', ARGV[2], ARGV[1])
+        return redis.call('MGET', unpack(ARGV, 3))
+        """;
+
+    private static readonly Dictionary<string, Script> All = new()
+    {
+        ["read"] = Compile("return {redis.pcall('GET', KEYS[1]), redis.call('EXISTS', ARGV[1])}"),
+        ["swap"] = Compile("return redis.call('SET', ARGV[1], redis.call('GETSET', KEYS[1], ARGV[2]) and 1 or 2)"),
+        ["fail"] = Compile("redis.call('SET', KEYS[1], ARGV[1]) redis.call('SELECT', 3) redis.call('INCR', KEYS[1]) error('late')"),
+        ["has-member"] = Compile("return redis.call('ZSCORE', KEYS[1], ARGV[1]) and 1 or 0"),
+        ["there-and-back"] = Compile("redis.call('RENAME', KEYS[1], KEYS[2]) return redis.call('RENAME', KEYS[2], KEYS[1])"),
+        ["grow-hash"] = Compile("""
+            for i = 0, 9 do redis.call('HSET', KEYS[1], 'f' .. i, i) end
+            redis.call('HSET', KEYS[1], 'long', string.rep('x', 2950))
+            return redis.call('HDEL', KEYS[1], 'long')
+            """),
+        ["grow-list"] = Compile("""
+            local items = {}
+            for i = 1, 129 do items[i] = 'f' .. i % 4 end
+            redis.call('RPUSH', KEYS[1], unpack(items))
+            return redis.call('LTRIM', KEYS[1], 0, 11)
+            """),
+        ["grow-stream"] = Compile("""
+            redis.pcall('XGROUP', 'CREATE', KEYS[1], 'g', 0, 'MKSTREAM')
+            for i = 1, 8 do redis.call('XADD', KEYS[1], 'MAXLEN', 8, '1-*', 'f', i) end
+            """),
+        ["transfer"] = Compile(Transfer),
+        ["long-transfer"] = Compile($"for i = 1, 3e6 do end {Transfer}"),
+        ["publish"] = Compile("redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', ARGV[1], ARGV[2])"),
+    };
+
+    /// <summary>Returns the script with this name.</summary>
+    public static Script Named(string name) => All[name];
+
+    private static Script Compile(string text) => Script.Compile(Encoding.ASCII.GetBytes(text));
+}

@@ -1,0 +1,211 @@
+using System.Text;
+using Gache.Cluster.Watches;
+using Gache.Replication.History;
+using Gache.Simulation.Clock;
+using Gache.Simulation.Nodes;
+using Gache.Simulation.Workload;
+
+namespace Gache.Simulation.Watching;
+
+/// <summary>
+/// A client that watches keys at some node. When a watch ends, it continues at another node. It keeps all changes that it was told.
+/// </summary>
+/// <remarks>Between two watches it knows only its last cursor, as a browser does.</remarks>
+internal sealed class WatchingClient
+{
+    private static readonly TimeSpan Way = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan Again = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan MostSlow = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LongestRight = TimeSpan.FromSeconds(5);
+    private const double LosesRight = 0.1;
+    private const double Leaves = 0.01;
+    private const double IsSlow = 0.02;
+
+    private readonly World world;
+    private readonly SeededRandom random;
+    private readonly string name;
+    private readonly WatchFilter filter;
+    private readonly List<Stretch> stretches = []; // a new one begins where a history did not reach back far enough
+    private string? cursor;
+    private int watch; // the number of the present watch; reports of earlier ones are ignored
+
+    /// <summary>Starts to watch all keys or one key.</summary>
+    public WatchingClient(int number, World world, SeededRandom random, WorkloadOptions workload)
+    {
+        (this.world, this.random, name) = (world, random, $"w{number}");
+        filter = number % 2 == 0
+            ? WatchFilter.OfPrefix([])
+            : WatchFilter.OfKey(Encoding.UTF8.GetBytes(workload.KeyOf(random.Next(workload.Keys))));
+        world.Scheduler.After(Again, Open);
+    }
+
+    /// <summary>The number of changes that the client was told.</summary>
+    public int Told => stretches.Sum(stretch => stretch.Told.Count);
+
+    /// <summary>How often a watch continued from a cursor.</summary>
+    public int Resumed { get; private set; }
+
+    /// <summary>How often that failed because the history did not reach back far enough.</summary>
+    public int Compacted { get; private set; }
+
+    /// <summary>Returns true if the client's cursor is past all committed changes.</summary>
+    public bool HasSeenAll(CommittedChanges changes) => cursor is not null && TryPlaces(cursor, out List<SlotPlace> places)
+        && changes.InOrder.Where(change => filter.Includes(change.Slot) && filter.Matches(Encoding.UTF8.GetBytes(change.Key)))
+            .All(change => IsBehind(places, change));
+
+    /// <summary>
+    /// Checks that the client was told every change between its first and its last place once, in order for each key, and nothing else.
+    /// </summary>
+    public void Judge(CommittedChanges changes)
+    {
+        CommittedChange[] wanted = [.. changes.InOrder.Where(change => filter.Matches(Encoding.UTF8.GetBytes(change.Key)))];
+        foreach (Stretch stretch in stretches)
+        {
+            if (!TryPlaces(stretch.First, out List<SlotPlace> first) || !TryPlaces(stretch.Last, out List<SlotPlace> last))
+            {
+                world.Fail(new("a watch's cursor cannot be read", $"{name}: {stretch.First} or {stretch.Last}"));
+                return;
+            }
+
+            ILookup<string, CommittedChange> told = stretch.Told.ToLookup(change => change.Key);
+            ILookup<string, CommittedChange> due =
+                wanted.Where(change => !IsBehind(first, change) && IsBehind(last, change)).ToLookup(change => change.Key);
+            foreach (string key in told.Select(group => group.Key).Union(due.Select(group => group.Key)))
+            {
+                CommittedChange[] seen = [.. told[key]];
+                CommittedChange[] expected = [.. due[key]];
+                int same = 0;
+                while (same < seen.Length && same < expected.Length && IsTold(expected[same], seen[same])) same++;
+                if (same == seen.Length && same == expected.Length) continue;
+                world.Fail(new("a watch missed, doubled or disordered a change",
+                    $"{name}, key {key}, change {same} of {expected.Length}: told {(same < seen.Length ? seen[same] : "nothing")}, "
+                    + $"committed {(same < expected.Length ? expected[same] : "nothing")}"));
+                return;
+            }
+        }
+    }
+
+    private static bool IsTold(CommittedChange committed, CommittedChange told) => committed with { Epoch = 0 } == told;
+
+    private static bool IsBehind(List<SlotPlace> places, CommittedChange change)
+    {
+        SlotPlace place = places.First(place => place.First <= change.Slot && change.Slot <= place.Last);
+        return change.Epoch < place.Epoch || (change.Epoch == place.Epoch && change.Revision <= place.Revision);
+    }
+
+    private bool TryPlaces(string text, out List<SlotPlace> places) =>
+        WatchCursor.TryParse(
+            text, world.Machines[0].Folder?.Cluster ?? world.Machines.First(m => m.Folder is not null).Folder!.Cluster, filter, out places);
+
+    private void Open()
+    {
+        int opened = ++watch;
+        Machine machine = random.Pick(world.Machines);
+        if (machine.Process is not { IsAlive: true } process || machine.Run?.Cluster is not { } cluster)
+        {
+            world.Scheduler.After(Again, Open);
+            return;
+        }
+
+        process.Killed += () => Ended(opened);
+        process.After(Way, () => _ = WatchAsync(opened, process, cluster.Watches));
+    }
+
+    private async Task WatchAsync(int opened, SimulatedProcess process, NodeWatches watches)
+    {
+        string? from = cursor;
+        var permit = new SimulatedPermit();
+        if (random.Chance(LosesRight)) process.After(random.Between(TimeSpan.Zero, LongestRight), permit.End);
+        WatchStart start = await watches.BeginAsync(permit, filter, from).ConfigureAwait(false);
+        if (opened != watch)
+        {
+            start.Watcher?.Dispose();
+            return;
+        }
+
+        world.Trace?.Add(name, $"watches at {process.Name} from {from ?? "now"}: {start.Why}");
+        if (start.Why == WatchRefusal.CursorMalformed) world.Fail(new("a cursor was refused", $"{name} at {process.Name}: {from}"));
+        if (start.Why == WatchRefusal.Compacted) NoteCompacted();
+        if (start.Watcher is not { } watcher)
+        {
+            Ended(opened);
+            return;
+        }
+
+        if (from is not null) Resumed++;
+        WatchEnd end = await watcher.RunAsync(new Sink(this, opened, process)).ConfigureAwait(false);
+        if (opened != watch) return;
+        if (end == WatchEnd.Compacted) NoteCompacted();
+        Ended(opened);
+    }
+
+    private void NoteCompacted()
+    {
+        Compacted++;
+        cursor = null;
+    }
+
+    private void Ended(int opened)
+    {
+        if (opened != watch) return;
+        watch++;
+        world.Scheduler.After(Again, Open);
+    }
+
+    private void Take(string place)
+    {
+        if (cursor is null) stretches.Add(new Stretch(place));
+        (cursor, stretches[^1].Last) = (place, place);
+    }
+
+    /// <summary>The changes that the client was told from one place on, without a gap.</summary>
+    private sealed class Stretch(string first)
+    {
+        public string First { get; } = first;
+
+        public string Last { get; set; } = first;
+
+        public List<CommittedChange> Told { get; } = [];
+    }
+
+    private sealed class Sink(WatchingClient client, int opened, SimulatedProcess process) : IWatchSink
+    {
+        private bool IsHeard => client.watch == opened;
+
+        public ValueTask<bool> ReadyAsync(string cursor)
+        {
+            if (IsHeard) client.Take(cursor);
+            return new(IsHeard);
+        }
+
+        public ValueTask<bool> SendAsync(WatchBatch batch)
+        {
+            while (IsHeard && batch.TryTake(out WatchedChange change, out string? cursor))
+            {
+                client.Take(cursor);
+                client.stretches[^1].Told.Add(new CommittedChange(
+                    change.Slot, 0, change.Revision, Encoding.UTF8.GetString(change.Key), change.Kind, Convert.ToHexString(change.Value)));
+                if (client.random.Chance(Leaves)) client.Ended(opened); // possibly in the middle of a batch
+            }
+
+            if (!client.random.Chance(IsSlow)) return new(IsHeard);
+            var taken = new TaskCompletionSource<bool>();
+            process.After(client.random.Between(TimeSpan.Zero, MostSlow), () => taken.SetResult(IsHeard));
+            return new(taken.Task);
+        }
+
+        public ValueTask<bool> ProgressAsync(string cursor)
+        {
+            if (IsHeard) client.Take(cursor);
+            return new(IsHeard);
+        }
+
+        public ValueTask CloseAsync(WatchEnd why, string cursor)
+        {
+            if (IsHeard) client.Take(cursor);
+            return default;
+        }
+
+        public void Abort() => client.Ended(opened);
+    }
+}

@@ -1,0 +1,500 @@
+using Gache.Node.Life;
+using Gache.Node.Life.Recovery;
+using Gache.Primitives;
+using Gache.Raft;
+using Gache.Raft.Log;
+using Gache.Raft.Messages;
+using Gache.Replication;
+using Gache.Replication.Transport;
+using Gache.Simulation.Checker;
+using Gache.Simulation.Clock;
+using Gache.Simulation.Faults;
+using Gache.Simulation.Files;
+using Gache.Simulation.Foreign;
+using Gache.Simulation.Invariants;
+using Gache.Simulation.Many;
+using Gache.Simulation.Network;
+using Gache.Simulation.Nodes;
+using Gache.Simulation.Shards;
+using Gache.Simulation.Watching;
+using Gache.Simulation.Workload;
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Slots;
+
+namespace Gache.Simulation;
+
+/// <summary>
+/// A whole cluster in one thread: the production nodes on simulated clocks, disks and network, with clients and faults. One seed decides
+/// everything. The invariants are checked after every event. At the end all faults are healed, and the answers to clients are checked. See
+/// DESIGN.md.
+/// </summary>
+public sealed class World
+{
+    private static readonly TimeSpan SampleEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan FollowsAdviceAfter = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan CalmTime = TimeSpan.FromSeconds(10); // for the strict rules of a part of the server
+
+    private readonly WorldOptions options;
+    private readonly SeededRandom random;
+    private readonly Dictionary<SimulatedProcess, SimulatedNode> runs = [];
+    private readonly List<SimulatedClient> clients = [];
+    private readonly List<WatchingClient> watchers = [];
+    private readonly List<Ledger> ledgers = [];
+    private readonly List<Banker> bankers = [];
+    private readonly List<Scanner> scanners = [];
+    private readonly List<OwnKeysClient> ownKeysClients = [];
+    private ExpiryBursts? bursts;
+    private readonly SlotLedger slots = new();
+    private readonly SlotEchoes? echoes;
+    private readonly ForeignCluster? foreigners;
+    private readonly Disasters? disasters;
+    private readonly Nemesis nemesis;
+    private Violation? violation;
+    private int machinesMade;
+
+    /// <summary>Creates the world of a seed.</summary>
+    /// <param name="seed">The seed, which decides everything.</param>
+    /// <param name="options">The options of the world.</param>
+    /// <param name="traces">True to keep the last events in words. This changes nothing else.</param>
+    public World(ulong seed, WorldOptions? options = null, bool traces = false)
+    {
+        Seed = seed;
+        this.options = options ?? new WorldOptions();
+        random = new SeededRandom(seed);
+        History = new History { FastestClock = FastestClock };
+        if (traces) Trace = new Trace(Scheduler, this.options.TraceLines);
+        Network = new SimulatedNetwork(Scheduler, random.Fork());
+        if (Trace is not null) Network.Trace = what => Trace.Add("network", what);
+        for (int i = 0; i < this.options.Shards; i++)
+        {
+            int first = i * Slot.Count / this.options.Shards;
+            AddShard(IsCluster ? SlotSet.Of(first, ((i + 1) * Slot.Count / this.options.Shards) - 1) : SlotSet.All);
+        }
+
+        if (IsCluster && this.options.Watchers > 0) Changes = new CommittedChanges(this);
+        nemesis = new Nemesis(this, random.Fork(), this.options.Faults);
+        if (IsCluster) echoes = new SlotEchoes(this, random.Fork());
+        if (IsCluster) foreigners = new ForeignCluster(this, random.Fork());
+        ServerPart = this.options.ServerPart?.Invoke(this, random.Fork());
+        if (IsCluster && this.options.HasDisasters) disasters = new Disasters(this, random.Fork(), this.options.Workload);
+        Network.Sent = SeeSent;
+    }
+
+    /// <summary>The seed.</summary>
+    public ulong Seed { get; }
+
+    internal EventScheduler Scheduler { get; } = new();
+
+    internal SimulatedNetwork Network { get; }
+
+    internal Trace? Trace { get; }
+
+    /// <summary>The shards. In a cluster, one more joins later.</summary>
+    internal List<SimulatedShard> Shards { get; } = [];
+
+    /// <summary>All machines of all shards.</summary>
+    internal List<Machine> Machines { get; } = [];
+
+    /// <summary>The number of files created for histories of changes.</summary>
+    internal int HistoryFiles { get; set; }
+
+    /// <summary>The states in which nodes have loaded the data of a member.</summary>
+    internal HashSet<NodeState> LoadedIn { get; } = [];
+
+    /// <summary>True if there are several shards. Nodes then gossip, and slots move.</summary>
+    internal bool IsCluster => options.Shards > 1;
+
+    internal History History { get; }
+
+    /// <summary>Causes the faults. Clients may ask for more, to hit their requests under way.</summary>
+    internal Nemesis Nemesis => nemesis;
+
+    /// <summary>The changes that replicas applied, with which watches are compared; null without watches.</summary>
+    internal CommittedChanges? Changes { get; }
+
+    /// <summary>The part of the server that runs above the replicas; null for none.</summary>
+    internal IServerPart? ServerPart { get; }
+
+    /// <inheritdoc cref="WorldOptions.Logged"/>
+    internal Action<Entry>? Logged => options.Logged;
+
+    /// <summary>Runs the world from its founding to the judgement of its history.</summary>
+    public WorldReport Run()
+    {
+        PlantedFault before = Planted.Active;
+        Plant(options.Planted);
+        try
+        {
+            Live();
+        }
+        finally
+        {
+            Plant(before);
+            foreach (Machine machine in Machines) machine.Run?.End();
+            foreigners?.End();
+            (ServerPart as IDisposable)?.Dispose();
+        }
+
+        return new WorldReport(
+            Seed, violation, Scheduler.Now, Scheduler.EventCount, Network.SentCount, History.DoneCount, Shards.Sum(s => s.LedTerms),
+            Shards.Aggregate(0ul, (sum, s) => sum + s.LastCommitted), Network.CallCount, slots.Moves, nemesis.Counts, Trace?.Lines ?? [])
+        {
+            Watched = watchers.Sum(watcher => watcher.Told), Resumed = watchers.Sum(watcher => watcher.Resumed),
+            Compacted = watchers.Sum(watcher => watcher.Compacted),
+            HistoryFiles = HistoryFiles, ForeignExchanges = foreigners?.Exchanges ?? 0,
+            Recoveries = (disasters?.Recoveries ?? 0, disasters?.Losses ?? 0),
+            Transfers = ledgers.Sum(ledger => ledger.Transfers), TransfersAcrossSlots = ledgers.LastOrDefault()?.Transfers ?? 0,
+            Scans = scanners.Sum(scanner => scanner.Scans),
+            LoadedIn = LoadedIn,
+            Judged = ServerPart?.Judged ?? 0,
+        };
+    }
+
+    internal Machine AddMachine(SimulatedShard shard)
+    {
+        var machine = new Machine(this, shard, ++machinesMade, random.Fork(), isOfTheBeginning: Scheduler.Now == TimeSpan.Zero);
+        Machines.Add(machine);
+        shard.Machines.Add(machine);
+        return machine;
+    }
+
+    internal void Add(SimulatedNode run) => runs[run.Process] = run;
+
+    /// <summary>
+    /// Handles a disaster in which only one folder of a shard is left. The shard's machines now belong to a new shard, which the operator
+    /// makes from that folder.
+    /// </summary>
+    internal SimulatedShard Replace(SimulatedShard lost, Machine survivor)
+    {
+        var successor = new SimulatedShard(this, lost.Number, lost.Slots) { Predecessor = lost };
+        successor.Machines.AddRange(lost.Machines.OrderBy(machine => machine == survivor ? 0 : 1));
+        foreach (Machine machine in lost.Machines) machine.Lose(successor, keepsFolder: machine == survivor);
+        Shards[Shards.IndexOf(lost)] = successor;
+        return successor;
+    }
+
+    /// <summary>Called when a replica starts with the recovered data of a lost shard.</summary>
+    internal void SeeRecovered(SimulatedShard lost, SimulatedShard now, RecoveryView picture, KeyValueStore store)
+    {
+        slots.SeeRecovered(lost.Id, now.Id);
+        disasters!.Recovered(lost, now, picture, store);
+    }
+
+    /// <summary>Prevents new faults for a while.</summary>
+    internal void KeepQuiet() => nemesis.KeepQuiet();
+
+    /// <summary>Reports a violation. The first one counts, and ends the world.</summary>
+    internal void Fail(Violation seen) => violation ??= seen;
+
+    /// <summary>Called when a client was told that the write of this value was surely not applied.</summary>
+    internal void SeeRefused(long value)
+    {
+        foreach (SimulatedShard shard in Shards)
+        {
+            if (shard.SeeRefused(value) is Violation early) Fail(early);
+        }
+    }
+
+    /// <summary>Called when a shard's leader has appended an entry to its log.</summary>
+    internal void SeeProposal(SimulatedShard shard, in Entry entry)
+    {
+        echoes?.See(shard, entry);
+        if (disasters is null && shard.Leader?.Run?.Store is { } store && SlotLedger.SeeProposal(store, entry) is { } seen) Fail(seen);
+    }
+
+    /// <summary>Called when a replica applies an entry that changes a slot's state.</summary>
+    internal void SeeSlot(SimulatedNode run, int slot, SlotState before, SlotState after)
+    {
+        if (slots.See(run.Machine.Shard.Id, run.Store!, run.Process.Name, slot, before, after) is Violation seen) Fail(seen);
+        if (run.Machine.IsLeader && before.Phase != after.Phase) nemesis.SlotChanged(run.Machine, after.Phase);
+        if (Trace is not null && IsCluster && run.Machine.IsLeader && before != after && after.Transfer.NextChunk == 0)
+            Trace.Add(run.Process.Name, $"slot {slot} is {after.Phase} at epoch {after.Epoch}");
+    }
+
+    private SimulatedShard AddShard(SlotSet owned)
+    {
+        var shard = new SimulatedShard(this, Shards.Count + 1, owned);
+        Shards.Add(shard);
+        int count = options.Machines != 0 ? options.Machines : IsCluster || random.Chance(0.7) ? 3 : 5;
+        for (int i = 0; i < count; i++) AddMachine(shard);
+        return shard;
+    }
+
+    /// <summary>Returns at least the time that the fastest monotonic clock has counted since the world began.</summary>
+    private TimeSpan FastestClock() =>
+        (Scheduler.Now * (1 + MachineClock.MaxDriftPartsPerMillion / 1e6))
+            + Machines.Aggregate(TimeSpan.Zero, (sum, machine) => sum + machine.Clock.Leapt);
+
+    /// <summary>True once the time of faults is over.</summary>
+    internal bool IsHealed { get; private set; }
+
+    /// <summary>The world's time from which the healed cluster has been whole; the greatest time until then.</summary>
+    internal TimeSpan CalmSince { get; private set; } = TimeSpan.MaxValue;
+
+    /// <summary>
+    /// Empties the folders of nodes that run from an old copy, if they ask for that. Such a node does not believe it if it does not know
+    /// the leader.
+    /// </summary>
+    private void FollowAdvice()
+    {
+        foreach (Machine machine in Machines.Where(machine => machine.HasOldFolder
+            && machine.Run?.Replica is { } replica
+            && replica.Status.Has(AlarmCode.UnconfirmedReplacement)))
+        {
+            machine.LosePower();
+            machine.Wipe();
+            machine.Start();
+        }
+    }
+
+    private bool IsWhole() => Shards.TrueForAll(shard => shard.IsWhole());
+
+    private void Live()
+    {
+        foreach (Machine machine in Machines) machine.Start();
+        foreigners?.Begin();
+        if (!RunUntil(IsWhole, options.MostHealing, "the cluster does not form")) return;
+        SampleLogs();
+        for (int i = 0; i < options.Workload.Clients; i++)
+        {
+            clients.Add(new SimulatedClient(i + 1, Scheduler, random.Fork(), options.Workload, () => Machines, History)
+            {
+                Trace = Trace is null ? null : what => Trace.Add("client", what),
+            });
+        }
+
+        if (Changes is not null)
+        {
+            for (int i = 0; i < options.Watchers; i++) watchers.Add(new WatchingClient(i, this, random.Fork(), options.Workload));
+        }
+
+        string bankTag = options.Workload.Tags == 0 ? "bank" : "s0"; // the tag of a slot that moves
+        if (options.Bankers > 0)
+            ledgers.AddRange(Ledger.InOneSlot(bankTag), Ledger.InRandomSlots(bankTag, Shards.Select(shard => shard.Slots), random.Fork()));
+        for (int i = 0; i < options.Bankers; i++) bankers.Add(new Banker(i + 1, this, random.Fork(), ledgers[i % ledgers.Count]));
+        for (int i = 0; i < options.Scanners; i++) scanners.Add(new Scanner(this, random.Fork(), options.Workload));
+        BeginShortLived();
+        SlotOperator? mover = IsCluster ? BeginMoves() : null;
+        if (!IsCluster && random.Chance(0.5)) Scheduler.After(random.Between(TimeSpan.Zero, options.Duration), Recover);
+        ServerPart?.Begin();
+        new UpgradeOperator(this, random.Fork()).Begin();
+        nemesis.Begin();
+        disasters?.Begin();
+        RunFor(options.Duration);
+        nemesis.StopAndHeal();
+        IsHealed = true;
+        Scheduler.After(FollowsAdviceAfter, FollowAdvice);
+        mover?.Stop();
+        echoes?.Stop();
+        if (!RunUntil(IsWhole, options.MostHealing, "the cluster does not heal")) return;
+        if (IsCluster && !RunUntil(() => SettledSlots.AreSettled(Shards), options.MostHealing, "the slots do not come to rest")) return;
+        if (disasters is not null && !RunUntil(disasters.HaveAllOwners, options.MostHealing, "slots that nobody has are not taken over"))
+            return;
+        if (foreigners is not null
+            && !RunUntil(() => foreigners.Router.IsReady, options.MostHealing, "a node that only routes does not find its cluster"))
+        {
+            return;
+        }
+
+        CalmSince = Scheduler.Now;
+        if (ServerPart is not null) RunFor(CalmTime);
+        ServerPart?.Stop();
+        foreach (SimulatedClient client in clients) client.Stop();
+        foreach (Banker banker in bankers) banker.Stop();
+        foreach (Scanner scanner in scanners) scanner.Stop();
+        foreach (OwnKeysClient client in ownKeysClients) client.Stop();
+        bursts?.Stop();
+        if (!RunUntil(() => clients.TrueForAll(c => !c.IsWaiting), options.MostHealing, "a client waits for ever")) return;
+        if (!RunUntil(
+            () => bankers.TrueForAll(b => b.IsIdle) && scanners.TrueForAll(s => s.IsIdle), options.MostHealing,
+            "a transaction or a scan does not end"))
+        {
+            return;
+        }
+
+        if (!RunUntil(
+            () => ownKeysClients.TrueForAll(c => c.IsIdle) && bursts is null or { IsIdle: true }, options.MostHealing,
+            "a client of short-lived keys does not end"))
+        {
+            return;
+        }
+
+        if (!RunUntil(() => ServerPart is null or { IsIdle: true }, options.MostHealing, "a client of the server does not end")) return;
+        foreach (Banker banker in bankers) banker.LookAgain();
+        if (!RunUntil(() => bankers.TrueForAll(b => b.IsIdle), options.MostHealing, "a last look does not end")) return;
+        var last = new FinalReads(this, random.Fork(), options.Workload);
+        if (!RunUntil(() => last.AreDone, options.MostHealing, "the healed cluster does not answer")) return;
+        // The operator's last move may have begun after the first look at the slots.
+        if (!RunUntil(
+            () => IsWhole() && (!IsCluster || SettledSlots.AreSettled(Shards)), options.MostHealing,
+            "the healed cluster does not stay whole"))
+        {
+            return;
+        }
+
+        if (IsCluster && SettledSlots.Check(Shards) is Violation unsettled) Fail(unsettled);
+        if (Changes is not null
+            && !RunUntil(() => watchers.TrueForAll(w => w.HasSeenAll(Changes)), options.MostHealing, "a watch does not tell all"))
+        {
+            return;
+        }
+
+        foreach (WatchingClient watcher in watchers) watcher.Judge(Changes!);
+        foreach (Ledger ledger in ledgers) violation ??= ledger.Check();
+        violation ??= HistoryChecker.Check(History.Operations, isOneShard: !IsCluster, History.Losses);
+    }
+
+    /// <summary>
+    /// Proposes the command that begins the log of a recovered shard. It only raises counters, so the shard continues as before.
+    /// </summary>
+    private void Recover()
+    {
+        if (Shards[0].Leader is not { Run.Replica: Replica replica } leader) return;
+        leader.Process!.After(
+            TimeSpan.Zero, () => _ =
+                replica.WriteAsync(RecoverCommand.Encode(new RecoveryRaise(1_000, RecoveryRaise.LeastEpochs, 0))).AsTask());
+    }
+
+    /// <summary>
+    /// Starts the clients whose keys expire. In a cluster they use fewer keys. Slots move in small chunks, which would otherwise carry
+    /// these keys and their stored answers for most of the run.
+    /// </summary>
+    private void BeginShortLived()
+    {
+        string[] tags = [.. Enumerable.Range(0, IsCluster ? Math.Max(1, options.Workload.Tags) : 8).Select(i => $"s{i}")];
+        for (int i = 0; i < options.OwnKeysClients; i++) ownKeysClients.Add(new OwnKeysClient(i + 1, this, random.Fork(), tags));
+        if (options.HasExpiryBursts)
+        {
+            bursts = IsCluster
+                ? new ExpiryBursts(this, random.Fork(), tags[..1], 12, 6)
+                : new ExpiryBursts(this, random.Fork(), tags, 20, 40);
+        }
+    }
+
+    /// <summary>Starts to move slots. At some time another shard joins without slots, and is given some.</summary>
+    private SlotOperator BeginMoves()
+    {
+        var mover = new SlotOperator(
+            this, random.Fork(), Enumerable.Range(0, options.Workload.Keys).Select(options.Workload.KeyOf).Concat(ServerPart?.Keys ?? []));
+        mover.Begin();
+        echoes!.Begin();
+        Scheduler.After(random.Between(TimeSpan.Zero, options.Duration / 2), () =>
+        {
+            foreach (Machine machine in AddShard(new SlotSet()).Machines) machine.Start();
+        });
+        return mover;
+    }
+
+    private void RunFor(TimeSpan time)
+    {
+        long until = (Scheduler.Now + time).Ticks;
+        while (violation is null && Step(until)) { }
+    }
+
+    private bool RunUntil(Func<bool> isReached, TimeSpan most, string otherwise)
+    {
+        TimeSpan until = Scheduler.Now + most;
+        while (violation is null && !isReached())
+        {
+            if (Scheduler.Now >= until)
+            {
+                Fail(new("liveness", $"{otherwise} within {most.TotalSeconds:F0} s: {Describe()}"));
+                break;
+            }
+
+            RunFor(LookEvery);
+        }
+
+        return violation is null;
+    }
+
+    private bool Step(long untilTicks)
+    {
+        SimulatedEvent? happened = null;
+        try
+        {
+            happened = Scheduler.RunNext(untilTicks);
+        }
+        catch (SimulatedCrashException)
+        {
+            happened = Scheduler.Last; // this stopped a disk operation half-way; the machine is found below
+        }
+#pragma warning disable CA1031 // whatever production code throws out of an event is a finding
+        catch (Exception exception)
+#pragma warning restore CA1031
+        {
+            Fail(new("an exception", $"{exception}"));
+        }
+
+        if (happened is null) return false;
+        if (happened is NodeEvent { Process: SimulatedProcess process })
+        {
+            if (runs.TryGetValue(process, out SimulatedNode? run)) LookAt(run); // otherwise it has ended, or has no replica
+        }
+        else
+        {
+            foreach (Machine machine in Machines)
+            {
+                if (machine.Run is not null) LookAt(machine.Run);
+            }
+        }
+
+        return true;
+    }
+
+    private void LookAt(SimulatedNode run)
+    {
+        if (!run.Process.IsAlive)
+        {
+            runs.Remove(run.Process);
+            return;
+        }
+
+        run.Poll();
+        if (run.Machine.HasLostPower)
+        {
+            run.Machine.LosePower();
+            Scheduler.After(random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(5)), run.Machine.Start);
+            return;
+        }
+
+        if (run.Core is not RaftCore core || run.IsSilent) return; // a silent member says nothing about the shard
+        run.Machine.Shard.See(run, core);
+    }
+
+    private void SeeSent(SimulatedProcess process, PeerMessage sent)
+    {
+        if (sent is not CoreMessage { Message: Message message }
+            || !runs.TryGetValue(process, out SimulatedNode? run)
+            || run.Disk is not SyncedLog disk)
+        {
+            return;
+        }
+
+        if (DurableAnswers.See(message, disk, process.Name) is Violation early) Fail(early);
+        nemesis.Sent(run.Machine, message);
+    }
+
+    private void SampleLogs() => Scheduler.After(SampleEvery, () =>
+    {
+        foreach (SimulatedShard shard in Shards)
+        {
+            if (shard.SampleLogs(random) is Violation seen) Fail(seen);
+        }
+
+        SampleLogs();
+    });
+
+    private string Describe() => string.Join("; ", Shards.Select(shard => shard.Describe()).Append(SettledSlots.Describe(Shards)));
+
+    private static void Plant(PlantedFault fault)
+    {
+#if DEBUG
+        Planted.Active = fault;
+#else
+        Invariant.Holds(fault == PlantedFault.None, "nothing can be planted in a Release build");
+#endif
+    }
+}
