@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Help;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
 using Gache.Compare.Modes;
 using Gache.Compare.Subjects;
-using Gache.Tool.CommandLine;
-using Gache.Tool.Terminals;
 
 namespace Gache.Compare;
 

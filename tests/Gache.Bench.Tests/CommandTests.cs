@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using System.Text.Json;
 using System.Xml.Linq;
 using Gache.Bench.CommandLine;
+using Gache.Cli.Terminals;
 using Gache.Primitives.Tests.Files;
-using Gache.Tool.Terminals;
 using Xunit;
 
 namespace Gache.Bench.Tests;

@@ -3,9 +3,9 @@ using System.CommandLine.Help;
 using System.Net.Sockets;
 using Gache.Bench.Measure;
 using Gache.Bench.Report;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
 using Gache.Primitives;
-using Gache.Tool.CommandLine;
-using Gache.Tool.Terminals;
 
 namespace Gache.Bench.CommandLine;
 

@@ -4,9 +4,9 @@ using System.Globalization;
 using Gache.Bench.Keys;
 using Gache.Bench.Load;
 using Gache.Bench.Wire;
+using Gache.Cli.CommandLine;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
-using Gache.Tool.CommandLine;
 
 namespace Gache.Bench.CommandLine;
 

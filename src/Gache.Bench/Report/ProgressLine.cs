@@ -1,7 +1,7 @@
 using System.Globalization;
 using Gache.Bench.Load;
 using Gache.Bench.Measure;
-using Gache.Tool.Terminals;
+using Gache.Cli.Terminals;
 using Spectre.Console;
 
 namespace Gache.Bench.Report;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Gache.Bench.Measure;
-using Gache.Tool.Terminals;
+using Gache.Cli.Terminals;
 using HdrHistogram;
 using Spectre.Console;
 

@@ -1,0 +1,48 @@
+using Gache.Primitives.Keys;
+
+namespace Gache.Cli.Keys;
+
+/// <summary>One of the two steps of <c>./gache key rotate</c>.</summary>
+/// <param name="Next">The key after the step.</param>
+/// <param name="Retired">What the step drops; null for the first step, which adds a pair.</param>
+internal sealed record RotationStep(ClusterKey Next, RetiredKey? Retired)
+{
+    /// <summary>Returns the next step for a key.</summary>
+    /// <param name="key">The present key.</param>
+    /// <param name="isStolen">
+    /// True after a theft. The second step then makes a pair that has never signed the users, and nodes that get it end all logins.
+    /// </param>
+    public static RotationStep After(ClusterKey key, bool isStolen) => key.Digits.Count == 1 ? new(key.WithNewPair(), null)
+        : isStolen ? new(ClusterKey.Create(), new RetiredKey(key, IsStolen: true))
+        : new(key.WithLastPairOnly(), new RetiredKey(key.WithoutLastPair(), IsStolen: false));
+
+    /// <summary>Returns what was done, and what to do next, line by line.</summary>
+    /// <param name="path">The file of the key.</param>
+    /// <param name="authority">The file for clients.</param>
+    /// <param name="retiredPath">The file of the retired key; null if it was not written.</param>
+    public IEnumerable<string> Describe(string path, string authority, string? retiredPath)
+    {
+        if (Retired is null)
+        {
+            yield return $"{path} has the old key {Next.Digits[0]} and the new one {Next.Digits[^1]}. Copy it to every node, "
+                + $"and {authority} to clients. Then type: gache key rotate {path} --at HOST:PORT";
+            yield return "Clients get two certificates now. Some read only the first of a file: give them both as separate files.";
+            yield return "After a theft, copy nothing yet, and type this command again with --force.";
+            yield break;
+        }
+
+        yield return $"{path} has only the new key {Next.Digits[0]}. Copy it to every node, and ten seconds later {authority} to clients";
+        if (Retired.IsStolen)
+        {
+            yield return "A running node that gets this file ends all tokens and the rights of 'anyone': a thief may have made them.";
+            yield return "Then look through gache access list, which must show no token, and make new ones with gache access token.";
+            yield return "A node of an earlier version keeps the tokens valid for all nodes. If the list still shows tokens, "
+                + "type gache access revoke NAME for each user, and gache access remove anyone.";
+        }
+
+        yield return retiredPath is not null
+            ? $"{retiredPath} has the retired key {Retired.Key.Digits[0]}. Keep it: the users in earlier backups need it for a restore."
+            : $"Keep the retired key {Retired.Key.Digits[0]}: the users in earlier backups need it for a restore."
+                + (Retired.IsStolen ? " Revoke their tokens after such a restore." : "");
+    }
+}

@@ -1,0 +1,96 @@
+using System.Text;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Terminals;
+
+namespace Gache.Cli.Operate.Act;
+
+/// <summary>Explains an intention, asks for consent, carries it out, and follows it to its end.</summary>
+/// <param name="terminal">The terminal for explanations and questions.</param>
+/// <param name="clock">The clock for progress.</param>
+internal sealed class Carrier(Terminal terminal, TimeProvider clock)
+{
+    /// <summary>Carries out a plan.</summary>
+    /// <param name="client">The client of the node that the user named.</param>
+    /// <param name="plan">The plan that the subcommand made.</param>
+    /// <param name="isDryRun">True to explain only.</param>
+    /// <param name="isAgreed">True if the user typed <c>--yes</c>.</param>
+    /// <returns>The exit code.</returns>
+    public async Task<int> CarryOutAsync(ClusterClient client, Plan plan, bool isDryRun, bool isAgreed)
+    {
+        if (plan.IsRefused) return terminal.Refuse(ToolExitCode.Failed, plan.Words);
+        if (plan.Intention is not { } intention)
+        {
+            terminal.Output.WriteLine(Printable.Line(plan.Words));
+            return ToolExitCode.Done;
+        }
+
+        Explain(intention);
+        if (isDryRun)
+        {
+            foreach (Request request in intention.Requests.Concat(intention.Upgrades.Select(upgrade => upgrade.Request)))
+                terminal.Output.WriteLine($"would send: {Curl(client, request)}");
+            if (intention.Removal is { } removal) terminal.Output.WriteLine($"would send: {Curl(client, removal.Request)}");
+            if (intention.Replacement is { } replacement)
+                terminal.Output.WriteLine($"would send, when the new member votes: {Curl(client, replacement.Removal)}");
+            return ToolExitCode.Done;
+        }
+
+        if (!isAgreed && AskConsent() is { } code) return code;
+        using var signals = new StopSignals();
+        (Reply? last, int? failed) = await SendAsync(client, intention, signals.End).ConfigureAwait(false);
+        return failed ?? await FollowAsync(client, intention, last, signals.End).ConfigureAwait(false);
+    }
+
+    private static string Curl(ClusterClient target, Request request) => $"curl -L -X {request.Method} {target.At}{request.Path} -d '{Encoding.UTF8.GetString(request.Body)}'";
+
+    private void Explain(Intention intention)
+    {
+        foreach (string line in intention.Does) terminal.Output.WriteLine(Printable.Line(line));
+        foreach (string line in intention.Needs) terminal.Output.WriteLine(Printable.Line($"needs: {line}"));
+    }
+
+    private int? AskConsent()
+    {
+        if (!terminal.CanAsk) return terminal.Refuse(ToolExitCode.Usage, "nothing was done: there is no terminal to ask on. To make the change, add --yes");
+        terminal.Output.Write("continue? [y/N] ");
+        if (terminal.Input.ReadLine()?.Trim() is "y" or "Y" or "yes") return null;
+        terminal.Output.WriteLine("nothing was done");
+        return ToolExitCode.Failed;
+    }
+
+    /// <returns>The last answer if there was one, and the exit code if a request was not accepted.</returns>
+    private async Task<(Reply? Last, int? Failed)> SendAsync(ClusterClient target, Intention intention, CancellationToken end)
+    {
+        Reply? last = null;
+        for (int sent = 0; sent < intention.Requests.Count; sent++)
+        {
+            Reply reply;
+            try
+            {
+                reply = await target.SendAsync(intention.Requests[sent], end).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException)
+            {
+                return (last, terminal.Refuse(ToolExitCode.Failed, "this command ends, but the cluster may still carry out the request: to see the result, type gache cluster show"));
+            }
+
+            last = reply;
+            if (reply.IsSuccess) continue;
+            string rest = sent > 0 ? $"; the cluster accepted {sent} of {intention.Requests.Count} requests before this one, and carries them out" : "";
+            string doubt = reply.Status is 0 or 504 ? "; the cluster may still have accepted the request: to see the result, type gache cluster show" : "";
+            return (last, terminal.Refuse(reply.ExitCode, reply.Words + rest + doubt));
+        }
+
+        return (last, null);
+    }
+
+    private async Task<int> FollowAsync(ClusterClient client, Intention intention, Reply? last, CancellationToken end)
+    {
+        if (intention.Goal.Count > 0) return await new MoveProgress(client, terminal, clock, intention.Goal).FollowAsync(end).ConfigureAwait(false);
+        if (intention.Replacement is { } replacement) return await new ReplaceProgress(client, terminal, clock, replacement).FollowAsync(end).ConfigureAwait(false);
+        if (intention.Removal is { } removal) return await new RemoveProgress(client, terminal, clock, removal).FollowAsync(end).ConfigureAwait(false);
+        if (intention.Upgrades.Count > 0) return await new UpgradeProgress(client, terminal, clock).FollowAsync(intention.Upgrades, end).ConfigureAwait(false);
+        terminal.Output.WriteLine(intention.Afterwards(last));
+        return ToolExitCode.Done;
+    }
+}

@@ -1,0 +1,209 @@
+using System.Text.Json.Serialization;
+
+namespace Gache.Cli.Operate.Api;
+
+/// <summary>A shard in the answer to <c>GET /cluster</c>.</summary>
+internal sealed record ShardJson
+{
+    /// <summary>The id: 32 hexadecimal digits.</summary>
+    [JsonRequired]
+    public string Shard { get; init; } = "";
+
+    /// <summary>The leader's API address. Empty if there is no leader.</summary>
+    public string Leader { get; init; } = "";
+
+    /// <summary>A counter that rises when one of the shard's slots changes its owner.</summary>
+    public ulong Epoch { get; init; }
+
+    /// <summary>The current raft term.</summary>
+    public ulong Term { get; init; }
+
+    /// <summary>The shard's feature level. Only its own members report it, and not in older versions.</summary>
+    public uint? FeatureLevel { get; init; }
+
+    /// <summary>The shard's slots, as pairs of first and last slot.</summary>
+    [JsonRequired]
+    public int[][] Slots { get; init; } = [];
+
+    /// <summary>The members of the shard.</summary>
+    [JsonRequired]
+    public MemberJson[] Members { get; init; } = [];
+}
+
+/// <summary>A member of a shard.</summary>
+internal sealed record MemberJson
+{
+    /// <summary>The id: 32 hexadecimal digits.</summary>
+    [JsonRequired]
+    public string Id { get; init; } = "";
+
+    /// <summary>The address of its raft port, or empty.</summary>
+    [JsonPropertyName("addr")]
+    public string? Raft { get; init; }
+
+    /// <summary>True if the leader has not heard from it for a minute.</summary>
+    public bool Missing { get; init; }
+
+    /// <summary>The address of its API.</summary>
+    [JsonPropertyName("apiAddr")]
+    public string? Api { get; init; }
+
+    /// <summary>The address of its cluster port, or empty.</summary>
+    [JsonPropertyName("clusterAddr")]
+    public string? Cluster { get; init; }
+
+    /// <summary>Its role in the shard.</summary>
+    public string Role { get; init; } = "";
+
+    /// <summary>The number of entries that it is behind, or null if unknown.</summary>
+    public ulong? Lag { get; init; }
+
+    /// <summary>True if the leader hears from it, or null if unknown.</summary>
+    public bool? Reachable { get; init; }
+
+    /// <summary>The memory that its store uses, in bytes, or null if unknown.</summary>
+    public ulong? StoreBytes { get; init; }
+
+    /// <summary>The limit of that memory in bytes. Only the node itself reports it, and not in older versions.</summary>
+    public ulong? MaxStoreBytes { get; init; }
+
+    /// <summary>The free space on the disk of its data folder, in bytes. Null in the same cases as <see cref="MaxStoreBytes"/>.</summary>
+    public ulong? FreeDiskBytes { get; init; }
+
+    /// <summary>True if it is more than a second behind its shard. Null in the same cases as <see cref="MaxStoreBytes"/>.</summary>
+    public bool? Late { get; init; }
+
+    /// <summary>The version of its program. Null in the same cases as <see cref="MaxStoreBytes"/>.</summary>
+    public string? Version { get; init; }
+
+    /// <summary>The digits of the keys that it trusts. Only a node with a key reports it, and not in older versions.</summary>
+    public string[]? TrustedKeys { get; init; }
+
+    /// <summary>Its connections that still use an older key. Null in the same cases as <see cref="TrustedKeys"/>.</summary>
+    public int? OldKeyConnections { get; init; }
+
+    /// <summary>The revision of its list of users. Null in the same cases as <see cref="TrustedKeys"/>.</summary>
+    public ulong? AccessRevision { get; init; }
+
+    /// <summary>The latest feature level that its program knows, or null if unknown.</summary>
+    public uint? FeatureLevel { get; init; }
+}
+
+/// <summary>The answer to <c>GET /cluster/moves</c>.</summary>
+/// <param name="Moves">The current moves. The list may be incomplete.</param>
+/// <param name="Left">The number of all current moves.</param>
+/// <param name="CommandsAcrossSlots">For one shard: the commands on several slots that its leader has carried out.</param>
+internal sealed record MovesJson([property: JsonRequired] MoveJson[] Moves, [property: JsonRequired] int Left, long? CommandsAcrossSlots);
+
+/// <summary>A slot that is moving.</summary>
+internal sealed record MoveJson(int Slot, string From, string To, string State);
+
+/// <summary>A problem as in RFC 9457, with gache's stable error code.</summary>
+internal sealed record ProblemJson(string? Title, string? Detail, string? Code);
+
+/// <summary>The body of <c>POST /cluster/move</c>.</summary>
+internal sealed record MoveRequest(int[][] Slots, string To);
+
+/// <summary>The body of <c>DELETE /cluster/move</c>.</summary>
+internal sealed record AbortRequest(int[][] Slots);
+
+/// <summary>The answer to <c>DELETE /cluster/move</c>.</summary>
+/// <param name="Kept">The number of slots whose move was stopped, or null if the node did not say.</param>
+internal sealed record KeptJson(int? Kept);
+
+/// <summary>The body of <c>DELETE /cluster/move</c> that deletes copies.</summary>
+internal sealed record DropCopiesRequest(int[][] Slots, string DropCopiesAt);
+
+/// <summary>The answer to that.</summary>
+/// <param name="Dropped">The number of slots whose copies are deleted.</param>
+internal sealed record DroppedJson(int? Dropped);
+
+/// <summary>The body of <c>POST /cluster/forget</c>.</summary>
+internal sealed record ForgetRequest(string Node);
+
+/// <summary>The body of <c>POST /cluster/adopt</c>.</summary>
+internal sealed record AdoptRequest(string Lost, string To);
+
+/// <summary>The answer to <c>POST /cluster/adopt</c>.</summary>
+internal sealed record AdoptedJson(int? Restored, int? Begun);
+
+/// <summary>The body of <c>POST /cluster/members</c>: either Add or Remove. Shard names a shard other than that of the node that gets the request.</summary>
+internal sealed record MembersRequest(string? Add = null, string? Remove = null, string? Shard = null);
+
+/// <summary>The body of <c>POST /cluster/transfer</c>.</summary>
+internal sealed record TransferRequest(string Shard, string? To);
+
+/// <summary>The body of <c>POST /cluster/upgrade</c>.</summary>
+internal sealed record UpgradeRequest(string Shard);
+
+/// <summary>The answer to <c>POST /cluster/upgrade</c>.</summary>
+internal sealed record UpgradedJson(uint? Before, uint? After);
+
+/// <summary>The progress of moves, as a line if no bar can be drawn.</summary>
+/// <param name="Total">The number of slots to move.</param>
+/// <param name="Moved">The number of slots that have arrived.</param>
+/// <param name="Left">The number of slots that have not arrived yet.</param>
+/// <param name="States">The number of moves in each state.</param>
+/// <param name="Waits">The reason why the moves do not continue at the moment, or null.</param>
+internal sealed record ProgressJson(int Total, int Moved, int Left, SortedDictionary<string, int> States, string? Waits);
+
+/// <summary>The progress of a replacement, as a line if the output is not a terminal.</summary>
+/// <param name="State"><c>joining</c> (the new member is not listed yet), <c>catching-up</c>, <c>removing</c> (the new member votes) or <c>replaced</c>.</param>
+/// <param name="Member">The id of the new member once it is listed.</param>
+/// <param name="Lag">The number of entries that it is behind, if known.</param>
+/// <param name="Reachable">True if the leader hears from it, if known.</param>
+/// <param name="Waits">The reason why the replacement does not continue at the moment, or null.</param>
+internal sealed record ReplaceJson(string State, string? Member, ulong? Lag, bool? Reachable, string? Waits);
+
+/// <summary>The progress of a removal, as a line if the output is not a terminal.</summary>
+/// <param name="State"><c>handing-over</c> (the member still leads the shard), <c>removing</c> or <c>removed</c>.</param>
+/// <param name="Member">The id of the member.</param>
+/// <param name="Waits">The reason why the member may not be removed at the moment, or null.</param>
+internal sealed record RemoveJson(string State, string Member, string? Waits);
+
+/// <summary>The answer to <c>GET /access</c>.</summary>
+/// <param name="Revision">The revision of the list of users.</param>
+/// <param name="Users">The users.</param>
+/// <param name="Warning">Why the list may differ from the stored one, or null.</param>
+internal sealed record AccessJson([property: JsonRequired] ulong Revision, [property: JsonRequired] UserJson[] Users, string? Warning);
+
+/// <summary>A user. A prefix is a string, or an object with base64.</summary>
+internal sealed record UserJson(
+    [property: JsonRequired] string Name, System.Text.Json.JsonElement[]? Read, System.Text.Json.JsonElement[]? Write, bool Observe, bool Operate, bool Admin, [property: JsonRequired] TokenJson[] Tokens);
+
+/// <summary>A token. Only the answer that makes it has the token itself.</summary>
+internal sealed record TokenJson([property: JsonRequired] string Id, string? Token, string? Ends, string? Made, string? Host);
+
+/// <summary>The body of <c>PUT /access/NAME</c>.</summary>
+internal sealed record RightsRequest(string[] Read, string[] Write, bool Observe, bool Operate, bool Admin);
+
+/// <summary>The body of <c>POST /access/NAME/tokens</c>.</summary>
+internal sealed record TokenRequest(string Ttl);
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(ShardJson[]))]
+[JsonSerializable(typeof(MovesJson))]
+[JsonSerializable(typeof(ProblemJson))]
+[JsonSerializable(typeof(MoveRequest))]
+[JsonSerializable(typeof(AbortRequest))]
+[JsonSerializable(typeof(KeptJson))]
+[JsonSerializable(typeof(DropCopiesRequest))]
+[JsonSerializable(typeof(DroppedJson))]
+[JsonSerializable(typeof(ForgetRequest))]
+[JsonSerializable(typeof(AdoptRequest))]
+[JsonSerializable(typeof(AdoptedJson))]
+[JsonSerializable(typeof(MembersRequest))]
+[JsonSerializable(typeof(TransferRequest))]
+[JsonSerializable(typeof(UpgradeRequest))]
+[JsonSerializable(typeof(UpgradedJson))]
+[JsonSerializable(typeof(AccessJson))]
+[JsonSerializable(typeof(TokenJson))]
+[JsonSerializable(typeof(UserJson))]
+[JsonSerializable(typeof(RightsRequest))]
+[JsonSerializable(typeof(TokenRequest))]
+[JsonSerializable(typeof(ProgressJson))]
+[JsonSerializable(typeof(ReplaceJson))]
+[JsonSerializable(typeof(RemoveJson))]
+internal sealed partial class Wire : JsonSerializerContext;

@@ -1,0 +1,113 @@
+using System.Globalization;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.Words;
+using Gache.Cli.Terminals;
+
+namespace Gache.Cli.Operate.View;
+
+/// <summary>Formats the cluster for people: a line per shard and a line per member. Fits into 80 columns unless addresses are long.</summary>
+internal static class ClusterText
+{
+    /// <summary>The maximum number of slot ranges shown in one line.</summary>
+    private const int MaxRanges = 16;
+
+    private const int Columns = 80;
+
+    private static readonly string[] Header = ["node", "role", "address", "version", "memory", "free disk"];
+
+    /// <summary>Returns all lines.</summary>
+    public static IEnumerable<string> Lines(ClusterView view, MovesJson? moves)
+    {
+        if (view.Shards.Count == 0)
+        {
+            yield return "this node is in no shard yet";
+            yield break;
+        }
+
+        // Leave out columns that are empty for all nodes.
+        string[][] rows = [Header, .. view.Members.Select(pair => Cells(pair.Member))];
+        int[] widths = [.. Header.Select((_, column) => rows.Skip(1).All(row => row[column].Length == 0) ? 0 : rows.Max(row => row[column].Length))];
+        yield return Row(Header, widths).TrimEnd();
+        foreach (ShardJson shard in view.Shards)
+        {
+            IReadOnlyList<int> slots = ClusterView.SlotsOf(shard);
+            yield return Invariant($"shard {ClusterView.Short(shard.Shard)}  slots {SlotRanges.Text(slots, MaxRanges)} ({slots.Count})  epoch {shard.Epoch}  term {shard.Term}{(shard.Leader.Length == 0 ? "  no leader" : "")}");
+            foreach (MemberJson member in shard.Members)
+            {
+                (string row, string note) = (Row(Cells(member), widths), Note(member));
+                bool fits = row.Length + 2 + note.Length <= Columns;
+                yield return Printable.Line((fits ? $"{row}  {note}" : row).TrimEnd());
+                if (!fits && note.Length > 0) yield return Printable.Line($"      {note}");
+            }
+
+            if (WordsOfLostMajority(shard) is { } lost) yield return $"      {lost}";
+            if (shard.FeatureLevel is { } level && shard.Members.All(member => member.FeatureLevel > level))
+                yield return "      new features are off until you type ./gache cluster upgrade (no way back)";
+        }
+
+        ShardJson?[] owners = view.Owners();
+        int[] holes = [.. Enumerable.Range(0, owners.Length).Where(slot => owners[slot] is null)];
+        if (holes.Length > 0) yield return Invariant($"slots without an owner: {SlotRanges.Text(holes, MaxRanges)} ({holes.Length})");
+        if (moves is { Left: > 0 })
+        {
+            string states = string.Join(", ", moves.Moves.CountBy(move => move.State).Select(state => Invariant($"{state.Value} {state.Key}")));
+            yield return Printable.Line(Invariant($"moving slots: {moves.Left}{(states.Length > 0 ? $" ({states})" : "")}"));
+        }
+    }
+
+    /// <summary>Formats a size for people: <c>1.5 GiB</c>.</summary>
+    internal static string Size(ulong bytes)
+    {
+        string[] units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+        double size = bytes;
+        int unit = 0;
+        while (size >= 1000 && unit < units.Length - 1) // so that there are never four digits
+        {
+            size /= 1024;
+            unit++;
+        }
+
+        return Invariant($"{(size < 10 ? Math.Floor(size * 10) / 10 : Math.Floor(size))} {units[unit]}");
+    }
+
+    private static string[] Cells(MemberJson member) =>
+    [
+        ClusterView.Short(member.Id),
+        member.Role,
+        member.Api ?? "",
+        member.Version ?? (member.Reachable == false ? "" : "unknown"),
+        (member.StoreBytes, member.MaxStoreBytes) switch
+        {
+            ({ } used, > 0 and { } most) => Invariant($"{100 * (UInt128)used / most}% of {Size(most)}"),
+            ({ } used, _) => Size(used),
+            _ => "",
+        },
+        member.FreeDiskBytes is { } free ? Size(free) : "",
+    ];
+
+    private static string Row(string[] cells, int[] widths) =>
+        "  " + string.Join("  ", cells.Zip(widths).Where(cell => cell.Second > 0).Select(cell => cell.First.PadRight(cell.Second)));
+
+    /// <summary>Returns what to do if no leader can be elected, or null if one may be.</summary>
+    private static string? WordsOfLostMajority(ShardJson shard)
+    {
+        int voters = shard.Members.Count(MemberWords.IsVoter);
+        int silent = shard.Members.Count(member => MemberWords.IsVoter(member) && member.Reachable == false);
+        if (shard.Leader.Length > 0 || voters == 0 || voters - silent > voters / 2) return null;
+        string word = silent == voters ? "recover --help if one folder is left, or gache cluster adopt --help if none is left" : "recover --help";
+        return Invariant($"{silent} of {voters} voters are not reachable: start them again. Only if their folders are lost for good, see gache cluster {word}");
+    }
+
+    private static string Note(MemberJson member)
+    {
+        if (member.Missing) return $"not heard for over a minute: start it again. If it is gone for good, type gache cluster remove {member.Api}";
+        List<string> notes = [];
+        bool leads = member.Role == "leader"; // a leader's lag is only what it has not synced itself yet
+        if (member.Late == true) notes.Add("slow: over a second behind");
+        if (!leads && member.Lag is > 0 and { } entries) notes.Add(Invariant($"behind by {entries}"));
+        if (member.Reachable != true) notes.Add(member.Reachable is null ? "not known to be reachable" : "not reachable");
+        return string.Join(", ", notes);
+    }
+
+    private static string Invariant(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,50 @@
+using System.Text;
+using Gache.Primitives.Files;
+using Microsoft.Win32.SafeHandles;
+
+namespace Gache.Cli.Terminals;
+
+/// <summary>The input and output of a command, and what is possible there.</summary>
+/// <param name="Input">The text that a person types, or a pipe.</param>
+/// <param name="Output">The output for answers and progress.</param>
+/// <param name="Errors">The output for the reasons why a command did not do what was asked.</param>
+/// <param name="IsScreen">True if <paramref name="Output"/> is a terminal, where a bar can be drawn.</param>
+/// <param name="CanAsk">True if a person can answer a question.</param>
+/// <param name="HasColour">True if colours are wanted: the output is a terminal, and <c>NO_COLOR</c> is not set.</param>
+internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter Errors, bool IsScreen, bool CanAsk, bool HasColour)
+{
+    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false);
+
+    /// <summary>Returns the terminal of this process.</summary>
+    public static Terminal OfProcess()
+    {
+        bool isScreen = !Console.IsOutputRedirected;
+        return new Terminal(
+            new StreamReader(OpenInput(), Utf8),
+            new StreamWriter(Console.OpenStandardOutput(), Utf8) { AutoFlush = true },
+            new StreamWriter(Console.OpenStandardError(), Utf8) { AutoFlush = true },
+            isScreen,
+            CanAsk: isScreen && !Console.IsInputRedirected,
+            HasColour: isScreen && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"))
+                && Environment.GetEnvironmentVariable("TERM") != "dumb");
+    }
+
+    /// <summary>
+    /// Returns the terminal for a command that writes these files. If one of them is stdout, the text for people goes to stderr.
+    /// </summary>
+    public Terminal Beside(params string?[] files) => files.Any(file => file is not null && UserFile.IsStdout(file))
+        ? this with { Output = Errors }
+        : this;
+
+    /// <summary>Writes one line that says what was wrong or refused. Returns the exit code.</summary>
+    public int Refuse(int exitCode, string words)
+    {
+        Errors.WriteLine($"gache: {Printable.Line(words)}");
+        return exitCode;
+    }
+
+    /// <summary>Opens stdin without the console class. That class turns the kernel's line editing off, and a killed process would leave the terminal that way.</summary>
+    private static Stream OpenInput() => OperatingSystem.IsWindows()
+        ? Console.OpenStandardInput()
+        : new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0);
+}
