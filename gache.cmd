@@ -1,5 +1,5 @@
 @echo off
-rem Builds server and tool when their sources have changed (MSBuild decides), then runs one of them, as the script gache does. Windows is for development: see docs/guarantees.md.
+rem Builds gache when its sources have changed (MSBuild decides), then runs it, as the script gache does. Windows is for development: see docs/guarantees.md.
 rem Exit codes of the script itself: 125 the build failed, 127 no .NET SDK. All others are the program's.
 setlocal
 set "root=%~dp0"

@@ -13,8 +13,8 @@ FROM mcr.microsoft.com/dotnet/aspnet:10.0
 # A volume mounted at /data starts with its owner. Nothing else is written to, so the root file system may be read-only.
 RUN mkdir /data && chown 1654:1654 /data
 COPY --from=build /app /app
-# What an operator types knows all words: docker exec CONTAINER gache cluster show
-RUN ln -s /app/gache-tool /usr/local/bin/gache
+# For operators: docker exec CONTAINER gache cluster show
+RUN ln -s /app/gache /usr/local/bin/gache
 ENV DOTNET_EnableDiagnostics=0
 USER 1654:1654
 EXPOSE 8000 7000 9000

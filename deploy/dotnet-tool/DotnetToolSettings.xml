@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="utf-8"?>
 <DotNetCliTool Version="2">
   <Commands>
-    <Command Name="gache" EntryPoint="gache-tool" Runner="executable" />
+    <Command Name="gache" EntryPoint="gache" Runner="executable" />
   </Commands>
 </DotNetCliTool>

@@ -1,14 +1,11 @@
-using System.Runtime.InteropServices;
 using Gache.Cli;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 
-// Windows has no such system call; gache.cmd starts the server there.
-if (!OperatingSystem.IsWindows() && OtherProgram.For(args, AppContext.BaseDirectory) is { } other)
-{
-    int error = other.Become();
-    return Terminal.OfProcess().Refuse(ToolExitCode.NotFound, $"{other.Path} cannot be started: {Marshal.GetPInvokeErrorMessage(error)}. Install gache again");
-}
+// The command of a lock inherits the umask of its caller.
+if (args is not ["lock", ..]) StandardStreams.SetUmask();
+if (NodeProgram.IsMeant(args)) return await NodeProgram.RunAsync(args).ConfigureAwait(false);
+if (args is [BenchProgram.Name, ..]) return BenchProgram.Become(args, Terminal.OfProcess());
 
 InheritedSignals.Reset();
-return await ToolCommand.RunAsync(args, Terminal.OfProcess(), TimeProvider.System).ConfigureAwait(false);
+return await GacheCommand.RunAsync(args, Terminal.OfProcess(), TimeProvider.System).ConfigureAwait(false);

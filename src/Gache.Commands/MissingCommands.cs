@@ -12,10 +12,10 @@ public static class MissingCommands
             "GEOADD GEODIST GEOHASH GEOPOS GEOSEARCH GEOSEARCHSTORE GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO"),
         ("gache loads no modules", "MODULE"),
         ("a database is a part of its keys, so two cannot be swapped: let clients SELECT the other one", "SWAPDB"),
-        ("use ./gache backup and restore", "SAVE BGSAVE BGREWRITEAOF LASTSAVE DUMP RESTORE MIGRATE"),
+        ("use gache backup and restore", "SAVE BGSAVE BGREWRITEAOF LASTSAVE DUMP RESTORE MIGRATE"),
         ("nodes find each other, and a client may ask any of them", "SENTINEL REPLICAOF SLAVEOF FAILOVER PSYNC SYNC REPLCONF"),
         ("see --access-log, --slow-request and /metrics", "MONITOR DEBUG"),
-        ("curl HOST:PORT/access/me shows your rights, and ./gache access changes them", "ACL"),
+        ("curl HOST:PORT/access/me shows your rights, and gache access changes them", "ACL"),
         ("stop the process instead", "SHUTDOWN"),
     ];
 

@@ -7,6 +7,9 @@ namespace Gache.Primitives;
 /// <summary>Reads addresses that people type. All programs of gache accept the same spellings and give the same error messages.</summary>
 public static class Addresses
 {
+    /// <summary>The environment variable from which all tools take the addresses of nodes.</summary>
+    public const string Variable = "GACHE_AT";
+
     private const string Form = "an address is HOST:PORT, as in 127.0.0.1:8001 or [::1]:8001, with a port from 1 to 65535";
     private static readonly string[] Schemes = ["http://", "https://"]; // whether a node speaks TLS follows from the login, not from the address
 

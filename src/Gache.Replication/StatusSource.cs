@@ -166,7 +166,7 @@ internal sealed class StatusSource(
         AlarmCode.MemberMissing,
         $"member {member.Id} at {member.ApiAddress} has not answered for over a minute"
         + (core.Configuration.IsVoter(member.Id) ? ", but still counts for the majority" : "")
-        + $". Start it again. If it is gone for good, type ./gache cluster remove {member.ApiAddress} --at {state.Identity.ApiAddress}");
+        + $". Start it again. If it is gone for good, type gache cluster remove {member.ApiAddress} --at {state.Identity.ApiAddress}");
 
     private static Alarm? DescribeMemory(long usedBytes, long limitBytes)
     {

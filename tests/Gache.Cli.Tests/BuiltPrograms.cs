@@ -5,9 +5,7 @@ internal static class BuiltPrograms
 {
     public static string Root { get; } = FindRoot();
 
-    public static string Tool { get; } = Built("Gache.Cli", "gache-tool");
-
-    public static string Server { get; } = Built("Gache.Server", "gache");
+    public static string Server { get; } = Built("Gache.Cli", "gache");
 
     private static string Built(string project, string program) =>
         Path.Combine(Root, "src", project, "bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net10.0", program);

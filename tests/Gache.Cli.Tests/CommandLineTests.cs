@@ -2,21 +2,33 @@ using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
 using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
 using Xunit;
 
 namespace Gache.Cli.Tests;
 
 public sealed class CommandLineTests
 {
-    /// <summary>Without <c>--server</c>, <c>./gache lock</c> asks the node that <c>./gache</c> starts.</summary>
     [Theory]
     [InlineData("", "127.0.0.1:8000")]
-    [InlineData("--server a:1,b:2", "a:1,b:2")]
+    [InlineData("--at a:1,b:2", "a:1,b:2")]
     public void A_list_of_addresses_has_a_default(string line, string expected)
     {
-        Option<string[]?> servers = Address.ListOption("--server", "");
-        var command = new RootCommand { servers };
-        Assert.Equal(expected.Split(','), Address.ListOf(command.Parse(line), servers, "127.0.0.1:8000"));
+        var cluster = new ClusterOptions();
+        Command command = cluster.AddTo(new Command("any") { new Option<bool>("--json") });
+        Assert.Null(cluster.Read(command.Parse(line), out ClusterTarget target));
+        Assert.Equal(expected.Split(','), target.Addresses);
+    }
+
+    [Theory]
+    [InlineData("lock a report --json", "lock a report -- --json")]
+    [InlineData("lock a --ttl 5s report x --at noon", "lock a --ttl 5s report x -- --at noon")]
+    [InlineData("lock a --at b:1 report", "lock a --at b:1 report")]
+    [InlineData("lock a -- report --json", "lock a -- report --json")]
+    public void The_command_of_a_lock_keeps_the_options_that_released_versions_gave_it(string typed, string read)
+    {
+        Command root = GacheCommand.Create(Terminal.OfProcess(), TimeProvider.System);
+        Assert.Equal(read.Split(' '), LockCommand.Separate(root, typed.Split(' ')));
     }
 
     [Theory]
@@ -75,7 +87,7 @@ public sealed class CommandLineTests
     [InlineData("key")]
     [InlineData("key", "new")]
     [InlineData("key", "new", "cluster.ca")]
-    [InlineData("cluster", "recover", "--dry-run")] // Program gives it to the server
+    [InlineData("cluster", "recover", "--dry-run")]
     public async Task An_invalid_command_line_gets_one_line_and_exit_code_64(params string[] args)
     {
         Said said = await Words.TypeAsync(args);

@@ -41,7 +41,7 @@ internal static class Words
         using var output = new StringWriter();
         using var errors = new StringWriter();
         var terminal = new Terminal(new StringReader(answer ?? ""), output, errors, isScreen, CanAsk: answer is not null, HasColour: false);
-        int code = await ToolCommand.RunAsync(args, terminal, new HurriedClock());
+        int code = await GacheCommand.RunAsync(args, terminal, new HurriedClock());
         return new Said(code, output.ToString(), errors.ToString());
     }
 }

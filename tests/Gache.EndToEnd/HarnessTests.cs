@@ -105,7 +105,7 @@ public sealed class HarnessTests
 
     [Fact]
     public void The_programs_are_those_that_a_user_gets() =>
-        Assert.All([ServerBinary.Path, ServerBinary.Tool, ServerBinary.Bench], program => Assert.True(File.Exists(program), program));
+        Assert.All([ServerBinary.Path, ServerBinary.Cli, ServerBinary.Bench], program => Assert.True(File.Exists(program), program));
 
     private static char StateOf(int process)
     {

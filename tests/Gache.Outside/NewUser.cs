@@ -24,7 +24,7 @@ internal static class NewUser
 
         async Task<string?> RunAsync(params string[] words)
         {
-            await using var tool = new ChildProcess("access", ServerBinary.Tool, ["access", .. words, "--at", node.Api, "--as", "cluster.key"], folder.Path);
+            await using var tool = new ChildProcess("access", ServerBinary.Cli, ["access", .. words, "--at", node.Api, "--as", "cluster.key"], folder.Path);
             return await tool.ExitAsync(Long) == 0 ? string.Join('\n', tool.Output.Lines) : null;
         }
     }

@@ -16,7 +16,7 @@ public sealed class OneAddressTests
             .. Environment.IsPrivilegedProcess ? Array.Empty<string>() : ["--map-root-user"],
             "--net", "--pid", "--mount-proc", "--kill-child",
             "sh", Path.Combine(ServerBinary.Root, "tests/Gache.Outside/one-address.sh"),
-            ServerBinary.Path, ServerBinary.Tool, ServerBinary.Bench, shards, security,
+            ServerBinary.Path, ServerBinary.Cli, ServerBinary.Bench, shards, security,
         ];
         await using var script = new ChildProcess("script", "/usr/bin/unshare", line, folder.Path);
 

@@ -141,7 +141,7 @@ public sealed class PackageTests : IClassFixture<PackageTests.Made>
             const string Native = "runtimes/linux-x64"; // the folder beside it has the libraries of all other platforms
             string bench = Path.GetDirectoryName(ServerBinary.Bench)!;
             TestFolder.Copy(Path.Combine(bench, Native), folder[$"programs/{Native}"]);
-            string[] files = [.. Directory.GetFiles(bench), .. Directory.GetFiles(Path.GetDirectoryName(ServerBinary.Tool)!)];
+            string[] files = [.. Directory.GetFiles(bench), .. Directory.GetFiles(Path.GetDirectoryName(ServerBinary.Cli)!)];
             foreach (string file in files) File.Copy(file, Path.Combine(folder["programs"], Path.GetFileName(file)), overwrite: true);
             await using var package = new ChildProcess(
                 "package", Path.Combine(ServerBinary.Root, "gache"), ["package", "--programs", folder["programs"], "--out", Folder], folder.Path);

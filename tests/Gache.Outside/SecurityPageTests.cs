@@ -15,8 +15,8 @@ public sealed partial class SecurityPageTests
     private static readonly string Gache = $"""
         #!/bin/sh
         case $1 in
-        playground) exec '{ServerBinary.Tool}' "$@" --server '{ServerBinary.Path}' ;;
-        key|access|cluster|lock) exec '{ServerBinary.Tool}' "$@" ;;
+        playground) exec '{ServerBinary.Cli}' "$@" --server '{ServerBinary.Path}' ;;
+        key|access|cluster|lock|get|set|ls) exec '{ServerBinary.Cli}' "$@" ;;
         *) exec '{ServerBinary.Path}' "$@" ;;
         esac
 

@@ -154,12 +154,12 @@ public sealed class SystemdTests
         string shown = $"!{string.Join(',', allowed.Where(call => call != "socket").Select(call => $"?{call}"))}";
         return
         [
-            "/usr/bin/unshare", "--mount", "/bin/sh", "-c", Sandbox, "sandbox", Path.GetDirectoryName(ServerBinary.Tool)!, data,
+            "/usr/bin/unshare", "--mount", "/bin/sh", "-c", Sandbox, "sandbox", Path.GetDirectoryName(ServerBinary.Cli)!, data,
             "/usr/bin/env", "-i", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "LANG=C.UTF-8", "HOME=/home/gache", "USER=gache", $"NOTIFY_SOCKET={notify}",
             string.Create(CultureInfo.InvariantCulture, $"GACHE_PORT={port}"),
             "/usr/bin/strace", "-D", "-f", "--seccomp-bpf", "-o", "/var/tmp/calls", "-e", $"trace={shown}", "-e", $"inject={denied}:error={Value("SystemCallErrorNumber")}",
             "/usr/bin/setpriv", "--reuid", Nobody, "--regid", Nobody, "--clear-groups", "--no-new-privs", "--bounding-set=-all", "--inh-caps=-all",
-            "/opt/gache/gache-tool", .. Value("ExecStart").Split(' ')[1..], // an installed gache is a link to this program
+            "/opt/gache/gache", .. Value("ExecStart").Split(' ')[1..], // an installed gache is a link to this program
         ];
     }
 

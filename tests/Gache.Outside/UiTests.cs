@@ -492,7 +492,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         // On a busy machine the tool may give up before the node answers.
         Task<string> ToolAsync(params string[] arguments) => Wait.ForAsync($"{string.Join(' ', arguments)} succeeds", async () =>
         {
-            await using var tool = new ChildProcess("tool", ServerBinary.Tool, arguments, folder.Path);
+            await using var tool = new ChildProcess("tool", ServerBinary.Cli, arguments, folder.Path);
             return await tool.ExitAsync(Long) == 0 ? string.Join('\n', tool.Output.Lines) : null;
         }, Long);
 

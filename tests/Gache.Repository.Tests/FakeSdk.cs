@@ -28,11 +28,11 @@ internal static class FakeSdk
         cat >"$out/gache" <<END
         #!/bin/bash
         if [[ \${1:-} == --version ]]; then test ! -e "$here/lesser-processor"; exit; fi
+        if [[ \${1:-} == completion || \${1:-} == help ]]; then echo "\$*"; exit; fi
         echo "\$PWD|\$*|\$\$"
         if [[ \${1:-} == --stay ]]; then read -r _; fi
         exit 3
         END
-        printf '#!/bin/bash\necho "tool|$PWD|$*|$$"\nexit 4\n' >"$out/gache-tool"
-        chmod +x "$out/gache" "$out/gache-tool"
+        chmod +x "$out/gache"
         """;
 }

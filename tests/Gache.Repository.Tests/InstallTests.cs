@@ -17,6 +17,7 @@ public sealed class InstallTests : IDisposable
     {
         script.Write("src/Gache.Server/Program.cs", "return 0;\n");
         script.Write("deploy/install", Repository.Read("deploy/install"), isExecutable: true);
+        script.Write("deploy/shell-files", Repository.Read("deploy/shell-files"));
     }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -36,7 +37,10 @@ public sealed class InstallTests : IDisposable
 
         Directory.Move(Path.Combine(script.Folder, ".gache-build"), Path.Combine(script.Folder, "gone"));
         (code, output, _) = await script.RunAsync(Cancel, Installed, home.FullName, "cluster", "a b");
-        Assert.Equal((4, $"tool|{home.FullName}|cluster a b"), (code, output[..output.LastIndexOf('|')]));
+        Assert.Equal((3, $"{home.FullName}|cluster a b"), (code, output[..output.LastIndexOf('|')]));
+        string share = Path.Combine(home.FullName, ".local/share");
+        Assert.Equal("completion bash\n", await File.ReadAllTextAsync(Path.Combine(share, "bash-completion/completions/gache"), Cancel));
+        Assert.True(File.Exists(Path.Combine(share, "man/man1/gache.1.gz")));
     }
 
     [Fact]
@@ -45,7 +49,7 @@ public sealed class InstallTests : IDisposable
         (int code, _, string errors) = await InstallAsync("--to", "my programs");
 
         Assert.True(code == 0, errors);
-        Assert.Equal(4, (await script.RunAsync(Cancel, Path.Combine(home.FullName, "my programs/bin/gache"))).Code);
+        Assert.Equal(3, (await script.RunAsync(Cancel, Path.Combine(home.FullName, "my programs/bin/gache"))).Code);
         Assert.False(Directory.Exists(Path.Combine(home.FullName, ".local")));
     }
 
@@ -75,7 +79,6 @@ public sealed class InstallTests : IDisposable
     {
         string archive = Path.Combine(script.Folder, "archive"), programs = Path.Combine(archive, "lib/gache");
         script.Write("archive/install", Repository.Read("deploy/install"), isExecutable: true);
-        script.Write("archive/lib/gache/gache-tool", "#!/bin/sh\necho gache 0.1.0\n", isExecutable: true);
         script.Write("archive/lib/gache/gache.dll", "one");
         ShellScript.CopyProgram("/usr/bin/sleep", Path.Combine(programs, "gache"));
         (int code, _, string errors) = await InstallArchiveAsync();
@@ -142,7 +145,7 @@ public sealed class InstallTests : IDisposable
         string[] commands = [.. units.SelectMany(unit => File.ReadLines(Path.Combine(machine, "etc/systemd/system", unit))).Where(line => line.StartsWith("ExecStart=", StringComparison.Ordinal))];
         Assert.Contains("ExecStart=/usr/local/bin/gache --raft-dir /var/lib/gache", commands);
         Assert.DoesNotContain(commands, line => line.Contains("/usr/bin/gache", StringComparison.Ordinal));
-        Assert.Equal(4, (await script.RunAsync(Cancel, Path.Combine(machine, "usr/local/bin/gache"))).Code);
+        Assert.Equal(3, (await script.RunAsync(Cancel, Path.Combine(machine, "usr/local/bin/gache"))).Code);
         Assert.Equal("GACHE_PORT=8001\n", await File.ReadAllTextAsync(options, Cancel));
         Assert.True(File.Exists(Path.Combine(machine, "etc/needrestart/conf.d/gache.conf")));
         Assert.False(Directory.Exists(Path.Combine(home.FullName, ".local")));

@@ -10,7 +10,7 @@ public sealed class ProfileTests
     [Fact]
     public void Most_methods_of_the_profile_are_still_there()
     {
-        string[] profiled = [.. ReferencesOf(Path.Combine(Repository.Root, "src/Gache.Server/gache.mibc"))];
+        string[] profiled = [.. ReferencesOf(Path.Combine(Repository.Root, "src/Gache.Cli/gache.mibc"))];
         HashSet<string> present = [.. Directory.EnumerateFiles(Repository.BuiltServer, "*ache*.dll").SelectMany(DefinitionsOf)];
         string[] gone = [.. profiled.Where(method => !present.Contains(method))];
 

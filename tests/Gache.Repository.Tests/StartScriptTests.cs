@@ -48,14 +48,14 @@ public sealed partial class StartScriptTests : IDisposable
     [InlineData("cluster", "show")]
     [InlineData("cluster", "recover", "--dry-run")]
     [InlineData("no-such-word")]
-    public async Task Every_command_goes_to_the_tool_which_knows_its_program(params string[] args)
+    public async Task Every_command_goes_to_the_same_program(params string[] args)
     {
         using Process process = script.Start(from: elsewhere.FullName, arguments: args);
         string said = await process.StandardOutput.ReadToEndAsync(Cancel);
         await process.WaitForExitAsync(Cancel);
 
-        Assert.Equal($"tool|{elsewhere.FullName}|{string.Join(' ', args)}|{process.Id}\n", said);
-        Assert.Equal(4, process.ExitCode);
+        Assert.Equal($"{elsewhere.FullName}|{string.Join(' ', args)}|{process.Id}\n", said);
+        Assert.Equal(3, process.ExitCode);
     }
 
     [Fact]

@@ -4,7 +4,6 @@ using System.Text;
 using Gache.Log.Files;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Server.Backups;
 using Gache.Store;
 using Gache.Store.Backups;
 using Gache.Store.Commands;
@@ -220,8 +219,8 @@ public sealed class BackupMomentTests : IDisposable
     {
         string file = Path.Combine(folder, "backup");
         using var said = new StringWriter();
-        Assert.True(await BackupCommand.RunAsync(["backup", file, "--at", at.ToString()!], said, said) == 0, said.ToString());
-        Assert.True(await BackupCommand.RunAsync(["backup", "--verify", file], said, said) == 0, said.ToString());
+        Assert.True(await TypedCommand.RunAsync(["backup", file, "--at", at.ToString()!], said, said) == 0, said.ToString());
+        Assert.True(await TypedCommand.RunAsync(["backup", "--verify", file], said, said) == 0, said.ToString());
 
         using var store = new KeyValueStore();
         var loader = new BackupLoader(store, SlotSet.All, DateTimeOffset.UnixEpoch);

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Gache.Server.Backups;
+using Gache.Cli.Backups;
 using Gache.Store.Slots;
 using Xunit;
 

@@ -2,7 +2,6 @@ using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Primitives.Tests.Files;
 using Gache.Replication;
-using Gache.Server.Backups;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
@@ -190,7 +189,7 @@ public sealed class BackupTests : IDisposable
 
         (int code, string words) = await RunAsync("", "restore", file, "--raft-dir", Path.Combine(folder, "new"));
 
-        Assert.Equal((0, isSaid), (code, words.Contains("look through ./gache access list", StringComparison.Ordinal)));
+        Assert.Equal((0, isSaid), (code, words.Contains("look through gache access list", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -263,7 +262,7 @@ public sealed class BackupTests : IDisposable
     private static async Task<(int Code, string Words)> RunAsync(string end, params string[] line)
     {
         using var said = new StringWriter();
-        int code = await BackupCommand.RunAsync(line, said, said);
+        int code = await TypedCommand.RunAsync(line, said, said);
         string words = said.ToString();
         int at = end.Length == 0 ? -1 : words.IndexOf(end, StringComparison.Ordinal);
         return (code, at < 0 ? words : words[..at]);

@@ -170,14 +170,6 @@ public sealed class OptionsTests
     }
 
     [Fact]
-    public void For_a_misspelt_command_the_error_lists_all_commands()
-    {
-        CommandLineResult line = CommandLine.Read(["clutser", "show"], new Hashtable(), "1.2.3");
-        Assert.StartsWith("gache: 'clutser' is not one of the words playground, cluster, lock, bench, backup, restore, recover", line.Text, StringComparison.Ordinal);
-        Assert.Equal(64, line.ExitCode);
-    }
-
-    [Fact]
     public void An_invalid_port_is_named_as_the_mistake()
     {
         CommandLineResult line = CommandLine.Read(["--raft-addr", "localhost:99999"], new Hashtable(), "1.2.3");
@@ -365,19 +357,8 @@ public sealed class OptionsTests
     public void Help_and_version_are_answers_on_stdout()
     {
         CommandLineResult help = CommandLine.Read(["--help"], new Hashtable(), "1.2.3");
-        Assert.Equal(0, help.ExitCode);
-        foreach (OptionRow row in OptionTable.Rows)
-            Assert.Equal(row.IsShown, help.Text.Contains(row.Flag + (row.Placeholder is null ? "  " : $" <{row.Placeholder}>"), StringComparison.Ordinal));
-
+        Assert.Equal((0, true), (help.ExitCode, help.WantsHelp));
         Assert.Equal(new CommandLineResult(null, "gache 1.2.3\n", 0), CommandLine.Read(["--version"], new Hashtable(), "1.2.3"));
-    }
-
-    [Fact]
-    public void The_help_names_the_words_of_the_tool()
-    {
-        string help = CommandLine.Read(["--help"], new Hashtable(), "1.2.3").Text;
-        Assert.Contains("gache playground", help, StringComparison.Ordinal);
-        Assert.Contains("gache cluster", help, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -9,7 +9,7 @@ using Gache.Primitives;
 
 namespace Gache.Bench.CommandLine;
 
-/// <summary>The command <c>./gache bench</c>.</summary>
+/// <summary>The command <c>gache bench</c>.</summary>
 internal static class BenchCommand
 {
     /// <summary>Parses the command line and runs the benchmark.</summary>
@@ -26,7 +26,7 @@ internal static class BenchCommand
         gache.Options.Add(new HelpOption("--help", "-h", "-?") { Recursive = true });
 
         ParseResult parse = TypedLine.Read(gache, args);
-        if (parse.Errors.Count > 0) return terminal.Refuse(BenchExitCode.Usage, TypedLine.Wrong(parse));
+        if (parse.Errors.Count > 0) return terminal.Refuse(BenchExitCode.Usage, TypedLine.Wrong(parse, "gache bench"));
         return await parse.InvokeAsync(new InvocationConfiguration
         {
             Output = terminal.Output,

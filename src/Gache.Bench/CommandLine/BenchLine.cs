@@ -10,7 +10,7 @@ using Gache.Primitives.Keys;
 
 namespace Gache.Bench.CommandLine;
 
-/// <summary>The options of <c>./gache bench</c>, and the check that they fit together.</summary>
+/// <summary>The options of <c>gache bench</c>, and the check that they fit together.</summary>
 internal sealed class BenchLine
 {
     private const int MaxSeconds = 86_400;
@@ -18,8 +18,10 @@ internal sealed class BenchLine
     private readonly Argument<string> addresses = new("HOST:PORT,...")
     {
         Description = "API addresses of nodes, separated by commas. Callers are spread over them, and remember which node owns a key",
+        Arity = ArgumentArity.ZeroOrOne,
     };
 
+    private readonly Option<string[]?> at = Address.ListOption("--at", $"the addresses, as other commands take them [{Addresses.Variable}]");
     private readonly Option<string?> login = LoginOption.Create();
     private readonly Option<string?> only = Text("--only", "PARTS", "the parts to run, separated by commas: Set, Get (one caller), PSet, PGet, Mix (many callers) [the first four; with --read-ratio only Mix]");
     private readonly Option<int?> callers = NumberOption.Create("--connections", "N", $"number of callers in PSet, PGet and Mix; each has one connection [{BenchOptions.DefaultCallers}]", 1, BenchOptions.MaxCallers);
@@ -48,7 +50,7 @@ internal sealed class BenchLine
         callers.Aliases.Add("-c");
         Command = new Command("bench", "Measures a cluster as its clients see it, and verifies each answer.")
         {
-            addresses, login, only, callers, seconds, warmUp, keys, prefix, valueSize, distribution, skew, ratio, rate, backOff, timeout, level, verify, noFill, seed, threads, json, plot,
+            addresses, at, login, only, callers, seconds, warmUp, keys, prefix, valueSize, distribution, skew, ratio, rate, backOff, timeout, level, verify, noFill, seed, threads, json, plot,
             yes,
         };
     }
@@ -60,8 +62,10 @@ internal sealed class BenchLine
     public bool TryRead(ParseResult parse, [NotNullWhen(true)] out BenchOptions? options, [NotNullWhen(false)] out string? wrong)
     {
         options = null;
-        wrong = null;
-        if (Addresses.ReadList(parse.GetValue(addresses) ?? "", out IReadOnlyList<HostPort> hosts) is { } unread) wrong = $"'{parse.GetValue(addresses)}' is not valid: {unread}";
+        wrong = Address.ReadList(parse.GetValue(addresses) is { } typed ? [typed] : parse.GetValue(at), "", out IReadOnlyList<string> named);
+        string list = string.Join(',', named);
+        if (list.Length == 0) wrong ??= $"name the nodes, as in gache bench 127.0.0.1:8000, or set {Addresses.Variable}";
+        if (Addresses.ReadList(list, out IReadOnlyList<HostPort> hosts) is { } unread) wrong ??= $"'{list}' is not valid: {unread}";
 
         string? unreadable = LoginOption.Read(parse, login, out Login? who);
         wrong ??= unreadable;

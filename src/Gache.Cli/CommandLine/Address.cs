@@ -32,9 +32,18 @@ internal static class Address
         },
     };
 
-    /// <summary>Returns the addresses of such an option, or <paramref name="otherwise"/> if it is missing.</summary>
-    public static IReadOnlyList<string> ListOf(ParseResult parse, Option<string[]?> option, string otherwise) =>
-        parse.GetValue(option) is { Length: > 0 } named ? named : [otherwise]; // a missing option has an empty list
+    /// <summary>Chooses the addresses of nodes: the typed ones, else those of the environment, else <paramref name="otherwise"/>.</summary>
+    /// <returns>The reason why the variable cannot be used, or null.</returns>
+    public static string? ReadList(string[]? typed, string otherwise, out IReadOnlyList<string> addresses)
+    {
+        addresses = typed is { Length: > 0 } ? typed : [otherwise]; // a missing option has an empty list
+        string text = TypedText.Clean(Environment.GetEnvironmentVariable(Addresses.Variable) ?? "");
+        if (typed is { Length: > 0 } || text.Length == 0) return null;
+        if (Addresses.ReadList(text, out IReadOnlyList<HostPort> read) is { } wrong)
+            return $"{Addresses.Variable} '{text}' is not valid: {wrong}";
+        addresses = [.. read.Select(address => address.ToString())];
+        return null;
+    }
 
     private static string? Read(ArgumentResult result, string name)
     {

@@ -21,12 +21,12 @@ internal static class TypedLine
     }
 
     /// <summary>Returns the mistake in an invalid line, and the option that was probably meant.</summary>
-    public static string Wrong(ParseResult parse)
+    public static string Wrong(ParseResult parse, string command)
     {
         string? unknown = parse.UnmatchedTokens.FirstOrDefault(token => token.StartsWith('-'));
-        if (unknown is null) return parse.Errors[0].Message;
+        if (unknown is null) return $"{parse.Errors[0].Message.TrimEnd('.')}; see {command} --help";
         string? near = OptionSpelling.Nearest(unknown, OptionsOf(parse).Where(option => !option.Hidden).Select(option => option.Name));
-        return $"{unknown.Split('=', ' ')[0]} is not an option here{(near is null ? "" : $", but {near} is")}; see --help";
+        return $"{unknown.Split('=', ' ')[0]} is not an option here{(near is null ? "" : $", but {near} is")}; see {command} --help";
     }
 
     private static IEnumerable<Option> OptionsOf(ParseResult parse)

@@ -2,7 +2,7 @@ using Gache.Primitives.Keys;
 
 namespace Gache.Cli.Keys;
 
-/// <summary>One of the two steps of <c>./gache key rotate</c>.</summary>
+/// <summary>One of the two steps of <c>gache key rotate</c>.</summary>
 /// <param name="Next">The key after the step.</param>
 /// <param name="Retired">What the step drops; null for the first step, which adds a pair.</param>
 internal sealed record RotationStep(ClusterKey Next, RetiredKey? Retired)

@@ -2,11 +2,9 @@ using Gache.Primitives.Keys;
 
 namespace Gache.Cli.Locking;
 
-/// <summary>The options of <c>./gache lock</c>.</summary>
+/// <summary>The options of <c>gache lock</c>.</summary>
 internal sealed record LockOptions
 {
-    public const string DefaultServer = "127.0.0.1:8000";
-
     public static readonly TimeSpan DefaultTtl = TimeSpan.FromSeconds(30);
     public static readonly TimeSpan LeastTtl = TimeSpan.FromSeconds(1); // with a shorter one, a slow moment of the network would lose the lock
     public static readonly TimeSpan MostTtl = TimeSpan.FromHours(1);

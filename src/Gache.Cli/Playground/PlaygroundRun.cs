@@ -4,7 +4,7 @@ using Gache.Primitives.Keys;
 
 namespace Gache.Cli.Playground;
 
-/// <summary>One run of <c>./gache playground</c>, from finding its ports and folder to cleaning up.</summary>
+/// <summary>One run of <c>gache playground</c>, from finding its ports and folder to cleaning up.</summary>
 internal static class PlaygroundRun
 {
     private const string KeyFile = "cluster.key";
@@ -14,7 +14,7 @@ internal static class PlaygroundRun
     public static async Task<int> RunAsync(PlaygroundOptions options, Terminal terminal, StopSignals signals)
     {
         if (!File.Exists(options.Server))
-            return terminal.Refuse(ToolExitCode.Failed, $"there is no server program at {options.Server}: install gache again, or start the playground with ./gache in a clone");
+            return terminal.Refuse(ToolExitCode.Failed, $"there is no server program at {options.Server}: install gache again, or start the playground with gache in a clone");
         if (PortBlock.Find(options, PortBlock.IsFree, out int? taken) is not { } ports)
         {
             return terminal.Refuse(ToolExitCode.Unreachable, taken > 0

@@ -6,7 +6,7 @@ internal static class SlotSplit
     /// <summary>The number of slots in a cluster.</summary>
     private const int SlotCount = 16_384;
 
-    /// <summary>The three ranges of docs/running.md. They are slightly uneven, so that <c>./gache cluster rebalance</c> has something to do.</summary>
+    /// <summary>The three ranges of docs/running.md. They are slightly uneven, so that <c>gache cluster rebalance</c> has something to do.</summary>
     private static readonly (int First, int Last)[] Three = [(0, 5_000), (5_001, 10_000), (10_001, SlotCount - 1)];
 
     /// <summary>Returns one range per shard. Together they contain all slots.</summary>

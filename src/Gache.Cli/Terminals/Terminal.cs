@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using Gache.Primitives.Files;
 using Microsoft.Win32.SafeHandles;
 
@@ -15,19 +16,49 @@ internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter 
 {
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false);
 
+    /// <summary>The bytes of the input. A command reads either these or <see cref="Input"/>.</summary>
+    public Stream InputBytes { get; init; } = Stream.Null;
+
+    /// <summary>The output for bytes that must stay as they are. It has no buffer.</summary>
+    public Stream OutputBytes { get; init; } = Stream.Null;
+
+    /// <summary>True if the user wants JSON: one object a line.</summary>
+    public bool IsJson => Output is JsonLines;
+
     /// <summary>Returns the terminal of this process.</summary>
     public static Terminal OfProcess()
     {
         bool isScreen = !Console.IsOutputRedirected;
+        Stream input = OpenInput(), output = Console.OpenStandardOutput();
         return new Terminal(
-            new StreamReader(OpenInput(), Utf8),
-            new StreamWriter(Console.OpenStandardOutput(), Utf8) { AutoFlush = true },
+            new StreamReader(input, Utf8),
+            new StreamWriter(output, Utf8) { AutoFlush = true },
             new StreamWriter(Console.OpenStandardError(), Utf8) { AutoFlush = true },
             isScreen,
             CanAsk: isScreen && !Console.IsInputRedirected,
             HasColour: isScreen && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"))
-                && Environment.GetEnvironmentVariable("TERM") != "dumb");
+                && Environment.GetEnvironmentVariable("TERM") != "dumb")
+        {
+            InputBytes = input,
+            OutputBytes = output,
+        };
     }
+
+    /// <summary>Returns the terminal for <c>--json</c>. Each line for people becomes an object with a <c>message</c>.</summary>
+    public Terminal AsJson() => this with
+    {
+        Output = new JsonLines(Output),
+        Errors = new JsonLines(Errors),
+        IsScreen = false,
+        CanAsk = false,
+        HasColour = false,
+    };
+
+    /// <summary>Writes one line that is JSON already.</summary>
+    public void WriteJson(string line) => (Output is JsonLines json ? json.Inner : Output).WriteLine(line);
+
+    /// <summary>Writes one line with a JSON object that has the given fields.</summary>
+    public void WriteJson(Action<Utf8JsonWriter> fields) => WriteJson(JsonLines.Format(fields));
 
     /// <summary>
     /// Returns the terminal for a command that writes these files. If one of them is stdout, the text for people goes to stderr.
@@ -39,7 +70,19 @@ internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter 
     /// <summary>Writes one line that says what was wrong or refused. Returns the exit code.</summary>
     public int Refuse(int exitCode, string words)
     {
-        Errors.WriteLine($"gache: {Printable.Line(words)}");
+        if (Errors is JsonLines lines)
+        {
+            lines.Inner.WriteLine(JsonLines.Format(json =>
+            {
+                json.WriteString("error", words);
+                json.WriteNumber("exitCode", exitCode);
+            }));
+        }
+        else
+        {
+            Errors.WriteLine($"gache: {Printable.Line(words)}");
+        }
+
         return exitCode;
     }
 

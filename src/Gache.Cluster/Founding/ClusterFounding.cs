@@ -66,7 +66,7 @@ public sealed class ClusterFounding(
             }
             else
             {
-                Tell(node()?.MemberWords is { Length: > 0 } words ? $"looking for the cluster at --cluster-members: {words}" : "looking for the cluster at --cluster-members");
+                Tell(node()?.MemberSubcommands is { Length: > 0 } words ? $"looking for the cluster at --cluster-members: {words}" : "looking for the cluster at --cluster-members");
             }
 
             // Gossip asks the members; this loop only reads what it found.

@@ -62,7 +62,7 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
     {
         string where = string.Join(", ", known.Nodes.Where(n => n.Record.Shard == holder).Select(n => n.Record.ApiAddress));
         return $"this node asked for slots {request.Slots}, but shard {holder} ({(where.Length > 0 ? where : "none of its nodes is known")}) was granted {slots?.ToString() ?? "some of them"} when it was founded. The --cluster-slot that its nodes have now does not change that. "
-            + $"To add a shard, start this node with --cluster-slot none, then give it slots with ./gache cluster rebalance or move. If shard {holder} is lost for good, first type ./gache cluster adopt {holder} --to and the shard that takes its slots";
+            + $"To add a shard, start this node with --cluster-slot none, then give it slots with gache cluster rebalance or move. If shard {holder} is lost for good, first type gache cluster adopt {holder} --to and the shard that takes its slots";
     }
 
     private static GrantAnswer Elsewhere(GossipView known)

@@ -70,7 +70,7 @@ internal sealed class ContestedSlots
         Words =
         [
             .. handed.Select(pair => $"this shard was started from old data: it handed slots {pair.Value} over to shard {pair.Key} later, so clients are sent there. What it acknowledged for these slots meanwhile is only here. "
-                + "To end this state, recover the shard from its newest folder (./gache cluster recover --help)"),
+                + "To end this state, recover the shard from its newest folder (gache cluster recover --help)"),
             .. others.Select(pair => $"this shard serves slots {pair.Value}, but shard {pair.Key} owns them too, at a later epoch. Both take writes, and the nodes of other shards send clients there. "
                 + "Compare the data of both shards before you remove the members of one of them: the other shard may have been recovered from older data"),
         ];

@@ -143,7 +143,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             {
                 return (0, new Declined(
                     ProblemTable.Timeout,
-                    "the shard that keeps the rights did not answer in time: ./gache access list shows whether it was done"));
+                    "the shard that keeps the rights did not answer in time: gache access list shows whether it was done"));
             }
 
             if (answer.Status == (int)HttpStatusCode.PreconditionFailed) continue; // another client changed the document meanwhile
@@ -392,7 +392,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private static partial void LogSaved(ILogger log);
 
     [LoggerMessage(EventId = 417, Level = LogLevel.Warning, Message = "the cluster's key was replaced at once, as after a theft: "
-        + "all tokens have ended, and 'anyone' has no rights. Look through ./gache access list, and make new tokens")]
+        + "all tokens have ended, and 'anyone' has no rights. Look through gache access list, and make new tokens")]
     private static partial void LogLoginsEnded(ILogger log);
 
     [LoggerMessage(EventId = 412, Level = LogLevel.Error,

@@ -10,7 +10,7 @@ internal static class Refused
     public static readonly Declined Ended = new(
         ProblemTable.LoginUnknown,
         "no user has this name and this token: the token was mistyped, revoked or replaced, or it has expired. "
-        + "An administrator makes a new one with ./gache access token NAME");
+        + "An administrator makes a new one with gache access token NAME");
 
     private static readonly Declined Changed = new(
         ProblemTable.AccessChanged,
@@ -19,7 +19,7 @@ internal static class Refused
     private static readonly Declined Required = new(
         ProblemTable.LoginRequired,
         "this request needs a login: use curl -u NAME with the token as password, or the header Authorization: Bearer TOKEN. "
-        + "An administrator makes a user with ./gache access add NAME");
+        + "An administrator makes a user with gache access add NAME");
 
     /// <summary>Returns the answer to a request whose permit ended while it was under way.</summary>
     public static Declined OfEnded(Permit permit) => Grant.HasLogin(permit) ? Changed : Ended;
@@ -55,5 +55,5 @@ internal static class Refused
 
     private static Declined Of(Grant grant, string words) => grant.HasEnded ? Ended
         : grant.IsAnonymous ? Required
-        : new Declined(ProblemTable.Forbidden, $"the user '{grant.Name}' {words}; an administrator changes that with ./gache access add");
+        : new Declined(ProblemTable.Forbidden, $"the user '{grant.Name}' {words}; an administrator changes that with gache access add");
 }

@@ -14,7 +14,7 @@ public sealed class ForeignFolderException(string message) : Exception(message)
         $"node {who.Node} already runs at {original}, and {folder} is a copy of its data folder. "
         + (hasServed ? "What this process acknowledged since its start is only in that copy. " : "")
         + $"Move {folder} away and start this node with --raft-join {original} to join as another member. "
-        + "To look at the data of a copy while its shard runs, see ./gache cluster recover --help");
+        + "To look at the data of a copy while its shard runs, see gache cluster recover --help");
 
     /// <summary>Returns the exception for a folder of a member that was replaced, which somebody started at another address.</summary>
     /// <param name="folder">The data folder.</param>
@@ -23,5 +23,5 @@ public sealed class ForeignFolderException(string message) : Exception(message)
     internal static ForeignFolderException OfReplaced(string folder, MemberStatus member, IEnumerable<string> shard) => new(
         $"{folder} has old data of node {member.Node}, which ran at {member.ApiAddress} and was replaced in its shard. "
         + $"To join as another member, move {folder} away and start this node with --raft-join {string.Join(',', shard)}. "
-        + "To look at the data, see ./gache cluster recover --help");
+        + "To look at the data, see gache cluster recover --help");
 }

@@ -379,7 +379,7 @@ internal sealed class NodeLife : IAsyncDisposable
             : $"shard {identity.Shard} was recovered without this node and continues as shard {shard} at {api}";
         string advice = $"{what}. To join it, move {Folder.Location} away and start this node with --raft-join {api}. "
             + "That folder may have data that no other node has. "
-            + $"To see it, stop this node and run ./gache cluster recover --raft-dir {Folder.Location} --apart NEW";
+            + $"To see it, stop this node and run gache cluster recover --raft-dir {Folder.Location} --apart NEW";
         states.EnterRetired(successor, advice);
         logger.WasSucceeded(advice);
     }
@@ -448,7 +448,7 @@ internal sealed class NodeLife : IAsyncDisposable
         0,
         $"the file is missing, but the folder has the data of node {node}, so no new shard is founded there. "
         + "Restore the file from a copy of the folder, "
-        + $"or make a database from that data with ./gache cluster recover --raft-dir {options.Folder} --apart NEW");
+        + $"or make a database from that data with gache cluster recover --raft-dir {options.Folder} --apart NEW");
 
     private List<string> WithListed(IEnumerable<string> known) => [.. options.JoinAddresses.Union(known)];
 

@@ -43,7 +43,7 @@ internal sealed class Adoption(
                 ProblemTable.NodeAlive,
                 $"node {alive.Record.Node} at {alive.Record.ApiAddress} belongs to shard {alive.Record.Shard} and is alive, "
                 + "or was alive some seconds ago (then ask again). Only a shard whose nodes are all gone for good can be given up. "
-                + "If one data folder is left, recover the shard from it (./gache cluster recover)")
+                + "If one data folder is left, recover the shard from it (gache cluster recover)")
             : null;
     }
 

@@ -133,7 +133,7 @@ internal sealed class ClusterMoves(Router router)
             return (0, new Declined(
                 ProblemTable.MemberTooOld,
                 $"shard {shard} has feature level {own.Status.FeatureLevel}, but shard {taker} does not, so it could not read these slots. "
-                + "Upgrade its nodes, then type ./gache cluster upgrade"));
+                + "Upgrade its nodes, then type gache cluster upgrade"));
         }
 
         return to is { } target

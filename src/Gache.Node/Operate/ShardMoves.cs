@@ -117,7 +117,7 @@ internal static class ShardMoves
                 ? new Declined(
                     ProblemTable.SlotsBusy,
                     $"slot {slot} is moving to shard {now.Transfer.Peer}. To move it elsewhere, "
-                    + $"first stop that move with ./gache cluster move {slot} --abort (DELETE /cluster/move)")
+                    + $"first stop that move with gache cluster move {slot} --abort (DELETE /cluster/move)")
                 : new Declined(ProblemTable.SlotMoving, $"slot {slot} is changing its owner, or has just changed it: try again", Soon);
         }
 

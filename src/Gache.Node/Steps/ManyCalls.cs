@@ -86,7 +86,7 @@ internal sealed class ManyCalls(Router router, TimeSpan timeout)
     private static Refusal NotAsked(ClusterPeer peer, CallResult result) => result.IsOfUnknownKind
         ? new(
             RefusalCode.MemberTooOld,
-            $"{peer.ApiAddress}, the leader of a shard, runs an earlier version. Upgrade all nodes, then type ./gache cluster upgrade")
+            $"{peer.ApiAddress}, the leader of a shard, runs an earlier version. Upgrade all nodes, then type gache cluster upgrade")
         : new(
             result.IsOverBound ? RefusalCode.Overloaded : RefusalCode.NotLeader,
             $"could not ask {peer.ApiAddress}, the leader of the shard: {result.Detail}");

@@ -66,7 +66,7 @@ public sealed class ClusterKey
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            fault = e is FileNotFoundException or DirectoryNotFoundException ? "there is no such file. ./gache key new makes one" : e.Message;
+            fault = e is FileNotFoundException or DirectoryNotFoundException ? "there is no such file. gache key new makes one" : e.Message;
         }
 
         fault = $"the cluster's key cannot be read from {path}: {fault}";

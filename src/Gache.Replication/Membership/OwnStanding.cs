@@ -64,7 +64,7 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
             AlarmCode.DataLost,
             $"{found ?? "this node lost data that it had acknowledged"}. "
             + "This node stays silent until the other members have replaced it, and then joins again without data. "
-            + "If too few other members are left for that, see ./gache cluster recover --help");
+            + "If too few other members are left for that, see gache cluster recover --help");
     }
 
     /// <summary>Takes this node out of its shard, because the leader's log differs from what is committed here. The node keeps its data, and an
@@ -75,7 +75,7 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
         if (Conflict is not null) return false;
         string at = core.Configuration.Find(leader) is { ApiAddress.Length: > 0 } member ? $" at {member.ApiAddress}" : "";
         Conflict = $"node {identity.Node} at {identity.ApiAddress} has acknowledged writes, from log entry {index} on, that its leader, node {leader}{at}, lacks. Most members were started from older copies of their data folders. "
-            + $"Node {identity.Node} keeps its data, but takes no part in the shard. To look at its data, stop it and run ./gache cluster recover --raft-dir FOLDER --apart NEW on its machine. "
+            + $"Node {identity.Node} keeps its data, but takes no part in the shard. To look at its data, stop it and run gache cluster recover --raft-dir FOLDER --apart NEW on its machine. "
             + "To continue with its data, stop the other members and recover the shard from its data folder. To continue without its data, move its data folder away and start it with --raft-join";
         logger.StandsApart(Conflict);
         StopServing(AlarmCode.LogConflict, Conflict);

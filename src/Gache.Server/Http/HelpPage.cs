@@ -8,7 +8,7 @@ internal sealed class HelpPage(ApiSettings settings)
 {
     private readonly byte[] text = Encoding.UTF8.GetBytes(settings.Access is null
         ? TextOf(settings.Version, "curl -L", settings.AdvertisedApi)
-        : TextOf(settings.Version, "curl -L -K ann.curl", settings.Origin) + "ann.curl is your login: ./gache access add makes one.\n");
+        : TextOf(settings.Version, "curl -L -K ann.curl", settings.Origin) + "ann.curl is your login: gache access add makes one.\n");
 
     /// <summary>Sends the help text.</summary>
     public Task AnswerAsync(HttpContext context) => Page.RefuseUnlessRead(context) ?? Page.SendAsync(context, Headers.PlainText, text);

@@ -11,7 +11,11 @@ namespace Gache.Server.Options;
 /// <param name="Options">The options, or null.</param>
 /// <param name="Text">The text to print if there are no options.</param>
 /// <param name="ExitCode">0 if the text is an answer (to stdout), 64 if it is a usage error (to stderr).</param>
-internal sealed record CommandLineResult(ServerOptions? Options, string Text, int ExitCode);
+internal sealed record CommandLineResult(ServerOptions? Options, string Text, int ExitCode)
+{
+    /// <summary>True if the user asked for the help. The caller writes it, because it also lists the commands.</summary>
+    public bool WantsHelp { get; init; }
+}
 
 /// <summary>Reads the command line and the environment by the table of options.</summary>
 internal static class CommandLine
@@ -19,10 +23,7 @@ internal static class CommandLine
     /// <summary>Reads the arguments. Options that they leave out are read from the environment.</summary>
     public static CommandLineResult Read(string[] args, IDictionary environment, string version)
     {
-        var command = new RootCommand(
-            "gache: a key-value database that you can curl. Each option is also an environment variable: --my-flag is GACHE_MY_FLAG; the flag wins.\n"
-            + "Some words start a tool instead of a node: \"gache playground\" starts a whole cluster to try, \"gache cluster\" manages a cluster, \"gache lock\" runs a command under a lock, \"gache bench\" measures speed, \"gache backup\" and \"gache restore\" copy all data, \"gache key\" makes the key that secures a cluster; each has --help.");
-        command.Options.Clear();
+        var command = new Command("gache");
         var help = new HelpOption("--help", "-h", "-?");
         var versionOption = new Option<bool>("--version") { Description = "Prints the version" };
         command.Options.Add(help);
@@ -34,9 +35,8 @@ internal static class CommandLine
         var asTyped = new ParserConfiguration { ResponseFileTokenReplacer = null };
         ParseResult parse = command.Parse(args, asTyped);
         if (parse.Errors.Count > 0 && command.Parse(Corrected(args, command), asTyped) is { Errors.Count: 0 } understood) parse = understood;
-        if (IsSaid(parse, help)) return new CommandLineResult(null, HelpText(parse), ServerExitCode.Stopped);
+        if (IsSaid(parse, help)) return new CommandLineResult(null, "", ServerExitCode.Stopped) { WantsHelp = true };
         if (IsSaid(parse, versionOption)) return new CommandLineResult(null, $"gache {version}\n", ServerExitCode.Stopped);
-        if (parse.Errors.Count > 0 && args is [var word, ..] && !word.StartsWith('-')) return Refuse($"'{word}' is not one of the words playground, cluster, lock, bench, backup, restore, recover, key, and an option begins with --; see gache --help");
         if (parse.Errors.Count > 0) return Refuse($"{Wrong(parse)}; see gache --help");
 
         var draft = new OptionsDraft();
@@ -79,19 +79,9 @@ internal static class CommandLine
 
     private static Option<string?> OptionOf(OptionRow row) => new(row.Flag, row.Alias is { } alias ? [alias] : [])
     {
-        Description = $"{row.Words} [{row.Default}]",
-        HelpName = row.Placeholder,
-        Hidden = !row.IsShown,
         Arity = row.Placeholder is null ? ArgumentArity.Zero : row.MayRepeat ? ArgumentArity.OneOrMore : ArgumentArity.ExactlyOne,
         CustomParser = row.MayRepeat ? said => string.Join(',', said.Tokens.Select(token => token.Value)) : null,
     };
-
-    private static string HelpText(ParseResult parse)
-    {
-        using var text = new StringWriter();
-        parse.Invoke(new InvocationConfiguration { Output = text, Error = text, ProcessTerminationTimeout = null });
-        return text.ToString();
-    }
 
     /// <summary>Returns the error text for an unknown variable, or null. Without this check a misspelt variable would silently have no effect.</summary>
     private static string? UnknownVariable(IDictionary environment)
@@ -99,7 +89,7 @@ internal static class CommandLine
         foreach (string name in environment.Keys.Cast<string>().Order(StringComparer.Ordinal))
         {
             if (!name.StartsWith(OptionTable.VariablePrefix, StringComparison.Ordinal)) continue;
-            if (name is LockToken or Login.Variable) continue;
+            if (name is LockToken or Login.Variable or Addresses.Variable) continue;
             bool isService = environment[name] is string value && value.StartsWith("tcp://", StringComparison.Ordinal);
             if (OptionTable.Rows.Any(row => row.Variable == name) && !isService) continue;
 

@@ -20,16 +20,35 @@ internal static class OptionTable
     public static readonly TimeSpan ShortestSlowRequest = TimeSpan.FromMilliseconds(10); // the clock that requests are measured with is coarse
     public static readonly TimeSpan LongestRequestTimeout = TimeSpan.FromMinutes(5);
 
-    /// <summary>The rows, in the order in which they are shown.</summary>
-    public static IReadOnlyList<OptionRow> Rows { get; } =
+    /// <summary>The rows under their headings, in the order in which they are shown.</summary>
+    public static IReadOnlyList<(string Heading, OptionRow[] Rows)> Groups { get; } =
+    [
+        ("a node", NodeRows()),
+        ("a cluster", ClusterRows()),
+        ("Redis clients", RedisRows()),
+        ("security", SecurityRows()),
+        ("limits", LimitRows()),
+        ("logs and traces", LogRows()),
+    ];
+
+    /// <summary>All rows.</summary>
+    public static IReadOnlyList<OptionRow> Rows { get; } = [.. Groups.SelectMany(group => group.Rows)];
+
+    private static OptionRow[] NodeRows() =>
     [
         new("port", "PORT", "8000", "port of the HTTP API", OptionValues.Port, "-p"),
         new("listen", "ADDRESSES", "127.0.0.1 and ::1", "addresses the API listens on, separated by commas; 0.0.0.0 and :: mean all",
             OptionValues.Listen),
         new("advertise", "HOST[:PORT]", "the host of --raft-addr, else of --listen, else 127.0.0.1",
             "address at which clients and other nodes reach this node; redirects use it", OptionValues.Advertise),
-        new("raft-addr", "HOST:PORT", "none: a shard of one node", "address at which other members of the shard reach this node", OptionValues.RaftAddress),
         new("raft-dir", "FOLDER", "./gache-data/PORT", "the data folder; it belongs to one node", OptionValues.RaftDir) { IsVerbatim = true },
+        // The nodes of a playground must not outlive it. However it ends, its end closes their stdin.
+        new("stop-with-stdin", null, "off", "stops, as on SIGTERM, when stdin ends", OptionValues.StopWithStdin) { IsForPrograms = true },
+    ];
+
+    private static OptionRow[] ClusterRows() =>
+    [
+        new("raft-addr", "HOST:PORT", "none: a shard of one node", "address at which other members of the shard reach this node", OptionValues.RaftAddress),
         new("raft-join", "HOST:PORT,...", "none: found a shard, or continue with the one in the data folder",
             "API addresses of nodes of the shard to join; one DNS name may stand for several. This node asks until one of them accepts it. "
             + "If all nodes have the same list, the node that advertises the first address founds the shard, after all others have said that their folders are empty",
@@ -43,6 +62,10 @@ internal static class OptionTable
         new("routing", "MODE", "auto",
             "how a request gets to the owner of its key: redirect (answer 307), proxy (forward it), or auto (proxy in a cluster whose nodes listen beyond loopback, otherwise redirect)",
             OptionValues.Routing),
+    ];
+
+    private static OptionRow[] RedisRows() =>
+    [
         new("redis-mode", "MODE", "auto",
             "how Redis clients see this node: standalone (as one server with all keys, so one address is enough), cluster (as a part "
             + "of a Redis Cluster), or auto (cluster with --raft-addr or a cluster port, otherwise standalone)",
@@ -53,28 +76,38 @@ internal static class OptionTable
             "keyspace notifications for this node's subscribers, as in Redis: K or E for the kind of channel, "
             + "and $ (set), g (del), x (expired) or A (all)",
             OptionValues.RedisNotify),
+    ];
+
+    private static OptionRow[] SecurityRows() =>
+    [
         new("cluster-key", "FILE", "none: clear text, for everybody who reaches a port",
-            "the cluster's key, which ./gache key new makes: all ports speak TLS, and only nodes with the same key take part", OptionValues.ClusterKey) { IsVerbatim = true },
+            "the cluster's key, which gache key new makes: all ports speak TLS, and only nodes with the same key take part", OptionValues.ClusterKey) { IsVerbatim = true },
         new("api-certificate", "FILE", "made from the cluster's key", "certificates and private key (PEM) that the API shows to clients instead, as from Let's Encrypt; needs --cluster-key",
             OptionValues.ApiCertificate) { IsVerbatim = true },
         new("insecure-api", null, "off", "lets the API answer clear text beyond loopback, as behind a proxy that ends TLS", OptionValues.InsecureApi),
         new("insecure-cluster", null, "off",
             "lets the raft and cluster ports listen beyond loopback without a key, in clear text, and trust everybody who reaches them; with --cluster-key they take both, to change a running cluster over",
             OptionValues.InsecureCluster),
-        new("max-value", "SIZE", ByteSize.Format(DefaultMaxValueBytes), "largest value, at most 8MiB", OptionValues.MaxValue),
-        new("max-memory", "SIZE", "a quarter of the machine's or container's memory", "limit of the store's memory; at the limit puts get 507", OptionValues.MaxMemory),
-        new("request-timeout", "TIME", "5s", "a request that takes longer is answered 503 or 504; 100ms to 5m, a plain number is seconds", OptionValues.RequestTimeout),
         new("allowed-hosts", "NAMES", "none", "more names by which clients reach this node, separated by commas: browsers may use them, and its certificates have them; localhost and the advertised host always work",
             OptionValues.AllowedHosts),
         new("allow-origin", "ORIGINS", "none", "origins whose pages may send requests, as in http://example.org:8080, separated by commas; * for all",
             OptionValues.AllowOrigin),
+    ];
+
+    private static OptionRow[] LimitRows() =>
+    [
+        new("max-value", "SIZE", ByteSize.Format(DefaultMaxValueBytes), "largest value, at most 8MiB", OptionValues.MaxValue),
+        new("max-memory", "SIZE", "a quarter of the machine's or container's memory", "limit of the store's memory; at the limit puts get 507", OptionValues.MaxMemory),
+        new("request-timeout", "TIME", "5s", "a request that takes longer is answered 503 or 504; 100ms to 5m, a plain number is seconds", OptionValues.RequestTimeout),
+    ];
+
+    private static OptionRow[] LogRows() =>
+    [
         new("log-level", "LEVEL", "info", "lowest level that is logged: trace, debug, info, warn, error", OptionValues.LogLevel),
         new("log-format", "FORMAT", "auto", "plain, json, or auto: plain on a terminal, else json", OptionValues.LogFormat),
         new("access-log", null, "off", "logs every request: method, path, status and time; never a query or a value", OptionValues.AccessLog),
         new("slow-request", "TIME", "500ms", "logs requests that take longer, with the stage they waited for; 0 for none, or 10ms to 5m", OptionValues.SlowRequest),
         new("log-keys", "MODE", "hash", "how log lines about requests show a key: hash, prefix (its first 32 characters), or none", OptionValues.LogKeys),
         new("otlp-endpoint", "URL", "none", "collector, as in http://127.0.0.1:4318, that gets the spans of traced requests by OTLP over HTTP; a request is traced if its traceparent says so", OptionValues.OtlpEndpoint),
-        // The nodes of a playground must not outlive it. However it ends, its end closes their stdin.
-        new("stop-with-stdin", null, "off", "stops, as on SIGTERM, when stdin ends", OptionValues.StopWithStdin) { IsForPrograms = true },
     ];
 }

@@ -22,7 +22,7 @@ internal static class OptionsCheck
         if (draft.RaftAddress is { } raft && !LetsOthersIn(draft) && !HostNames.IsLoopback(raft.Host))
         {
             return $"--raft-addr {raft} is not loopback: anybody who reaches it could read and write everything; "
-                + "start with --cluster-key FILE (./gache key new makes one), or with --insecure-cluster if only members reach that network";
+                + "start with --cluster-key FILE (gache key new makes one), or with --insecure-cluster if only members reach that network";
         }
 
         if (draft.RaftAddress is { } bothUse && bothUse.Port == draft.Port && IsListenedOnByApi(bothUse.Host, draft.Listen))

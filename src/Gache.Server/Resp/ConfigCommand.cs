@@ -17,7 +17,7 @@ internal static class ConfigCommand
         else if (args.Is(1, "SET"u8) && args.Is(2, "maxmemory-policy"u8))
             reply.Error("ERR gache never evicts keys: its policy is noeviction. Give keys a time to live instead");
         else if (args.Is(1, "SET"u8) || args.Is(1, "REWRITE"u8) || args.Is(1, "RESETSTAT"u8))
-            reply.Error("ERR CONFIG has only GET here, and SET for notify-keyspace-events: gache has options (./gache --help)");
+            reply.Error("ERR CONFIG has only GET here, and SET for notify-keyspace-events: gache has options (gache --help)");
         else if (!args.Is(1, "GET"u8)) reply.Error(RedisCommands.UnknownSubcommand(args));
         else if (args.Count == 2) reply.Error(CommandErrors.WrongCount("CONFIG|GET"));
         else Get(session, args, reply);

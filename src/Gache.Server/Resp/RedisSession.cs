@@ -143,7 +143,7 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
                 : name == DefaultUser ? null : "WRONGPASS invalid username-password pair or user is disabled.";
         }
 
-        if (!trust.IsEncrypted && !IsLocal && !server.AllowsClearText) return "NOPERM this node answers only over TLS. Others could read the token on the way: replace it (./gache access token NAME, then revoke)";
+        if (!trust.IsEncrypted && !IsLocal && !server.AllowsClearText) return "NOPERM this node answers only over TLS. Others could read the token on the way: replace it (gache access token NAME, then revoke)";
         if (keeper.Rules is not { } rules) return "LOADING this node has started, and the shard that keeps the rights has not answered yet: try again";
         bool isNamed = name is not null && (name != DefaultUser || rules.Document.Users.ContainsKey(DefaultUser));
         if (rules.Find(token) is { } found && (!isNamed || name == found.Name))

@@ -19,7 +19,7 @@ internal sealed partial class SecurityFiles : IDisposable
     /// <summary>How long before a certificate expires the warnings begin.</summary>
     public static readonly TimeSpan WarnBefore = TimeSpan.FromDays(21);
 
-    private const string Rotate = "replace it with ./gache key rotate";
+    private const string Rotate = "replace it with gache key rotate";
 
     private readonly ServerOptions options;
     private readonly ApiSecurity? security;

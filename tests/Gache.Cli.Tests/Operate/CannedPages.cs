@@ -25,7 +25,7 @@ internal static class CannedPages
         """;
 
     /// <summary>Returns a page of shards with one member each, given their slots.</summary>
-    public static string Cluster(params (string Shard, string Slots)[] shards) => $"[{string.Join(',', shards.Select((shard, i) =>
+    public static string ClusterPage(params (string Shard, string Slots)[] shards) => $"[{string.Join(',', shards.Select((shard, i) =>
         string.Create(CultureInfo.InvariantCulture, $$"""
         {"leader":"127.0.0.1:810{{i}}","shard":"{{shard.Shard}}","epoch":1,"term":1,"slots":{{shard.Slots}},"members":[{"id":"{{i}}0000000000000000000000000000000","addr":"127.0.0.1:700{{i}}","apiAddr":"127.0.0.1:810{{i}}","role":"leader"}]}
         """)))}]";

@@ -215,7 +215,7 @@ public sealed partial class MemberTests : IDisposable
     public async Task A_shard_that_can_be_upgraded_is_shown_with_the_command(int level, int known, bool isTold)
     {
         node.Answers("GET /cluster", 200, $$"""[{"leader":"{{node.At}}","shard":"{{A}}","slots":[[0,16383]],"featureLevel":{{level}},"members":[{"id":"11110000000000000000000000000001","apiAddr":"{{node.At}}","role":"leader","reachable":true,"version":"0.1.0","featureLevel":{{known}}}]}]""");
-        Assert.Equal(isTold, (await TypeAsync("show")).Output.Contains("type ./gache cluster upgrade", StringComparison.Ordinal));
+        Assert.Equal(isTold, (await TypeAsync("show")).Output.Contains("type gache cluster upgrade", StringComparison.Ordinal));
     }
 
     [Theory]

@@ -9,8 +9,8 @@ public sealed class MoveTests : IDisposable
     private const string MovingFrom = "[[0,5000]]";
     private const string Move = "POST /cluster/move";
 
-    private static readonly string Before = Cluster((A, MovingFrom), (B, "[[5001,16383]]"));
-    private static readonly string After = Cluster((A, "[[2,5000]]"), (B, "[[0,1],[5001,16383]]"));
+    private static readonly string Before = ClusterPage((A, MovingFrom), (B, "[[5001,16383]]"));
+    private static readonly string After = ClusterPage((A, "[[2,5000]]"), (B, "[[0,1],[5001,16383]]"));
 
     private readonly CannedNode node = new();
 
@@ -52,7 +52,7 @@ public sealed class MoveTests : IDisposable
     [Fact]
     public async Task Slots_of_several_shards_are_one_request_for_each()
     {
-        node.Answers("GET /cluster", 200, ThreeShards, Cluster((A, "[[0,4999]]"), (B, "[[5001,9999]]"), (C, "[[5000,5000],[10000,16383]]")))
+        node.Answers("GET /cluster", 200, ThreeShards, ClusterPage((A, "[[0,4999]]"), (B, "[[5001,9999]]"), (C, "[[5000,5000],[10000,16383]]")))
             .Answers("GET /cluster/moves", 200, NoMoves)
             .Answers(Move, 202, "{}");
 
@@ -136,7 +136,7 @@ public sealed class MoveTests : IDisposable
     [Fact]
     public async Task A_dry_run_explains_and_sends_nothing()
     {
-        node.Answers("GET /cluster", 200, Cluster((A, "[[0,5000]]"), (B, "[[5001,10000]]"), (C, "[[10001,16383]]")));
+        node.Answers("GET /cluster", 200, ClusterPage((A, "[[0,5000]]"), (B, "[[5001,10000]]"), (C, "[[10001,16383]]")));
 
         Said said = await TypeAsync("rebalance", "--dry-run");
 
@@ -149,7 +149,7 @@ public sealed class MoveTests : IDisposable
     [Fact]
     public async Task Rebalancing_moves_slots_from_drained_shards_to_heavier_ones_as_planned()
     {
-        node.Answers("GET /cluster", 200, Cluster((A, "[[0,99]]"), (B, "[[100,199]]"), (C, "[[200,299]]")), Cluster((A, "[[0,199]]"), (B, "[[200,299]]"), (C, "[]")))
+        node.Answers("GET /cluster", 200, ClusterPage((A, "[[0,99]]"), (B, "[[100,199]]"), (C, "[[200,299]]")), ClusterPage((A, "[[0,199]]"), (B, "[[200,299]]"), (C, "[]")))
             .Answers("GET /cluster/moves", 200, NoMoves).Answers(Move, 202, "{}");
 
         Said said = await TypeAsync("rebalance", "--drain", "cccc", "--weight", "aaaa=2", "--yes");
@@ -161,7 +161,7 @@ public sealed class MoveTests : IDisposable
     [Fact]
     public async Task Rebalancing_leaves_out_a_shard_without_a_leader()
     {
-        string oneLeaderless = Cluster((A, "[[0,99]]"), (B, "[]"), (C, "[]")).Replace("127.0.0.1:8102\",\"shard", "\",\"shard", StringComparison.Ordinal);
+        string oneLeaderless = ClusterPage((A, "[[0,99]]"), (B, "[]"), (C, "[]")).Replace("127.0.0.1:8102\",\"shard", "\",\"shard", StringComparison.Ordinal);
         node.Answers("GET /cluster", 200, oneLeaderless);
 
         Said said = await TypeAsync("rebalance", "--dry-run");
@@ -177,7 +177,7 @@ public sealed class MoveTests : IDisposable
     [Fact]
     public async Task Rebalancing_says_that_slots_are_on_their_way()
     {
-        node.Answers("GET /cluster", 200, Cluster((A, "[[0,8191]]"), (B, "[[8192,16383]]"))).Answers("GET /cluster/moves", 200, Moves(400, (7, "leaving")));
+        node.Answers("GET /cluster", 200, ClusterPage((A, "[[0,8191]]"), (B, "[[8192,16383]]"))).Answers("GET /cluster/moves", 200, Moves(400, (7, "leaving")));
 
         Assert.Contains("400 slots are moving to another shard", (await TypeAsync("rebalance")).Output, StringComparison.Ordinal);
     }
@@ -185,7 +185,7 @@ public sealed class MoveTests : IDisposable
     [Fact]
     public async Task A_move_to_a_shard_without_a_leader_says_what_it_waits_for()
     {
-        node.Answers("GET /cluster", 200, ThreeShards, ThreeShards, Cluster((A, "[[2,5000]]"), (B, "[[5001,10000]]"), (C, "[[0,1],[10001,16383]]")))
+        node.Answers("GET /cluster", 200, ThreeShards, ThreeShards, ClusterPage((A, "[[2,5000]]"), (B, "[[5001,10000]]"), (C, "[[0,1],[10001,16383]]")))
             .Answers("GET /cluster/moves", 200, Moves(2, (0, "leaving"), (1, "leaving")))
             .Answers(Move, 202, "{}");
 
@@ -214,7 +214,7 @@ public sealed class MoveTests : IDisposable
     [Fact]
     public async Task A_change_that_is_already_made_sends_nothing()
     {
-        node.Answers("GET /cluster", 200, Cluster((A, "[[0,8191]]"), (B, "[[8192,16383]]")));
+        node.Answers("GET /cluster", 200, ClusterPage((A, "[[0,8191]]"), (B, "[[8192,16383]]")));
 
         Assert.Equal(0, (await TypeAsync("rebalance")).ExitCode);
         Assert.Equal(0, (await TypeAsync("move", "0-10", "--to", A)).ExitCode);
@@ -230,7 +230,7 @@ public sealed class MoveTests : IDisposable
     [InlineData("no shard would be left", "rebalance", "--drain", "aa", "--drain", "ab")]
     public async Task A_command_that_is_impossible_in_this_cluster_is_refused(string words, params string[] line)
     {
-        node.Answers("GET /cluster", 200, Cluster((A, "[[0,8]]"), (B, "[[10,20]]")));
+        node.Answers("GET /cluster", 200, ClusterPage((A, "[[0,8]]"), (B, "[[10,20]]")));
 
         Said said = await TypeAsync([.. line, "--yes"]);
 
@@ -296,7 +296,7 @@ public sealed class MoveTests : IDisposable
     [Fact]
     public async Task Rebalancing_names_the_slots_without_an_owner()
     {
-        node.Answers("GET /cluster", 200, Cluster((A, "[[0,4999]]"), (B, "[[5000,9999]]")));
+        node.Answers("GET /cluster", 200, ClusterPage((A, "[[0,4999]]"), (B, "[[5000,9999]]")));
         Said even = await TypeAsync("rebalance");
         Assert.Equal(0, even.ExitCode);
         Assert.Contains("every shard has its share of the slots that are owned", even.Output, StringComparison.Ordinal);
@@ -314,7 +314,7 @@ public sealed class MoveTests : IDisposable
     {
         string even = $"[{string.Join(',', Enumerable.Range(0, 20).Select(i => $"[{2 * i},{2 * i}]"))}]";
         string odd = $"[{string.Join(',', Enumerable.Range(0, 20).Select(i => $"[{(2 * i) + 1},{(2 * i) + 1}]"))}]";
-        node.Answers("GET /cluster", 200, Cluster((A, even), (B, odd)));
+        node.Answers("GET /cluster", 200, ClusterPage((A, even), (B, odd)));
         Said said = await TypeAsync("rebalance");
         Assert.Contains("2 shards have them in 40 ranges", said.Output, StringComparison.Ordinal);
         Assert.Contains("rebalance --tidy gives each shard one range, and moves 20 slots", said.Output, StringComparison.Ordinal);

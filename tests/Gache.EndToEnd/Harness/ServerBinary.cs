@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Gache.EndToEnd.Harness;
 
 /// <summary>
-/// The server and the tool, built by <c>./gache</c> as for a user. Also the load tool and a baseline, built together with this test.
+/// The program, built by <c>./gache</c> as for a user. Also the load tool and a baseline, built together with this test.
 /// </summary>
 internal static class ServerBinary
 {
@@ -17,13 +17,13 @@ internal static class ServerBinary
     /// <summary>
     /// The path of the server. <c>GACHE_TEST_SERVER</c> can name another published server, for example to measure another build.
     /// </summary>
-    public static string Path => Instead.Value ?? Environment.GetEnvironmentVariable("GACHE_TEST_SERVER") ?? System.IO.Path.Combine(Published.Value, "gache");
+    public static string Path => Instead.Value ?? Cli;
 
     /// <summary>Another server that the running test wants to start, or null.</summary>
     public static AsyncLocal<string?> Instead { get; } = new();
 
-    /// <summary>The same for the tool: <c>GACHE_TEST_TOOL</c>.</summary>
-    public static string Tool => Environment.GetEnvironmentVariable("GACHE_TEST_TOOL") ?? System.IO.Path.Combine(Published.Value, "gache-tool");
+    /// <summary>The program for commands. It is of the present version, also while a test starts <see cref="Instead"/>.</summary>
+    public static string Tool => Environment.GetEnvironmentVariable("GACHE_TEST_SERVER") ?? System.IO.Path.Combine(Published.Value, "gache");
 
     public static string Bench { get; } = BuiltWithThis("src/Gache.Bench", "gache-bench");
 

@@ -39,7 +39,7 @@ public sealed class LeftRunningTests
     {
         await using LockNode node = await LockNode.StartAsync();
         using Process holder = Start(
-            node, $"{ServerBinary.Tool} lock b --server {node.At} -- "
+            node, $"{ServerBinary.Cli} lock b --server {node.At} -- "
             + "sh -c \"trap '' TERM; echo \\$\\$ >inner; while [ -e data ]; do sleep 0.05; done\"");
         await Wait.UntilAsync("the inner command runs", () => File.Exists(node["inner"]) && File.ReadAllText(node["inner"]).EndsWith('\n'));
         string inner = $"/proc/{File.ReadAllText(node["inner"]).Trim()}";
@@ -58,7 +58,7 @@ public sealed class LeftRunningTests
     public async Task A_broken_pipe_ends_the_command_whatever_the_caller_did_with_signals(string inherited)
     {
         await using LockNode node = await LockNode.StartAsync();
-        string[] line = [inherited, "setsid", ServerBinary.Tool, "lock", "a", "--server", node.At, "--", "sh", "-c", "kill -PIPE $$"];
+        string[] line = [inherited, "setsid", ServerBinary.Cli, "lock", "a", "--server", node.At, "--", "sh", "-c", "kill -PIPE $$"];
         using Process holder = Process.Start(ChildProcess.StartInfo("env", line, node.Folder))!;
         await holder.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Deadline, TestContext.Current.CancellationToken);
         Assert.Equal(128 + 13, holder.ExitCode);
@@ -67,7 +67,7 @@ public sealed class LeftRunningTests
     /// <summary>Starts <c>lock</c>, detached from the terminal in which the tests run.</summary>
     private static Process Start(LockNode node, string script)
     {
-        string[] line = [ServerBinary.Tool, "lock", "a", "--server", node.At, "--", "sh", "-c", script];
+        string[] line = [ServerBinary.Cli, "lock", "a", "--server", node.At, "--", "sh", "-c", script];
         ProcessStartInfo start = ChildProcess.StartInfo("setsid", line, node.Folder);
         start.RedirectStandardError = true;
         return Process.Start(start)!;

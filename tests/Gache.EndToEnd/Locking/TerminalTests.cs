@@ -147,5 +147,5 @@ public sealed class TerminalTests
     }
 
     private static string Lock(LockNode node, string options, string script) =>
-        $"{ServerBinary.Tool} lock a --server {node.At} {options} -- sh -c '{script.Replace("'", "'\\''", StringComparison.Ordinal)}'\n";
+        $"{ServerBinary.Cli} lock a --server {node.At} {options} -- sh -c '{script.Replace("'", "'\\''", StringComparison.Ordinal)}'\n";
 }

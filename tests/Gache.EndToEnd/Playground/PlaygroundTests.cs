@@ -162,7 +162,7 @@ public sealed class PlaygroundTests
     private static Task<string> TypeUntilAsync(string[] texts, params string[] arguments) =>
         Wait.ForAsync($"the tool shows {string.Join(", ", texts)}", async () =>
         {
-            await using var tool = new ChildProcess("tool", ServerBinary.Tool, arguments, Path.GetTempPath());
+            await using var tool = new ChildProcess("tool", ServerBinary.Cli, arguments, Path.GetTempPath());
             int code = await tool.ExitAsync();
             if (!Array.TrueForAll(texts, tool.Output.Contains)) return null;
             Assert.Equal((0, ""), (code, string.Join('\n', tool.Errors.Lines)));

@@ -6,7 +6,7 @@ using Gache.EndToEnd.Harness;
 
 namespace Gache.EndToEnd.Playground;
 
-/// <summary>Runs <c>gache-tool playground</c> as the leader of a process group, as a shell would.</summary>
+/// <summary>Runs <c>gache playground</c> as the leader of a process group, as a shell would.</summary>
 internal sealed partial class RunningPlayground : IAsyncDisposable
 {
     public const int Interrupt = 2;
@@ -31,7 +31,7 @@ internal sealed partial class RunningPlayground : IAsyncDisposable
     {
         FirstPort = FreePort();
         // setsid replaces itself with the program, so the process id stays the same.
-        string[] line = [ServerBinary.Tool, "playground", "--server", ServerBinary.Path, "--port", Text(FirstPort), .. args];
+        string[] line = [ServerBinary.Cli, "playground", "--server", ServerBinary.Path, "--port", Text(FirstPort), .. args];
         ProcessStartInfo start = ChildProcess.StartInfo("setsid", line, Path.GetTempPath());
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         process = Process.Start(start)!;

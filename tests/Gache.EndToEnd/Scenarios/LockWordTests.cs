@@ -153,7 +153,7 @@ public sealed class LockWordTests
     }
 
     private static ChildProcess Lock(Shard shard, string name, string[] options, params string[] command) => new(
-        $"lock-{name}", ServerBinary.Tool,
+        $"lock-{name}", ServerBinary.Cli,
         ["lock", name[..Math.Min(name.Length, 4_000)], "--server", string.Join(',', shard.Nodes.Select(node => node.Api)), .. options, "--", .. command], shard.Folder.Path);
 
     /// <summary>A store that uses the tokens: it refuses a write whose token is lower than the highest that it has seen.</summary>

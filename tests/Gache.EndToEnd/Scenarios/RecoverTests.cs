@@ -38,7 +38,7 @@ public sealed class RecoverTests
         foreach (string text in new[] { wrong.Text, part.Text }) Assert.Contains($"is not the shard's id. Type the whole id: {id}", text, StringComparison.Ordinal);
         Assert.Contains($"nothing was done: recover needs --yes-lose {id}, because there is no terminal to ask on", unasked.Text, StringComparison.Ordinal);
         foreach (string text in new[] { wrong.Text, dry.Text }) Assert.Contains("are lost for good", text, StringComparison.Ordinal);
-        Assert.Contains($"To do it: ./gache cluster recover --raft-dir {kept.Folder} --yes-lose {id}", dry.Text, StringComparison.Ordinal);
+        Assert.Contains($"gache cluster recover --raft-dir {kept.Folder} --yes-lose {id}", dry.Text, StringComparison.Ordinal);
         (int Code, string Text) done = await RecoverAsync(kept, "--yes-lose", id);
         Assert.True(done.Code == 0, done.Text);
 

@@ -19,7 +19,7 @@ public sealed partial class ReleasedSurfaceTests
     {
         foreach (JsonProperty word in Released.GetProperty("options").EnumerateObject())
         {
-            string program = word.Name switch { "" => ServerBinary.Path, "bench" => ServerBinary.Bench, _ => ServerBinary.Tool };
+            string program = word.Name switch { "" => ServerBinary.Path, "bench" => ServerBinary.Bench, _ => ServerBinary.Cli };
             string[] typed = word.Name.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             await using var help = new ChildProcess("help", program, [.. typed, "--help"], Path.GetTempPath());
             Assert.True(await help.ExitAsync() == 0, $"{program} {word.Name} --help: {help.Log}");

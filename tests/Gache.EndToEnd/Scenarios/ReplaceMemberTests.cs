@@ -73,7 +73,7 @@ public sealed class ReplaceMemberTests
         fresh.Process.Send(UnixSignal.Stop);
         await Wait.UntilAsync("the leader no longer hears it", async () =>
             (await MembersAsync(await shard.LeaderAsync())).Any(member => member.GetProperty("apiAddr").GetString() == fresh.Api && member.GetProperty("reachable").ValueKind is JsonValueKind.False));
-        await using (var typed = new ChildProcess("operator", ServerBinary.Tool, line, shard.Folder.Path))
+        await using (var typed = new ChildProcess("operator", ServerBinary.Cli, line, shard.Folder.Path))
         {
             await Wait.UntilAsync("it reports its progress", () => Task.FromResult(typed.Output.Contains("\"state\":")));
             typed.Send(UnixSignal.Interrupt);
@@ -121,7 +121,7 @@ public sealed class ReplaceMemberTests
 
     private static async Task<(int Code, string Output, string Errors)> TypeAsync(string folder, string[] line)
     {
-        await using var typed = new ChildProcess("operator", ServerBinary.Tool, line, folder);
+        await using var typed = new ChildProcess("operator", ServerBinary.Cli, line, folder);
         int code = await typed.ExitAsync(TimeSpan.FromSeconds(60));
         return (code, typed.Output.ToString(), typed.Errors.ToString());
     }

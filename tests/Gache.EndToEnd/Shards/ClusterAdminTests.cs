@@ -165,7 +165,7 @@ public sealed class ClusterAdminTests
         Node[] staying = [.. shard.Nodes.Where(node => node != leader)];
 
         await using var typed = new ChildProcess(
-            "operator", ServerBinary.Tool, ["cluster", "remove", leader.Api, "--at", (isLeaderAsked ? leader : staying[0]).Api, "--yes"], shard.Folder.Path);
+            "operator", ServerBinary.Cli, ["cluster", "remove", leader.Api, "--at", (isLeaderAsked ? leader : staying[0]).Api, "--yes"], shard.Folder.Path);
         int code = await typed.ExitAsync(TimeSpan.FromSeconds(60));
 
         Assert.True(code == 0, $"{typed.Output}{typed.Errors}");

@@ -157,7 +157,7 @@ public sealed class ReleasedFolderTests : IDisposable
     /// <summary>Takes released hashes and lists beyond the packed form. They must keep their content and its order.</summary>
     private async Task GrowsAfterUpgradeAsync(Node[] nodes)
     {
-        await RunAsync(ServerBinary.Tool, "cluster", "upgrade", "--yes", "--at", nodes[0].Api);
+        await RunAsync(ServerBinary.Cli, "cluster", "upgrade", "--yes", "--at", nodes[0].Api);
         using var caller = new RedisCaller(nodes[^1]);
         string[] reads = ["HGETALL early:hash", "HGETALL late:wide", "LRANGE early:list 0 -1"];
         string[] before = await caller.RepeatAsync(reads);

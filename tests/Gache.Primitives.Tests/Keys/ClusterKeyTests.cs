@@ -98,7 +98,7 @@ public sealed class ClusterKeyTests
         string path = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());
         Assert.False(ClusterKey.TryRead(path, out _, out string? fault));
         Assert.Contains(path, fault, StringComparison.Ordinal);
-        Assert.Contains("./gache key new", fault, StringComparison.Ordinal);
+        Assert.Contains("gache key new", fault, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -36,7 +36,7 @@ public sealed class FeatureLevelTests
         Assert.Null(Write(room, Plain));
         Refusal? refusal = Write(room, Touch);
         Assert.Equal(RefusalCode.MemberTooOld, refusal?.Code);
-        Assert.Contains("type ./gache cluster upgrade", refusal!.Detail, StringComparison.Ordinal);
+        Assert.Contains("type gache cluster upgrade", refusal!.Detail, StringComparison.Ordinal);
         Assert.All(room.Seats, seat => Assert.Equal(FeatureLevels.First, seat.FeatureLevel));
         Restart(room, room.Seats[2], FeatureLevels.First);
 

@@ -103,7 +103,7 @@ public sealed class MemberTests
 
         room.Tick(200);
         Assert.Equal(AlarmCode.MemberMissing, Assert.Single(leader.Replica.Status.Alarms).Code);
-        Assert.Contains($"./gache cluster remove {away.ApiAddress}", leader.Replica.Status.Alarms[0].Text, StringComparison.Ordinal);
+        Assert.Contains($"gache cluster remove {away.ApiAddress}", leader.Replica.Status.Alarms[0].Text, StringComparison.Ordinal);
         Assert.Equal(away.Node, Assert.Single(leader.Replica.Status.Members, member => member.IsMissing).Node);
 
         away.Start();

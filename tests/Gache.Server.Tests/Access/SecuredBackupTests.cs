@@ -1,7 +1,7 @@
+using Gache.Cli.Backups;
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
 using Gache.Replication;
-using Gache.Server.Backups;
 using Gache.Server.Hosting;
 using Gache.Server.Tls;
 using Xunit;
@@ -164,6 +164,6 @@ public sealed class SecuredBackupTests : IDisposable
     private static async Task<(int Code, string Words)> RunAsync(string[] line)
     {
         using var said = new StringWriter();
-        return (await BackupCommand.RunAsync(line, said, said), said.ToString());
+        return (await TypedCommand.RunAsync(line, said, said), said.ToString());
     }
 }

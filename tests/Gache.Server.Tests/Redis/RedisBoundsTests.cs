@@ -402,7 +402,7 @@ public sealed class RedisBoundsTests
     }
 
     [Theory]
-    [InlineData(10, "-ERR before ./gache cluster upgrade a transaction has at most 128 keys and 4194304 bytes")]
+    [InlineData(10, "-ERR before gache cluster upgrade a transaction has at most 128 keys and 4194304 bytes")]
     [InlineData(30, "-ERR the keys of a command are read together")]
     public async Task A_transaction_stops_reading_when_its_values_are_too_large(int count, string error)
     {

@@ -26,7 +26,7 @@ public sealed class ScriptTests
         ("return redis.call('TIME')[1] + 0 > 1.7e9", ":1"),
         ("\u00EF\u00BB\u00BF#!lua flags=no-writes\r\nreturn redis.pcall('DEL', 'b')", // after a byte order mark
             "-ERR Write commands are not allowed from read-only scripts."),
-        ("return redis.pcall('SAVE')", "-ERR Unknown Redis command called from script: 'SAVE': use ./gache backup and restore."),
+        ("return redis.pcall('SAVE')", "-ERR Unknown Redis command called from script: 'SAVE': use gache backup and restore."),
         ("return +", "-ERR Error compiling script (new function): user_script:1: unexpected symbol near '+'"),
     ];
 

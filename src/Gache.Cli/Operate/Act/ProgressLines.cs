@@ -23,6 +23,6 @@ internal sealed class ProgressLines(Terminal terminal, TimeProvider clock)
         if (line != last) pause = Interval;
         else if (clock.GetElapsedTime(written) < pause) return;
         (last, written, pause) = (line, clock.GetTimestamp(), pause * 2 < LongestPause ? pause * 2 : LongestPause);
-        terminal.Output.WriteLine(line);
+        terminal.WriteJson(line);
     }
 }

@@ -1,6 +1,6 @@
 using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.Commands;
 using Gache.Cli.Operate.View;
-using Gache.Cli.Operate.Words;
 
 namespace Gache.Cli.Operate.Act;
 
@@ -15,7 +15,7 @@ internal sealed record Removal(string Shard, MemberJson Member, Request Request,
     public static Removal Of(ShardJson shard, MemberJson member) => new(
         shard.Shard,
         member,
-        Request.Post(MemberWords.Path, new MembersRequest(Remove: member.Id, Shard: shard.Shard), Wire.Default.MembersRequest),
+        Request.Post(MemberSubcommands.Path, new MembersRequest(Remove: member.Id, Shard: shard.Shard), Wire.Default.MembersRequest),
         [.. shard.Members.Where(other => other.Id != member.Id && other.Api is { Length: > 0 }).Select(other => other.Api!)]);
 
     /// <summary>The member's name for the user.</summary>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.Commands;
 using Gache.Cli.Operate.View;
-using Gache.Cli.Operate.Words;
 using Gache.Cli.Terminals;
 using Spectre.Console;
 
@@ -63,7 +63,7 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
         if (goal.NewIn(shard) is not { } fresh)
             return (new ReplaceJson(States.Joining, null, null, null, $"no new member at {goal.Address} is listed in shard {ClusterView.Name(shard)}"), null);
         string? waits = shard.Leader.Length == 0 ? $"shard {ClusterView.Name(shard)} has no leader now" : Unheard(fresh);
-        if (!MemberWords.IsVoter(fresh)) return (Seen(States.CatchingUp, fresh, waits), null);
+        if (!MemberSubcommands.IsVoter(fresh)) return (Seen(States.CatchingUp, fresh, waits), null);
         if (!goal.IsOldIn(shard)) return (Seen(States.Replaced, fresh, null), null);
         if (waits is not null) return (Seen(States.Removing, fresh, waits), null);
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Http.Headers;
+using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.View;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
@@ -24,6 +25,19 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
 
     /// <summary>The address of the node.</summary>
     public string At => at;
+
+    /// <summary>Returns a client for the first of the addresses that answers, or for the last one.</summary>
+    public static async Task<ClusterClient> OpenAsync(ClusterTarget target)
+    {
+        foreach (string address in target.Addresses.SkipLast(1))
+        {
+            var client = new ClusterClient(address, target.Login);
+            if ((await client.GetAsync("/livez", CancellationToken.None).ConfigureAwait(false)).IsSuccess) return client;
+            client.Dispose();
+        }
+
+        return new ClusterClient(target.Addresses[^1], target.Login);
+    }
 
     /// <summary>Returns a client for another node, with the same login.</summary>
     public ClusterClient To(string other) => new(other, login);

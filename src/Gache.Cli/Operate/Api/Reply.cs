@@ -58,5 +58,13 @@ internal sealed record Reply(string From, int Status, byte[] Body, string Fault 
         }
     }
 
+    /// <summary>Writes the body, which must be JSON, as a field of an object.</summary>
+    public void WriteBody(Utf8JsonWriter json, string name)
+    {
+        using JsonDocument body = JsonDocument.Parse(Body);
+        json.WritePropertyName(name);
+        body.WriteTo(json);
+    }
+
     private ProblemJson? Problem() => Read(Wire.Default.ProblemJson);
 }

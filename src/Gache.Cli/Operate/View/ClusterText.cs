@@ -1,6 +1,6 @@
 using System.Globalization;
 using Gache.Cli.Operate.Api;
-using Gache.Cli.Operate.Words;
+using Gache.Cli.Operate.Commands;
 using Gache.Cli.Terminals;
 
 namespace Gache.Cli.Operate.View;
@@ -42,7 +42,7 @@ internal static class ClusterText
 
             if (WordsOfLostMajority(shard) is { } lost) yield return $"      {lost}";
             if (shard.FeatureLevel is { } level && shard.Members.All(member => member.FeatureLevel > level))
-                yield return "      new features are off until you type ./gache cluster upgrade (no way back)";
+                yield return "      new features are off until you type gache cluster upgrade (no way back)";
         }
 
         ShardJson?[] owners = view.Owners();
@@ -91,8 +91,8 @@ internal static class ClusterText
     /// <summary>Returns what to do if no leader can be elected, or null if one may be.</summary>
     private static string? WordsOfLostMajority(ShardJson shard)
     {
-        int voters = shard.Members.Count(MemberWords.IsVoter);
-        int silent = shard.Members.Count(member => MemberWords.IsVoter(member) && member.Reachable == false);
+        int voters = shard.Members.Count(MemberSubcommands.IsVoter);
+        int silent = shard.Members.Count(member => MemberSubcommands.IsVoter(member) && member.Reachable == false);
         if (shard.Leader.Length > 0 || voters == 0 || voters - silent > voters / 2) return null;
         string word = silent == voters ? "recover --help if one folder is left, or gache cluster adopt --help if none is left" : "recover --help";
         return Invariant($"{silent} of {voters} voters are not reachable: start them again. Only if their folders are lost for good, see gache cluster {word}");

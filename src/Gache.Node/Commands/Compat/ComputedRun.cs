@@ -26,16 +26,16 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     private const string Busy = "TRYAGAIN others are changing these keys all the time; nothing was done";
 
     private const string CrossSlot = "CROSSSLOT Keys in request don't hash to the same slot: give them the same {tag}, "
-        + "or allow all keys of a shard with ./gache cluster upgrade";
+        + "or allow all keys of a shard with gache cluster upgrade";
 
     private const string NeedsUpgrade = "ERR scripts, channels and the databases 1 to 15 need feature level 3. "
-        + "When all nodes run this version, run ./gache cluster upgrade";
+        + "When all nodes run this version, run gache cluster upgrade";
 
-    private const string ExpiryTooFar = "ERR invalid expire time: 10 years are the longest before ./gache cluster upgrade, "
+    private const string ExpiryTooFar = "ERR invalid expire time: 10 years are the longest before gache cluster upgrade, "
         + "and in a transaction that takes very long; nothing was done";
 
     private static readonly string TooLarge =
-        $"ERR before ./gache cluster upgrade a transaction has at most {TxnCommand.MaxOperations} keys and {TxnCommand.MaxBytes} bytes";
+        $"ERR before gache cluster upgrade a transaction has at most {TxnCommand.MaxOperations} keys and {TxnCommand.MaxBytes} bytes";
 
     private readonly BatchRun batch = new(new ManyWork(router, timeout).RunAsync, router, followsLeader: true);
     private readonly KeyTurns turns = new(next => router.Yield().OnCompleted(next));

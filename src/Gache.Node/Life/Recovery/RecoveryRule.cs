@@ -83,7 +83,7 @@ public sealed class RecoveryRule(string location, FolderIdentity old, Configurat
             {
                 return $"shard {old.Shard} was recovered before and continues as shard {successor.Shard} at {successor.ApiAddress}. "
                     + $"This data folder may have writes that shard {successor.Shard} lacks. "
-                    + $"To look at them, use --apart (./gache cluster recover --help explains it). {Instead(successor.ApiAddress)}";
+                    + $"To look at them, use --apart (gache cluster recover --help explains it). {Instead(successor.ApiAddress)}";
             }
         }
 
@@ -113,8 +113,8 @@ public sealed class RecoveryRule(string location, FolderIdentity old, Configurat
     internal string? WhyNot(Claimant claimant) => Outlived.Contains(claimant.Shard) ? null
         : $"shard {claimant.Shard} at {claimant.ApiAddress} has replaced shard {old.Shard}, and may have later writes than this folder. "
         + "If that node is down, start it, or recover its folder. "
-        + $"If its data is gone for good, type ./gache cluster forget {claimant.Node}, and do the same for the shard's other nodes: "
-        + "then this node goes on. To look at the data of this folder, use --apart (./gache cluster recover --help explains it). "
+        + $"If its data is gone for good, type gache cluster forget {claimant.Node}, and do the same for the shard's other nodes: "
+        + "then this node goes on. To look at the data of this folder, use --apart (gache cluster recover --help explains it). "
         + "Nothing was changed yet";
 
     /// <summary>Decides the next step.</summary>

@@ -22,7 +22,7 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
     private const string Me = "me";
 
     private static readonly Declined UnknownUser =
-        new(ProblemTable.UserUnknown, "there is no user with this name; ./gache access list shows them all");
+        new(ProblemTable.UserUnknown, "there is no user with this name; gache access list shows them all");
 
     /// <summary>Answers the request. The gate has already checked its rights.</summary>
     /// <param name="context">The request.</param>

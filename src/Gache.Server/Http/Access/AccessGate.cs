@@ -121,7 +121,7 @@ internal sealed class AccessGate(AccessOptions options, AccessKeeper keeper, Acc
     private static Task RefuseClearText(HttpContext context)
     {
         string also = context.Request.Headers.Authorization.Count > 0
-            ? ". The request had a token, which others could read on the way: replace it (./gache access token NAME, then revoke)"
+            ? ". The request had a token, which others could read on the way: replace it (gache access token NAME, then revoke)"
             : "";
         return ProblemAnswer.SendAsync(context, ProblemTable.ClearText, $"ask with https:// and --cacert cluster.ca{also}");
     }

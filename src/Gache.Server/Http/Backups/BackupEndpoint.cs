@@ -5,7 +5,6 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
-using Gache.Server.Backups;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Store;

@@ -16,7 +16,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
     private const string ProblemSchema = "#/components/schemas/Problem";
 
     private static (string Scheme, string Words)[] Logins =>
-        [("bearer", "a token that ./gache access add made"), ("basic", "the user's name, and its token as the password")];
+        [("bearer", "a token that gache access add made"), ("basic", "the user's name, and its token as the password")];
 
     private static Field[] ProblemFields =>
     [

@@ -350,7 +350,7 @@ internal static class Operations
             QueryParameters.OfBackup,
             [
                 new(200, "the slots that the shard serves, as they were at one moment; an answer without its end was cut off",
-                    new Content(Bytes, "what ./gache backup joins to one file, and ./gache restore reads"),
+                    new Content(Bytes, "what gache backup joins to one file, and gache restore reads"),
                     (Headers.Index, "the entry of the log that it has at least"),
                     (Headers.Ownership, "from feature level 3 on: a number that changes whenever the shard gains or loses a slot")),
                 Elsewhere,

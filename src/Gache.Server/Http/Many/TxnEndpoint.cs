@@ -24,7 +24,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     private const string UseTags = "give the keys the same {tag}, as in {user7}balance and {user7}name";
 
     private static readonly Declined NotUpgraded = new(
-        ProblemTable.TxnCrossSlot, $"all keys of a transaction must be in one slot until you type ./gache cluster upgrade. Or {UseTags}");
+        ProblemTable.TxnCrossSlot, $"all keys of a transaction must be in one slot until you type gache cluster upgrade. Or {UseTags}");
 
     private static readonly SemaphoreSlim LargeAnswers = new(ManyLimits.MaxLargeAnswers);
 

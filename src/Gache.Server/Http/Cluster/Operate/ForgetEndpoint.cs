@@ -21,7 +21,7 @@ internal sealed class ForgetEndpoint(Router router)
 
         if (router.Cluster is null)
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, "this node has no cluster port, so it knows only the members of its shard. Remove a member with ./gache cluster remove").ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, "this node has no cluster port, so it knows only the members of its shard. Remove a member with gache cluster remove").ConfigureAwait(false);
             return;
         }
 

@@ -1,0 +1,138 @@
+using System.CommandLine;
+using System.Runtime.InteropServices;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Terminals;
+using Gache.Log;
+using Gache.Log.Files;
+using Gache.Node.Life.Recovery;
+using Gache.Primitives.Files;
+using Gache.Server.Hosting;
+using Gache.Server.Options;
+using Gache.Store.Backups;
+using Command = System.CommandLine.Command;
+
+namespace Gache.Cli.Backups;
+
+/// <summary><c>gache backup FILE</c> and <c>gache restore FILE --raft-dir DIR</c>.</summary>
+internal static class BackupCommand
+{
+    /// <summary>Stands for stdin or stdout in place of a file.</summary>
+    public const string Pipe = "-";
+
+    /// <summary>The exit code if slots are missing, or if a signal stopped the program.</summary>
+    public const int NotDone = 1;
+
+    /// <summary>Creates the command that takes or checks a backup.</summary>
+    public static Command CreateBackup(Terminal terminal)
+    {
+        var file = new Argument<string>("FILE") { Description = "The file to write; - for stdout. An existing file is replaced when the new one is complete" };
+        var cluster = new ClusterOptions(LocalNode.Address(Environment.GetEnvironmentVariables()).ToString());
+        var verify = new Option<bool>("--verify") { Description = "Takes no backup: reads FILE as a restore does, and says whether it is complete. Needs no cluster" };
+        var command = new Command("backup",
+            "Copies all data of a running cluster into one file.\n"
+            + "The file has every write that was acknowledged before the backup began, and each transaction as a whole or not at all.\n"
+            + "The default address follows GACHE_PORT and GACHE_LISTEN.")
+        {
+            file, verify,
+        };
+        cluster.AddTo(command).WithExamples("gache backup nightly.gache", "gache backup --verify nightly.gache");
+        command.SetAction(parse => RunAsync(terminal, async stop =>
+        {
+            string name = parse.GetRequiredValue(file);
+            if (parse.GetValue(verify)) return await BackupCheck.RunAsync(name, terminal.Errors, stop).ConfigureAwait(false);
+            ClusterTarget target = await Task.Run(() => cluster.Read(parse, out ClusterTarget read) is { } fault // a FIFO may block
+                ? throw new BackupFailedException(ServerExitCode.Usage, fault)
+                : read).WaitAsync(stop).ConfigureAwait(false);
+            using ClusterClient node = await ClusterClient.OpenAsync(target).WaitAsync(stop).ConfigureAwait(false);
+            return await BackupRun.RunAsync(name, node.At, target.Login, terminal.Errors, stop).ConfigureAwait(false);
+        }));
+        return command;
+    }
+
+    /// <summary>Creates the command that makes a new cluster from a backup.</summary>
+    public static Command CreateRestore(Terminal terminal)
+    {
+        var file = new Argument<string>("FILE") { Description = "The backup; - for stdin" };
+        var folder = new Option<string>("--raft-dir") { Description = "The new data folder. It must be missing or empty", HelpName = "DIR", Required = true };
+        var shards = new Option<int>("--shards") { Description = "Divides the slots evenly over this many shards, and makes a folder DIR/shardN for each", HelpName = "N", DefaultValueFactory = _ => 1 };
+        var key = new Option<string?>("--cluster-key")
+        {
+            Description = "The key with which the new cluster will run. The users of the backup are carried over to it",
+            HelpName = "FILE",
+        };
+        var retired = new Option<string?>("--retired-key")
+        {
+            Description = "The key that the cluster had at the time of the backup [the file that key rotate has left beside --cluster-key]",
+            HelpName = "FILE",
+        };
+        var command = new Command("restore",
+            "Makes a new cluster with the data of a backup.\n"
+            + "The new cluster and the old one are separate, so the old one may keep running.\n"
+            + "Keys with a time to live, such as locks, get the time that was left when the backup was taken.")
+        {
+            file, folder, shards, key, retired,
+        };
+        command.WithExamples("gache restore nightly.gache --raft-dir ./restored");
+        command.SetAction(parse => RunAsync(terminal, async stop =>
+        {
+            int count = parse.GetValue(shards);
+            if (count is < 1 or > ClusterRestore.MaxShards) throw new BackupFailedException(ServerExitCode.Usage, $"--shards {count} is not possible: name a number from 1 to {ClusterRestore.MaxShards}");
+            RestoredUsers users = await Task.Run(() => new RestoredUsers(parse.GetValue(key), parse.GetValue(retired))) // a FIFO may block
+                .WaitAsync(stop).ConfigureAwait(false);
+            return await RestoreRun.RunAsync(
+                parse.GetRequiredValue(file), parse.GetRequiredValue(folder), count, users, terminal.Output, terminal.Errors, stop)
+                .ConfigureAwait(false);
+        }));
+        return command;
+    }
+
+    private static async Task<int> RunAsync(Terminal terminal, Func<CancellationToken, Task<int>> run)
+    {
+        using var stop = new CancellationTokenSource();
+        using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
+        using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
+        try
+        {
+            return await run(stop.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            return terminal.Refuse(NotDone, "stopped; nothing is left of it");
+        }
+        catch (BackupFailedException failure)
+        {
+            return terminal.Refuse(failure.ExitCode, failure.Message);
+        }
+        catch (Exception failure) when (failure is FileFailedException or LogFailedException or IOException or UnauthorizedAccessException)
+        {
+            return terminal.Refuse(ServerExitCode.DiskFailed, failure.Message);
+        }
+
+        void Stop(PosixSignalContext signal)
+        {
+            signal.Cancel = true; // the file that was begun is removed first
+            stop.Cancel();
+        }
+    }
+
+    /// <summary>Opens a backup for reading.</summary>
+    /// <exception cref="BackupFailedException">There is no such file, or it cannot be read.</exception>
+    public static async Task<Stream> OpenAsync(string file, CancellationToken stop)
+    {
+        if (file == Pipe) return Console.OpenStandardInput();
+        try
+        {
+            // A FIFO opens only when it has a writer, and a signal must end that wait.
+            return await Task.Run(() => UserFile.OpenRead(file, bufferBytes: 1 << 20)).WaitAsync(stop).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{file} cannot be read: {failure.Message}");
+        }
+    }
+
+    /// <summary>Returns the failure for a backup that cannot be used.</summary>
+    public static BackupFailedException NotUsable(string file, BackupDamagedException damage) =>
+        new(ServerExitCode.DamagedData, $"{(file == Pipe ? "what came by stdin" : file)} cannot be restored: {damage.Message}");
+}

@@ -1,0 +1,256 @@
+using System.Globalization;
+using Gache.Primitives.Keys;
+using Gache.Server.Hosting;
+using Gache.Server.Http.Backups;
+using Gache.Store.Backups;
+using Gache.Store.Commands;
+using Gache.Store.Slots;
+
+namespace Gache.Cli.Backups;
+
+/// <summary><c>gache backup FILE</c>: asks each shard for its slots until every slot was copied once, and writes them to one file.</summary>
+/// <remarks>
+/// If a slot moves, or its node ends, the next round asks its present owner, and the part that came before does not count. A shard of
+/// feature level 3 is then copied again as a whole (<see cref="CopiedShards"/>).
+/// </remarks>
+internal sealed class BackupRun
+{
+    /// <summary>The longest time in which no node sends anything. Elections and restarts take less.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan BetweenRounds = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>How often the copy of one large slot may break off, and how often a whole shard is copied.</summary>
+    private const int MostBrokenCopies = 10;
+
+    private const int EnoughBytes = 1 << 20;
+
+    private readonly BackupSources sources;
+    private readonly BackupTarget target;
+    private readonly BackupProgress progress;
+    private readonly CopiedShards copied = new();
+    private readonly Dictionary<string, BackupPoint> points = []; // for each shard: the latest that its leader named
+    private readonly Dictionary<string, int> wholeCopies = []; // for each shard: how many were begun
+    private BackupWriter? backup;
+    private long lastReceived = TimeProvider.System.GetTimestamp();
+    private int brokenCopies; // since the last slot was complete
+
+    private BackupRun(BackupSources sources, BackupTarget target, BackupProgress progress) => (this.sources, this.target, this.progress) = (sources, target, progress);
+
+    /// <summary>Takes a backup.</summary>
+    /// <param name="file">The file, or <see cref="BackupCommand.Pipe"/>.</param>
+    /// <param name="at">The API address of a node.</param>
+    /// <param name="login">The login of the caller; null for a cluster without a key.</param>
+    /// <param name="errors">Gets the progress.</param>
+    /// <param name="stop">Stops it.</param>
+    /// <returns>The exit code.</returns>
+    /// <exception cref="BackupFailedException">Slots could not be copied, or the file could not be written.</exception>
+    public static async Task<int> RunAsync(string file, string at, Login? login, TextWriter errors, CancellationToken stop)
+    {
+        var progress = BackupProgress.Of(errors);
+        using BackupTarget target = await Task.Run(() => BackupTarget.Open(file)).WaitAsync(stop).ConfigureAwait(false);
+        using var sources = new BackupSources(at, login);
+        var run = new BackupRun(sources, target, progress);
+        try
+        {
+            await run.CopyAllAsync(stop).ConfigureAwait(false);
+        }
+        finally
+        {
+            progress.Clear();
+        }
+
+        run.WarnOfTornTransactions(errors);
+        string name = file == BackupCommand.Pipe ? "the backup" : file;
+        errors.WriteLine(string.Create(
+            CultureInfo.InvariantCulture,
+            $"{name} has {BackupProgress.Number(run.copied.Keys)} keys of cluster {sources.Cluster}: "
+            + $"{BackupProgress.Size(run.backup!.Length)} in {progress.Elapsed.TotalSeconds:0.0} s"));
+        return ServerExitCode.Stopped;
+    }
+
+    private async Task CopyAllAsync(CancellationToken stop)
+    {
+        var hold = new MoveHold(sources);
+        await using (hold.ConfigureAwait(false))
+        {
+            while (!copied.IsComplete)
+            {
+                (int Left, int Copies) before = (copied.Left.Count, wholeCopies.Values.Sum());
+                await CopyRoundAsync(hold, stop).ConfigureAwait(false);
+                if (copied.IsComplete || copied.Left.Count < before.Left || wholeCopies.Values.Sum() > before.Copies) continue;
+                bool isTriedOut = brokenCopies >= MostBrokenCopies || wholeCopies.ContainsValue(MostBrokenCopies);
+                if (isTriedOut || TimeProvider.System.GetElapsedTime(lastReceived) >= Patience) break;
+                progress.Tell(() => $"waiting for {BackupProgress.Number(copied.Left.Count)} slots: {sources.Trouble}");
+                await Task.Delay(BetweenRounds, stop).ConfigureAwait(false);
+            }
+        }
+
+        if (copied.Left.Count > 0) throw Incomplete();
+        backup!.WriteEnd();
+        await FlushAsync(stop).ConfigureAwait(false);
+        target.Finish();
+    }
+
+    private BackupFailedException Incomplete() => new(
+        BackupCommand.NotDone,
+        $"slots {copied.Left} could not be copied: {sources.Trouble}. /readyz?scope=cluster of a node says who owns them");
+
+    /// <summary>Names the doubts about a backup that has all slots. Such a backup is better than none.</summary>
+    private void WarnOfTornTransactions(TextWriter errors)
+    {
+        const string Warning = "gache: warning: a transaction on several slots may be in the backup only in part";
+        foreach (string shard in copied.Unconfirmed)
+            errors.WriteLine($"{Warning}: the copy of shard {shard} could not be confirmed: {sources.Trouble}. Take another backup");
+        foreach (string shard in copied.Torn)
+        {
+            errors.WriteLine(
+                $"{Warning}: the slots of shard {shard} were copied at different moments. "
+                + "Its member needs free disk space for two copies of its data, and the node of --at needs this version");
+        }
+    }
+
+    private async Task CopyRoundAsync(MoveHold hold, CancellationToken stop)
+    {
+        IReadOnlyList<BackupSource> shards = await sources.FindAsync(stop).ConfigureAwait(false);
+        if (sources.Cluster.Length == 0 || sources.IsTooOld)
+            throw new BackupFailedException(ServerExitCode.AddressUnavailable, sources.Trouble);
+        bool isHeld = shards.Count == 1;
+        foreach (BackupSource shard in shards.Where(copied.Needs))
+        {
+            bool isLatest = await TryLearnPointAsync(shard, stop).ConfigureAwait(false);
+            if (!points.TryGetValue(shard.Shard, out BackupPoint point)) continue;
+            if (point.Ownership is not { } ownership)
+            {
+                if (isLatest) copied.AcceptAsTorn(shard.Shard);
+                await CopySlotBySlotAsync(shard, point.Index, stop).ConfigureAwait(false);
+                continue;
+            }
+
+            if (isLatest ? copied.TryConfirm(shard, ownership) : copied.HasWhole(shard.Shard)) continue;
+            if (copied.HasWhole(shard.Shard)) sources.NoteMoves(shard.Shard);
+            if (!isHeld && await hold.HoldAsync(shards).ConfigureAwait(false)) return; // the last slots arrive before the next round
+            isHeld = true;
+            await CopyWholeAsync(shard, point.Index, ownership, stop).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Asks the leader of a shard for its place in the log, unless an earlier answer is enough.</summary>
+    /// <returns>True if the leader has answered now.</returns>
+    private async Task<bool> TryLearnPointAsync(BackupSource shard, CancellationToken stop)
+    {
+        bool isKnown = points.TryGetValue(shard.Shard, out BackupPoint known) && known.Ownership is null;
+        if (isKnown && !copied.IsUnconfirmed(shard.Shard)) return false;
+        if (await sources.PointOfAsync(shard, stop).ConfigureAwait(false) is not { } point) return false;
+        points[shard.Shard] = point;
+        return true;
+    }
+
+    /// <summary>Copies the missing slots of a shard below level 3. Asks one member after the other until none is missing.</summary>
+    private async Task CopySlotBySlotAsync(BackupSource shard, ulong index, CancellationToken stop)
+    {
+        foreach (string member in shard.Members)
+        {
+            // The slots may be scattered, and a URL has a bound.
+            for (int from = 0; BackupSources.Next(copied.Left, shard.Slots, from) is { Count: > 0 } wanted; from = wanted.Slots.Last() + 1)
+            {
+                if (await CopyAsync(shard, member, wanted, index, stop).ConfigureAwait(false) is null) break;
+            }
+        }
+    }
+
+    /// <summary>Copies all slots of a shard with one request. Asks one member after the other until one has sent them.</summary>
+    private async Task CopyWholeAsync(BackupSource shard, ulong index, ulong ownership, CancellationToken stop)
+    {
+        foreach (string member in shard.Members.TakeWhile(_ => wholeCopies.GetValueOrDefault(shard.Shard) < MostBrokenCopies))
+        {
+            if (await CopyAsync(shard, member, null, index, stop).ConfigureAwait(false) is not { } moments) continue;
+            copied.EndWhole(shard, ownership, isTorn: moments > 1);
+            return;
+        }
+    }
+
+    /// <summary>Copies slots from one member: the wanted ones, or with null the whole shard in place of an earlier copy.</summary>
+    /// <returns>The number of different indexes at which the slots were copied; null if the member did not send all it serves.</returns>
+    private async Task<int?> CopyAsync(BackupSource shard, string member, SlotSet? wanted, ulong index, CancellationToken stop)
+    {
+        using var silence = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        bool isInSlot = false;
+        (ulong Last, int Count) moments = default;
+        try
+        {
+            silence.CancelAfter(BackupSources.LongestSilence);
+            using HttpResponseMessage? answer =
+                await sources.OpenAsync(shard.Shard, member, wanted ?? SlotSet.All, index, silence.Token).ConfigureAwait(false);
+            if (answer is null) return null;
+            Stream stream = await answer.Content.ReadAsStreamAsync(silence.Token).ConfigureAwait(false);
+            await using (stream.ConfigureAwait(false))
+            {
+                BackupReader part = await BackupReader.OpenAsync(stream, silence.Token).ConfigureAwait(false);
+                backup ??= new BackupWriter(part.Cluster, TimeProvider.System.GetUtcNow() - progress.Elapsed);
+                if (wanted is null)
+                {
+                    wholeCopies[shard.Shard] = wholeCopies.GetValueOrDefault(shard.Shard) + 1;
+                    copied.BeginWhole(shard, backup);
+                }
+
+                while (true)
+                {
+                    silence.CancelAfter(BackupSources.LongestSilence);
+                    BackupFrameKind kind = await part.ReadAsync(silence.Token).ConfigureAwait(false);
+                    silence.CancelAfter(Timeout.InfiniteTimeSpan); // while the target takes its time
+                    if (kind == BackupFrameKind.End) break;
+                    isInSlot = kind == BackupFrameKind.Records;
+                    if (kind == BackupFrameKind.Slots && part.Slots.Index != moments.Last) moments = (part.Slots.Index, moments.Count + 1);
+                    Take(shard, kind, part, index);
+                    if (backup.Pending.Length >= EnoughBytes) await FlushAsync(stop).ConfigureAwait(false);
+                    lastReceived = TimeProvider.System.GetTimestamp();
+                    progress.Tell(Progress);
+                }
+            }
+
+            if (isInSlot)
+            {
+                brokenCopies++;
+                sources.NoteUnfinishedSlot(member);
+            }
+
+            return moments.Count; // the end alone is no progress: the member may serve none of these slots
+        }
+        catch (Exception broken) when (!stop.IsCancellationRequested
+            && broken is HttpRequestException or IOException or OperationCanceledException or BackupDamagedException)
+        {
+            if (isInSlot) brokenCopies++;
+            sources.Note(member, broken);
+            return null;
+        }
+    }
+
+    /// <summary>Writes a frame into the backup. Leaves out slots that the cluster shows at another shard: that one's are newer.</summary>
+    private void Take(BackupSource shard, BackupFrameKind kind, BackupReader part, ulong index)
+    {
+        if (kind == BackupFrameKind.Records && shard.Slots.Contains(part.Slot))
+            backup!.WriteRecords(part.Slot, part.IsFirst, part.Records.Span);
+        if (kind != BackupFrameKind.Slots) return;
+        if (part.Slots.Index < index) throw new IOException("it lost its data meanwhile, and does not have all acknowledged writes yet");
+        if (part.Slots.Level >= FeatureLevels.Third) copied.Doubt(shard.Shard);
+        for (int first = part.Slots.First; first <= part.Slots.Last; first++)
+        {
+            if (!shard.Slots.Contains(first)) continue;
+            int last = first;
+            while (last < part.Slots.Last && shard.Slots.Contains(last + 1)) last++;
+            copied.Add(shard.Shard, part.Slots with { First = first, Last = last }, backup!);
+            (first, brokenCopies) = (last, 0);
+        }
+    }
+
+    private string Progress() =>
+        $"copying: {BackupProgress.Number(Slot.Count - copied.Left.Count)} of {BackupProgress.Number(Slot.Count)} slots, "
+        + $"{BackupProgress.Number(copied.Keys)} keys, {BackupProgress.Size(backup!.Length)}";
+
+    private async ValueTask FlushAsync(CancellationToken stop)
+    {
+        await target.WriteAsync(backup!.Pending, sources.LargestStoreBytes, stop).ConfigureAwait(false);
+        backup.Clear();
+    }
+}

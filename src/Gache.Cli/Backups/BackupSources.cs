@@ -1,0 +1,268 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Net;
+using System.Text.Json;
+using Gache.Primitives;
+using Gache.Primitives.Keys;
+using Gache.Server.Hosting;
+using Gache.Server.Http;
+using Gache.Server.Http.Backups;
+using Gache.Server.Http.Cluster;
+using Gache.Store.Slots;
+
+namespace Gache.Cli.Backups;
+
+/// <summary>A shard that a backup copies from.</summary>
+/// <param name="Shard">The shard's id.</param>
+/// <param name="Leader">The API address of its leader; empty if it has none.</param>
+/// <param name="Members">The API addresses to copy from, the best first: followers, so that the leader is free for clients.</param>
+/// <param name="Slots">Its slots.</param>
+internal sealed record BackupSource(string Shard, string Leader, IReadOnlyList<string> Members, SlotSet Slots);
+
+/// <summary>Finds the shards of a cluster, and asks their members for slots.</summary>
+/// <param name="at">The API address of a node.</param>
+/// <param name="login">The login of the caller; null for a cluster without a key.</param>
+internal sealed class BackupSources(string at, Login? login) : IDisposable
+{
+    /// <summary>How long a node may send nothing.</summary>
+    public static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(10);
+
+    /// <summary>The longest list of slots in a request. The whole line may have 16 KiB.</summary>
+    private const int MostCharacters = 8_000;
+
+    /// <summary>Stands in <c>/cluster</c> for the cluster of a shard whose nodes are unknown.</summary>
+    private static readonly string UnknownCluster = default(ClusterId).ToString();
+
+    private readonly HttpClient http = NodeHttp.CreateClient(login);
+    private readonly List<string> known = [at]; // first the node that the user named, then all that it has named
+    private readonly ConcurrentDictionary<string, bool> answersDirectly = []; // for each member whose last request succeeded
+
+    /// <summary>The cluster's id; empty if no node has answered yet.</summary>
+    public string Cluster { get; private set; } = "";
+
+    /// <summary>The memory of the largest store in the cluster, in bytes.</summary>
+    public long LargestStoreBytes { get; private set; }
+
+    /// <summary>The last thing that went wrong, in words.</summary>
+    public string Trouble { get; private set; } = "no shard is known to own them";
+
+    /// <summary>True if a leader runs a version that does not know backups. Waiting does not help then.</summary>
+    public bool IsTooOld { get; private set; }
+
+    /// <inheritdoc/>
+    public void Dispose() => http.Dispose();
+
+    /// <summary>Returns the shards, as the first node that answers knows them.</summary>
+    public async Task<IReadOnlyList<BackupSource>> FindAsync(CancellationToken stop)
+    {
+        foreach (string node in known.ToArray())
+        {
+            if (await GetClusterAsync(node, stop).ConfigureAwait(false) is { Count: > 0 } shards) return shards;
+        }
+
+        return [];
+    }
+
+    /// <summary>
+    /// Returns a place in the shard's log that covers every write that was acknowledged so far. Only the leader knows one.
+    /// </summary>
+    public async Task<BackupPoint?> PointOfAsync(BackupSource shard, CancellationToken stop)
+    {
+        string asked = shard.Leader.Length > 0 ? shard.Leader : shard.Members.Count > 0 ? shard.Members[0] : at;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        limit.CancelAfter(LongestSilence);
+        try
+        {
+            using HttpResponseMessage answer = await AskAsync(HttpMethod.Head, asked, $"shard={shard.Shard}", limit.Token)
+                .ConfigureAwait(false);
+            if (answer.IsSuccessStatusCode && NumberOf(answer, Headers.Index) is { } index)
+                return new BackupPoint(index, NumberOf(answer, Headers.Ownership));
+            if (answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden) // only the answer to GET names the right
+                (await OpenAsync(shard.Shard, asked, SlotSet.Of(0, 0), 0, limit.Token).ConfigureAwait(false))?.Dispose();
+            IsTooOld = answer.StatusCode == HttpStatusCode.NotFound;
+            Trouble = IsTooOld ? $"{asked} runs a version that cannot be backed up like this: upgrade it first" : $"shard {shard.Shard} has no leader that answers ({asked}: HTTP {(int)answer.StatusCode})";
+        }
+        catch (Exception failure) when (!stop.IsCancellationRequested && failure is HttpRequestException or OperationCanceledException)
+        {
+            Note(asked, failure);
+        }
+
+        return null;
+    }
+
+    /// <summary>Asks a member to hand no slot over for some seconds. Ignores failures, and may run beside the other methods.</summary>
+    public async Task HoldMovesAsync(string shard, string member, int seconds, CancellationToken cancel)
+    {
+        try
+        {
+            string query = string.Create(CultureInfo.InvariantCulture, $"shard={shard}&min-index=0&hold-moves={seconds}");
+            (await AskAsync(HttpMethod.Head, member, query, cancel).ConfigureAwait(false)).Dispose();
+        }
+        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
+        {
+            // A member that does not answer hardly leads.
+        }
+    }
+
+    /// <summary>Asks a member for slots. It names the shard, because another cluster may have a node at this address by now.</summary>
+    /// <returns>The answer, of which only the head was read; null if the member refuses.</returns>
+    /// <exception cref="HttpRequestException">It does not answer.</exception>
+    /// <exception cref="BackupFailedException">The login is not valid, or lacks a right.</exception>
+    public async Task<HttpResponseMessage?> OpenAsync(string shard, string member, SlotSet wanted, ulong index, CancellationToken cancel)
+    {
+        string query = string.Create(CultureInfo.InvariantCulture, $"shard={shard}&slots={wanted}&min-index={index}");
+        HttpResponseMessage answer = await AskAsync(HttpMethod.Get, member, query, cancel).ConfigureAwait(false);
+        if (answer.IsSuccessStatusCode) return answer;
+        Trouble = $"{member} refuses: {DetailOf(await answer.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false)) ?? $"HTTP {(int)answer.StatusCode}"}";
+        answer.Dispose();
+        return answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden // waiting does not bring a right
+            ? throw new BackupFailedException(ServerExitCode.AddressUnavailable, Trouble)
+            : null;
+    }
+
+    /// <summary>Returns the next slots that are still missing and that a shard has, as many as fit into a request.</summary>
+    public static SlotSet Next(SlotSet left, SlotSet owned, int from)
+    {
+        var next = new SlotSet();
+        int characters = 0;
+        foreach ((int first, int last) in owned.Ranges)
+        {
+            for (int slot = Math.Max(first, from); slot <= last; slot++)
+            {
+                if (!left.Contains(slot)) continue;
+                if (slot == 0 || !next.Contains(slot - 1)) characters += "16383-16383,".Length;
+                if (characters > MostCharacters) return next;
+                next.Add(slot);
+            }
+        }
+
+        return next;
+    }
+
+    /// <summary>Remembers why a node could not be used. The next request to it chooses its way again.</summary>
+    public void Note(string node, Exception failure)
+    {
+        answersDirectly.TryRemove(node, out _);
+        Trouble = failure switch
+        {
+            HttpRequestException tls when ConnectFaults.IsOfTls(tls) => $"{node}: {ConnectFaults.Describe(tls)}",
+            HttpRequestException { InnerException: not IOException } request =>
+                $"{node} does not answer: {ConnectFaults.Describe(request)}",
+            OperationCanceledException => $"{node} was silent for {LongestSilence.TotalSeconds:0} s",
+            _ => $"{node} broke off",
+        };
+    }
+
+    /// <summary>Remembers that a shard must be copied again.</summary>
+    public void NoteMoves(string shard) => Trouble = $"slots moved to or from shard {shard} while the backup ran";
+
+    /// <summary>Remembers that a node ended its answer as usual, but within a slot.</summary>
+    public void NoteUnfinishedSlot(string node) => Trouble = $"{node} gave up a slot that moved, or changed too fast; a faster target may help";
+
+    /// <summary>
+    /// Sends <c>/backup</c> to a member: directly, which costs no other node anything, or else through the node that the user named.
+    /// Each member has its own way. After a failure the member is probed again, so the next request takes the other way if it must.
+    /// </summary>
+    private async Task<HttpResponseMessage> AskAsync(HttpMethod method, string member, string query, CancellationToken cancel)
+    {
+        if (!answersDirectly.TryRemove(member, out bool isDirect))
+            isDirect = await NodeHttp.ReachesAsync(http, member, Cluster, cancel).ConfigureAwait(false);
+        try
+        {
+            if (!isDirect)
+            {
+                HttpResponseMessage answer = await SendAsync($"{at}/backup?{query}&node={Uri.EscapeDataString(member)}")
+                    .ConfigureAwait(false);
+                if (answer.StatusCode is not (HttpStatusCode.BadRequest or HttpStatusCode.NotFound)) return answer;
+                answer.Dispose(); // that node is too old for this, or does not know the member
+            }
+        }
+        catch (HttpRequestException)
+        {
+            // That node may have ended, and the member may still be reached.
+        }
+
+        return await SendAsync($"{member}/backup?{query}").ConfigureAwait(false);
+
+        async Task<HttpResponseMessage> SendAsync(string target)
+        {
+            using var request = new HttpRequestMessage(method, new Uri($"http://{target}"));
+            HttpResponseMessage reply = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel)
+                .ConfigureAwait(false);
+            if (reply.IsSuccessStatusCode) answersDirectly[member] = isDirect;
+            return reply;
+        }
+    }
+
+    private async Task<List<BackupSource>> GetClusterAsync(string node, CancellationToken stop)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        limit.CancelAfter(LongestSilence);
+        var shards = new List<BackupSource>();
+        try
+        {
+            using HttpResponseMessage answer = await http.GetAsync(new Uri($"http://{node}/cluster"), limit.Token).ConfigureAwait(false);
+            if (answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
+            {
+                Trouble = $"{node} refuses: {DetailOf(await answer.Content.ReadAsByteArrayAsync(limit.Token).ConfigureAwait(false)) ?? $"HTTP {(int)answer.StatusCode}"}";
+                return shards;
+            }
+
+            using JsonDocument page = JsonDocument.Parse(await answer.Content.ReadAsByteArrayAsync(limit.Token).ConfigureAwait(false));
+            if (page.RootElement.GetArrayLength() == 0) Trouble = $"{node} belongs to no shard yet, and knows of none; its /readyz says what it waits for";
+            foreach (JsonElement shard in page.RootElement.EnumerateArray())
+            {
+                string cluster = shard.GetProperty("cluster").GetString()!;
+                if (Cluster.Length == 0 || Cluster == UnknownCluster) Cluster = cluster;
+                if (cluster == Cluster || cluster == UnknownCluster) shards.Add(Read(shard));
+                else Trouble = $"{node} belongs to another cluster by now"; // as a node may that was started at the address of an old one
+            }
+        }
+        catch (Exception foreign) when (foreign is JsonException or InvalidOperationException or KeyNotFoundException)
+        {
+            Trouble = $"{node} is no node of gache";
+        }
+        catch (Exception failure) when (!stop.IsCancellationRequested && failure is HttpRequestException or OperationCanceledException)
+        {
+            Note(node, failure);
+        }
+
+        return shards;
+    }
+
+    private BackupSource Read(JsonElement shard)
+    {
+        string leader = shard.GetProperty("leader").GetString()!;
+        _ = JoinText.ReadSlots(shard.GetProperty("slots"), out SlotSet? slots);
+        string[] members =
+        [
+            .. shard.GetProperty("members").EnumerateArray()
+                .Where(member => member.GetProperty("role").GetString() is "voter" or "leader" && member.GetProperty("reachable").ValueKind != JsonValueKind.False)
+                .Select(member => member.GetProperty("apiAddr").GetString()!).Where(address => address.Length > 0).OrderBy(address => address == leader),
+        ];
+        foreach (JsonElement member in shard.GetProperty("members").EnumerateArray())
+        {
+            if (member.TryGetProperty("storeBytes", out JsonElement bytes)) LargestStoreBytes = Math.Max(LargestStoreBytes, bytes.GetInt64());
+        }
+
+        foreach (string member in members.Except(known).ToArray()) known.Add(member);
+        return new BackupSource(shard.GetProperty("shard").GetString()!, leader, members, slots ?? new SlotSet());
+    }
+
+    private static ulong? NumberOf(HttpResponseMessage answer, string header) =>
+        answer.Headers.TryGetValues(header, out IEnumerable<string>? values)
+        && ulong.TryParse(values.First(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) ? number : null;
+
+    private static string? DetailOf(byte[] problem)
+    {
+        try
+        {
+            using JsonDocument read = JsonDocument.Parse(problem);
+            return read.RootElement.GetProperty("detail").GetString();
+        }
+        catch (Exception foreign) when (foreign is JsonException or InvalidOperationException or KeyNotFoundException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using Gache.Log.Files;
+using Gache.Primitives.Files;
+using Gache.Replication;
+using Gache.Server.Hosting;
+
+namespace Gache.Cli.Backups;
+
+/// <summary>The target of a backup: a file that gets its name when it is complete and synced, or a pipe.</summary>
+internal sealed class BackupTarget : IDisposable
+{
+    private const string Stdout = "/dev/stdout";
+
+    /// <summary>A node takes no writes if less is free beside its next snapshot. It also writes its log while the backup is taken.</summary>
+    private static readonly long NodeBytes = 2 * new ReplicaOptions().ReservedDiskBytes;
+
+    private readonly OutputFile output;
+    private readonly string? path; // null for a pipe or a device, which keeps nothing
+
+    private BackupTarget(OutputFile output) => (this.output, path) = (output, output.PlainPath);
+
+    /// <summary>Opens the target. Waits until a FIFO has a reader.</summary>
+    /// <param name="file">A path, or <see cref="BackupCommand.Pipe"/>.</param>
+    /// <exception cref="BackupFailedException">The file cannot be written, or stdout is a terminal.</exception>
+    public static BackupTarget Open(string file)
+    {
+        if (file == BackupCommand.Pipe) file = Stdout;
+        if (file == Stdout && !Console.IsOutputRedirected)
+        {
+            throw new BackupFailedException(ServerExitCode.Usage,
+                "a terminal cannot show a backup, because it is not text: name a file, or use a pipe, "
+                + "as in gache backup - | gzip > nightly.gz");
+        }
+
+        if (Directory.Exists(file))
+            throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{file} is a folder: name a file in it");
+        try
+        {
+            return new BackupTarget(OutputFile.Open(file, isSecret: true));
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{file} cannot be written: {failure.Message}");
+        }
+    }
+
+    /// <summary>Writes the next bytes.</summary>
+    /// <param name="bytes">The bytes.</param>
+    /// <param name="storeBytes">The size of the largest store in the cluster. Its node may use the same disk, and needs space for a snapshot.</param>
+    /// <param name="cancel">Stops it.</param>
+    /// <exception cref="BackupFailedException">The disk is full or failed, or nobody reads stdout any more.</exception>
+    public async ValueTask WriteAsync(ReadOnlyMemory<byte> bytes, long storeBytes, CancellationToken cancel)
+    {
+        try
+        {
+            if (path is not null) LeaveSpace(bytes.Length, NodeBytes + (storeBytes / 8 * 9)); // a snapshot may be a little larger than the store
+
+            // Each part is synced: much at once would hold up the log of a node on the same disk.
+            if (path is not null) output.Write(bytes.Span);
+            else await Task.Run(() => output.Write(bytes.Span), cancel).WaitAsync(cancel).ConfigureAwait(false); // the reader may be stuck
+        }
+        catch (IOException failure)
+        {
+            throw Failed(failure);
+        }
+    }
+
+    /// <summary>Gives the file its name.</summary>
+    /// <exception cref="BackupFailedException">The disk is full or failed.</exception>
+    public void Finish()
+    {
+        try
+        {
+            output.Finish();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw Failed(failure);
+        }
+    }
+
+    /// <summary>Closes the target. Removes a file that was not finished.</summary>
+    public void Dispose() => output.Dispose();
+
+    /// <summary>Refuses to take disk space that a node needs. Whether a node uses this disk is not known.</summary>
+    private void LeaveSpace(int length, long neededBytes)
+    {
+        long free = RealFileSystem.Instance.FreeBytes(Path.GetDirectoryName(path)!);
+        if (free - length >= neededBytes) return;
+        throw Failed($"its disk has {BackupProgress.Size(free)} left, and a node on this disk needs {BackupProgress.Size(neededBytes)} to take writes. Name a file on another disk. If no node uses this one, write through a pipe: gache backup - > FILE");
+    }
+
+    private BackupFailedException Failed(Exception failure) => Failed(failure.Message);
+
+    private BackupFailedException Failed(string words) =>
+        new(ServerExitCode.DiskFailed, path is null ? $"the backup is not complete: {words}" : $"{path} was not written: {words}{(File.Exists(path) ? ". An earlier backup of that name is still there" : "")}");
+}

@@ -1,0 +1,41 @@
+using System.CommandLine;
+using Gache.Primitives;
+using Gache.Primitives.Keys;
+
+namespace Gache.Cli.CommandLine;
+
+/// <summary>The cluster that a command asks.</summary>
+/// <param name="Addresses">API addresses of nodes, as <c>HOST:PORT</c>; at least one.</param>
+/// <param name="Login">The login of the caller; null for a cluster without a key.</param>
+/// <param name="IsJson">True if the user typed <c>--json</c>.</param>
+internal sealed record ClusterTarget(IReadOnlyList<string> Addresses, Login? Login, bool IsJson);
+
+/// <summary>The options of every command that asks a cluster: <c>--at</c> and <c>--as</c>, or their variables.</summary>
+/// <param name="defaultAddress">The address if neither the option nor the variable names one.</param>
+internal sealed class ClusterOptions(string defaultAddress = "127.0.0.1:8000")
+{
+    /// <summary>The option <c>--at</c>.</summary>
+    public Option<string[]?> At { get; } =
+        Address.ListOption("--at", $"API addresses of nodes, tried in turn [{Addresses.Variable}, else {defaultAddress}]");
+
+    /// <summary>The option <c>--as</c>.</summary>
+    public Option<string?> As { get; } = LoginOption.Create();
+
+    /// <summary>Adds the options to a command, and returns it.</summary>
+    public Command AddTo(Command command)
+    {
+        command.Options.Add(At);
+        command.Options.Add(As);
+        return command;
+    }
+
+    /// <summary>Reads the options and the login's file.</summary>
+    /// <returns>The reason why they cannot be used, or null.</returns>
+    public string? Read(ParseResult parse, out ClusterTarget target)
+    {
+        string? wrongAddress = Address.ReadList(parse.GetValue(At), defaultAddress, out IReadOnlyList<string> addresses);
+        string? wrongLogin = LoginOption.Read(parse, As, out Login? login);
+        target = new ClusterTarget(addresses, login, parse.GetValue<bool>(GacheCommand.JsonOption));
+        return wrongAddress ?? wrongLogin;
+    }
+}

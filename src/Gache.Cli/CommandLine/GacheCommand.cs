@@ -1,0 +1,91 @@
+using System.CommandLine;
+using System.CommandLine.Help;
+using Gache.Cli.Backups;
+using Gache.Cli.Help;
+using Gache.Cli.Keys;
+using Gache.Cli.Operate.Commands;
+using Gache.Cli.Recovery;
+using Gache.Cli.Terminals;
+using Gache.Primitives;
+
+namespace Gache.Cli.CommandLine;
+
+/// <summary>The list of all commands. The help, the man page and the completion are made from it.</summary>
+internal static class GacheCommand
+{
+    /// <summary>The option that every command has.</summary>
+    public const string JsonOption = "--json";
+
+    private static readonly Terminal Silent =
+        new(TextReader.Null, TextWriter.Null, TextWriter.Null, IsScreen: false, CanAsk: false, HasColour: false);
+
+    /// <summary>Returns the text of <c>gache --help</c>.</summary>
+    public static string Overview() => HelpText.Overview(Create(Silent, TimeProvider.System));
+
+    /// <summary>Parses the command line and runs the command.</summary>
+    /// <returns>The exit code.</returns>
+    public static async Task<int> RunAsync(string[] args, Terminal terminal, TimeProvider clock)
+    {
+        Command root = Create(terminal, clock);
+        args = LockCommand.Separate(root, args);
+        ParseResult parse = TypedLine.Read(root, args);
+        if (parse.GetResult(JsonOption) is { } json && json.Errors.FirstOrDefault() is null && parse.GetValue<bool>(JsonOption))
+        {
+            terminal = terminal.AsJson();
+            parse = TypedLine.Read(Create(terminal, clock), args);
+        }
+
+        if (parse.Errors.Count > 0) return terminal.Refuse(ToolExitCode.Usage, Wrong(parse));
+        return await parse.InvokeAsync(new InvocationConfiguration
+        {
+            Output = terminal.Output,
+            Error = terminal.Errors,
+            EnableDefaultExceptionHandler = false,
+            ProcessTerminationTimeout = null, // each command handles signals itself
+        }).ConfigureAwait(false);
+    }
+
+    /// <summary>Creates all commands, in the order of the help.</summary>
+    public static Command Create(Terminal terminal, TimeProvider clock)
+    {
+        Command recover = RecoverSubcommand.Create(terminal);
+        recover.Hidden = true; // the usual form is "cluster recover"
+
+        // No RootCommand: its name would be the name of its file.
+        return new Command("gache", "A highly available key-value database that you can curl.")
+        {
+            new Option<bool>(JsonOption) { Description = "Prints JSON, one object a line", Recursive = true, Arity = ArgumentArity.Zero },
+            new HelpOption("--help", "-h", "-?") { Description = "Shows this help", Recursive = true, Action = new CommandHelp() },
+            LockCommand.Create(terminal),
+            BackupCommand.CreateBackup(terminal),
+            BackupCommand.CreateRestore(terminal),
+            ClusterCommand.Create(terminal, clock),
+            KeyCommand.Create(terminal),
+            AccessCommand.Create(terminal, clock),
+            PlaygroundCommand.Create(terminal),
+            BenchProgram.Describe(),
+            Completion.Create(terminal),
+            HelpCommands.CreateVersion(terminal),
+            HelpCommands.CreateHelp(terminal),
+            Completion.CreateCandidates(terminal),
+            recover,
+        };
+    }
+
+    /// <summary>Returns the error for a name that is no subcommand of <paramref name="parent"/>.</summary>
+    public static string Unknown(Command parent, string typed)
+    {
+        string[] names = [.. HelpText.CommandsOf(parent).Select(command => command.Name)];
+        return OptionSpelling.Nearest(typed, names) is { } near
+            ? $"'{typed}' is not a command here, but {near} is"
+            : $"'{typed}' is not a command here: give one of {string.Join(", ", names)}";
+    }
+
+    private static string Wrong(ParseResult parse)
+    {
+        Command command = parse.CommandResult.Command;
+        if (command.Subcommands.Count == 0) return TypedLine.Wrong(parse, HelpText.NameOf(command));
+        if (parse.UnmatchedTokens is [var typed, ..]) return Unknown(command, typed);
+        return $"a command is missing: give one of {string.Join(", ", HelpText.CommandsOf(command).Select(one => one.Name))}";
+    }
+}

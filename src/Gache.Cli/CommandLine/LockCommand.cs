@@ -1,0 +1,76 @@
+using System.CommandLine;
+using Gache.Cli.Locking;
+using Gache.Cli.Terminals;
+using Gache.Primitives;
+
+namespace Gache.Cli.CommandLine;
+
+/// <summary>The command <c>gache lock</c>.</summary>
+internal static class LockCommand
+{
+    /// <summary>
+    /// Returns the line with <c>--</c> before a <c>--json</c> or <c>--at</c> that follows the locked command. Released versions pass these
+    /// two on to that command, as in <c>gache lock a report --json</c>.
+    /// </summary>
+    public static string[] Separate(Command root, string[] args)
+    {
+        int option = Array.FindIndex(args, arg => arg.Split('=')[0] is "--" or "--json" or "--at");
+        if (args is not ["lock", ..] || option < 0 || args[option] == "--") return args;
+        bool hasCommand = TypedLine.Read(root, args[..option]).Errors.Count == 0;
+        return hasCommand ? [.. args[..option], "--", .. args[option..]] : args;
+    }
+
+    /// <summary>Creates the command with its options.</summary>
+    public static Command Create(Terminal terminal)
+    {
+        var name = new Argument<string>("NAME") { Description = "name of the lock; it is a key in the store" };
+        var command = new Argument<string[]>("COMMAND") { Description = "the command to run, after --", Arity = ArgumentArity.OneOrMore };
+        Option<TimeSpan?> ttl = TimeOption.Create(
+            "--ttl", $"how long the lock lives without a renewal; it is renewed three times in that time [{LockOptions.DefaultTtl.TotalSeconds:0}s]",
+            LockOptions.LeastTtl, LockOptions.MostTtl);
+        Option<TimeSpan?> wait = TimeOption.Create(
+            "--wait", $"how long to wait for the lock; 0 does not wait [{LockOptions.DefaultWait.TotalMinutes:0}m]", TimeSpan.Zero, LockOptions.MostWait);
+        var cluster = new ClusterOptions();
+        cluster.At.Aliases.Add("--server");
+        name.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: var text }] && (text.Length == 0 || text.Split('/').Any(part => part is "." or "..")))
+                result.AddError($"NAME '{text}' is not valid: a key has at least one byte, and no part between slashes is '.' or '..'");
+        });
+
+        command.Validators.Add(result =>
+        {
+            // Text before "--" that begins with a dash was meant as an option.
+            if (result.Tokens is not [{ Value: ['-', ..] typed }, ..]) return;
+            string? near = OptionSpelling.Nearest(typed, [ttl.Name, wait.Name, cluster.At.Name, "--server", cluster.As.Name]);
+            result.AddError($"{typed.Split('=', ' ')[0]} is not an option here{(near is null ? "" : $", but {near} is")}");
+        });
+
+        var word = new Command(
+            "lock",
+            "Runs a command while it holds a lock.\nIt ends the command when the lock is lost.\n"
+            + "The command finds its fencing token in GACHE_FENCING_TOKEN. It should send the token with everything that it writes elsewhere,\n"
+            + "so that the receiver can distinguish a later holder of the lock from an earlier one.\n"
+            + $"Exit codes: the command's own; {ToolExitCode.NotHad} the lock was not free in time; {ToolExitCode.LockLost} the lock was lost, and the command was ended;\n"
+            + $"{ToolExitCode.CannotRun} the command cannot be run; {ToolExitCode.NotFound} there is no such command; {ToolExitCode.Usage} the command line is not valid; {ToolExitCode.Unreachable} no node answers; {ToolExitCode.Failed} the cluster refused the request.")
+        {
+            name, command, ttl, wait,
+        };
+        cluster.AddTo(word).WithExamples(
+            "gache lock nightly-report -- ./report.sh", "gache lock deploy --wait 0 --at db1:8000,db2:8000 -- make deploy");
+        word.SetAction((parse, _) => cluster.Read(parse, out ClusterTarget target) is { } fault
+            ? Task.FromResult(terminal.Refuse(ToolExitCode.Usage, fault))
+            : new LockRun(
+                new LockOptions
+                {
+                    Name = parse.GetValue(name)!,
+                    Command = parse.GetValue(command)!,
+                    Ttl = parse.GetValue(ttl) ?? LockOptions.DefaultTtl,
+                    Wait = parse.GetValue(wait) ?? LockOptions.DefaultWait,
+                    Servers = target.Addresses,
+                    Login = target.Login,
+                },
+                terminal).RunAsync());
+        return word;
+    }
+}

@@ -1,0 +1,55 @@
+using System.CommandLine;
+using Gache.Cli.Playground;
+using Gache.Cli.Terminals;
+
+namespace Gache.Cli.CommandLine;
+
+/// <summary>The command <c>gache playground</c>.</summary>
+internal static class PlaygroundCommand
+{
+    /// <summary>Creates the command with its options.</summary>
+    public static Command Create(Terminal terminal)
+    {
+        Option<int?> shards = NumberOption.Create(
+            "--shards", "N", $"number of shards [{PlaygroundOptions.DefaultShards}]", 1, PlaygroundOptions.MaxShards);
+        Option<int?> replicas = NumberOption.Create(
+            "--replicas", "N", $"number of nodes in each shard [{PlaygroundOptions.DefaultReplicas}]", 1, PlaygroundOptions.MaxReplicas);
+        Option<int?> port = NumberOption.Create(
+            "--port", "PORT",
+            $"API port of the first node; raft ports are 1000 lower, cluster ports 1000 higher [{PlaygroundOptions.DefaultPort}, or free ports]",
+            PortBlock.LeastFirst, PortBlock.MostFirst);
+        var folder = new Option<string?>("--folder")
+        {
+            HelpName = "DIR",
+            Description = "folder for the data of the nodes; it is kept at the end [a temporary folder, removed at the end]",
+        };
+        var secure = new Option<bool>("--secure") { Description = "makes a key for the cluster, so that all its ports speak TLS" };
+        // For tests: the nodes run another program than this one.
+        var server = new Option<string?>("--server") { Hidden = true };
+
+        var word = new Command(
+            "playground",
+            "Starts a whole cluster on this machine, to try it.\nType the number of a node to kill it, and Ctrl-C to end everything.")
+        {
+            shards, replicas, port, folder, secure, server,
+        };
+        word.WithExamples("gache playground", "gache playground --shards 1 --secure");
+        word.SetAction(async (parse, _) =>
+        {
+            using var signals = new StopSignals();
+            return await PlaygroundRun.RunAsync(
+                new PlaygroundOptions
+                {
+                    Shards = parse.GetValue(shards) ?? PlaygroundOptions.DefaultShards,
+                    Replicas = parse.GetValue(replicas) ?? PlaygroundOptions.DefaultReplicas,
+                    Port = parse.GetValue(port),
+                    Folder = parse.GetValue(folder),
+                    IsSecure = parse.GetValue(secure),
+                    Server = parse.GetValue(server) ?? Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "gache.exe" : "gache"),
+                },
+                terminal,
+                signals).ConfigureAwait(false);
+        });
+        return word;
+    }
+}

@@ -1,0 +1,173 @@
+using System.CommandLine;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
+using Gache.Primitives;
+using Gache.Primitives.Files;
+using Gache.Primitives.Keys;
+
+namespace Gache.Cli.Keys;
+
+/// <summary>The command <c>gache key</c>.</summary>
+internal static class KeyCommand
+{
+    private const string NoAuthority = "Clients need a file for curl --cacert. This writes it: gache key show FILE --ca cluster.ca";
+
+    /// <summary>Creates the command with its subcommands.</summary>
+    public static Command Create(Terminal terminal) => new(
+        "key",
+        "Makes and replaces the key that secures a cluster.\n"
+        + "Everybody who has this file can run nodes and is an administrator, so keep it secret.\n"
+        + "It also makes a second file, which ends in .ca. That file is not secret: clients need it to recognise the cluster (curl --cacert).")
+    {
+        CreateNew(terminal).WithExamples("gache key new cluster.key"),
+        CreateShow(terminal).WithExamples("gache key show cluster.key --at 127.0.0.1:8001"),
+        CreateRotate(terminal).WithExamples("gache key rotate cluster.key", "gache key rotate cluster.key --at 127.0.0.1:8001"),
+    };
+
+    private static Command CreateNew(Terminal terminal)
+    {
+        Argument<string> file = FileArgument("the new file, as in cluster.key");
+        Option<string?> ca = AuthorityOption();
+        var word = new Command("new", "Makes a key. Copy it to every node, and start them with --cluster-key FILE.") { file, ca };
+        word.SetAction((parse, _) =>
+        {
+            string path = parse.GetValue(file)!;
+            if (File.Exists(path) && UserFile.IsPlain(path)) return Task.FromResult(RefuseExisting(terminal, path));
+            ClusterKey key = ClusterKey.Create();
+            string? authority = parse.GetValue(ca) ?? KeyFiles.AuthorityOf(path);
+            if (KeyFiles.Write(path, authority, key) is { } fault) return Task.FromResult(terminal.Refuse(ToolExitCode.Failed, fault));
+            TextWriter output = terminal.Beside(path, authority).Output;
+            output.WriteLine($"{path}: the key {key.Digits[0]}, for nodes (--cluster-key) and administrators (--as). Keep it secret");
+            output.WriteLine(authority is null ? NoAuthority : $"{authority}: for clients (curl --cacert). It is no secret");
+            return Task.FromResult(ToolExitCode.Done);
+        });
+        return word;
+    }
+
+    private static Command CreateShow(Terminal terminal)
+    {
+        Argument<string> file = FileArgument("the key file");
+        Option<string?> at = AtOption();
+        Option<string?> ca = AuthorityOption();
+        var word = new Command("show", "Shows the first digits of a key, and with --at which nodes of the cluster trust it.")
+        {
+            file, at, ca,
+        };
+        word.SetAction(async (parse, cancel) =>
+        {
+            if (!ClusterKey.TryRead(parse.GetValue(file)!, out ClusterKey? key, out string? fault)) return terminal.Refuse(ToolExitCode.Failed, fault);
+            if (KeyFiles.Write(null, parse.GetValue(ca), key) is { } unwritten) return terminal.Refuse(ToolExitCode.Failed, unwritten);
+            TextWriter output = terminal.Beside(parse.GetValue(ca)).Output;
+            output.WriteLine($"{parse.GetValue(file)}: {string.Join(", ", key.Digits)}");
+            if (ReadNode(parse, at, out string? node) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
+            if (node is null) return ToolExitCode.Done;
+            (IReadOnlyList<NodeTrust> nodes, fault) = await TrustSight.LookAsync(node, key, cancel).ConfigureAwait(false);
+            if (fault is not null) return terminal.Refuse(ToolExitCode.Unreachable, fault);
+            foreach (NodeTrust one in nodes) output.WriteLine(Printable.Line($"  {one.Address}  {one.Words}"));
+            return nodes.All(one => one.TrustsAll) ? ToolExitCode.Done : ToolExitCode.Failed;
+        });
+        return word;
+    }
+
+    private static Command CreateRotate(Terminal terminal)
+    {
+        Argument<string> file = FileArgument("the key file");
+        Option<string?> at = AtOption();
+        var force = new Option<bool>("--force")
+        {
+            Description = "After a theft: drops the old key without asking the nodes. All tokens end, and 'anyone' loses its rights",
+        };
+        var keep = new Option<bool>("--keep-tokens")
+        {
+            Description = "With --force, if nothing was stolen: tokens stay. Running nodes must trust both keys; --at checks that",
+        };
+        var target = new Option<string?>("--out") { HelpName = "FILE", Description = "Writes the changed key to this file instead" };
+        var retired = new Option<string?>("--retired-key")
+        {
+            HelpName = "FILE",
+            Description = "Keeps the dropped key in this file, for restoring earlier backups [cluster.retired-DIGITS.key beside the key]",
+        };
+        Option<string?> ca = AuthorityOption();
+        var word = new Command(
+            "rotate",
+            "Replaces the key in two steps, without a restart. Type the command once, and copy both files: all nodes then trust the new key as well.\n"
+            + "Type it again with --at, and copy both files again: the old key is dropped. Nodes read the file every few seconds.")
+        {
+            file, at, force, keep, target, ca, retired,
+        };
+        word.SetAction(async (parse, cancel) =>
+        {
+            string source = parse.GetValue(file)!, path = parse.GetValue(target) ?? source;
+            if (path == source && !UserFile.IsPlain(source))
+                return terminal.Refuse(ToolExitCode.Usage, $"{source} is not a plain file: name the changed key with --out FILE");
+            if (path != source && File.Exists(path) && UserFile.IsPlain(path)) return RefuseExisting(terminal, path);
+            if (!ClusterKey.TryRead(source, out ClusterKey? key, out string? fault)) return terminal.Refuse(ToolExitCode.Failed, fault);
+            bool isForced = parse.GetValue(force), isStolen = isForced && !parse.GetValue(keep);
+            if (ReadNode(parse, at, out string? node) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
+            bool asksNodes = key.Digits.Count > 1 && !isStolen && (!isForced || node is not null);
+            if (asksNodes && await WhyTooEarlyAsync(node, key, isForced, cancel).ConfigureAwait(false) is { } early)
+                return terminal.Refuse(ToolExitCode.Failed, early);
+            var step = RotationStep.After(key, isStolen);
+            string? authority = parse.GetValue(ca) ?? KeyFiles.AuthorityOf(path);
+            string? kept = step.Retired is null ? null
+                : parse.GetValue(retired) ?? (UserFile.IsPlain(path) ? RetiredKey.PathBeside(path, key.Digits[0]) : null);
+            if (kept is { Length: > 0 }
+                && new[] { path, authority }.Any(other => other is { Length: > 0 } && Path.GetFullPath(other) == Path.GetFullPath(kept)))
+                return terminal.Refuse(ToolExitCode.Usage, $"the retired key needs a file of its own: choose another name than {kept}");
+
+            // The retired key comes first, so that it is not lost if the command ends in between.
+            if ((KeyFiles.Retire(kept, step.Retired) ?? KeyFiles.Write(path, authority, step.Next)) is { } unwritten)
+                return terminal.Refuse(ToolExitCode.Failed, unwritten);
+            TextWriter output = terminal.Beside(path, authority, kept).Output;
+            foreach (string line in step.Describe(path, authority ?? "its certificates", kept)) output.WriteLine(line);
+            if (authority is null) output.WriteLine(NoAuthority);
+            return ToolExitCode.Done;
+        });
+        return word;
+    }
+
+    /// <summary>Returns why the old key cannot be dropped yet, or null.</summary>
+    private static async Task<string?> WhyTooEarlyAsync(string? at, ClusterKey key, bool isForced, CancellationToken cancel)
+    {
+        if (at is null) return "this drops the old key, so all nodes must trust the new one first: name any node with --at HOST:PORT, so that this command can ask them. "
+            + "After a theft, --force drops the old key at once, and ends all tokens";
+        (IReadOnlyList<NodeTrust> nodes, string? fault) = await TrustSight.LookAsync(at, key, cancel).ConfigureAwait(false);
+        return fault ?? TrustSight.WhyTooEarly(nodes, isForced);
+    }
+
+    private static int RefuseExisting(Terminal terminal, string path) =>
+        terminal.Refuse(ToolExitCode.Failed, $"{path} exists already, and nodes may need it: choose another name");
+
+    private static Option<string?> AuthorityOption()
+    {
+        var ca = new Option<string?>("--ca") { HelpName = "FILE", Description = "Writes the file for clients (curl --cacert) here" };
+        ca.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: var path }] && UserFile.IsPlain(path) && ClusterKey.TryRead(path, out _, out _))
+                result.AddError($"--ca '{path}' is a key, and nodes may need it: choose another name");
+        });
+        return ca;
+    }
+
+    private static Option<string?> AtOption() => Address.Option(
+        "--at", "HOST:PORT", $"API address of any node; all nodes are then asked which keys they trust [{Addresses.Variable}]");
+
+    /// <summary>Reads the address of a node from the option or the environment. It is null if neither names one.</summary>
+    private static string? ReadNode(ParseResult parse, Option<string?> at, out string? node)
+    {
+        string? wrong = Address.ReadList(parse.GetValue(at) is { } typed ? [typed] : null, "", out IReadOnlyList<string> addresses);
+        node = addresses[0].Length > 0 ? addresses[0] : null;
+        return wrong;
+    }
+
+    private static Argument<string> FileArgument(string description)
+    {
+        var file = new Argument<string>("FILE") { Description = description };
+        file.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: var path }] && (path.Length == 0 || path.EndsWith(KeyFiles.AuthorityEnding, StringComparison.Ordinal)))
+                result.AddError($"FILE '{path}' is not valid: give the name of the secret file, as in cluster.key; the command itself makes the file that ends in {KeyFiles.AuthorityEnding}");
+        });
+        return file;
+    }
+}

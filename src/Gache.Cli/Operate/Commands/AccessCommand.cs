@@ -1,0 +1,267 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Terminals;
+using Gache.Primitives.Files;
+using Gache.Primitives.Keys;
+
+namespace Gache.Cli.Operate.Commands;
+
+/// <summary>The command <c>gache access</c>: shows and changes the users and their rights, in a cluster that has a key.</summary>
+internal sealed class AccessCommand
+{
+    private const string Path = "/access";
+    private const string Anyone = "anyone";
+
+    /// <summary>How long to wait until all nodes that answer have the change. It takes less than a second.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(100);
+
+    private readonly Terminal terminal;
+    private readonly TimeProvider clock;
+    private readonly ClusterOptions cluster = new();
+    private readonly Argument<string> name = new("NAME") { Description = "The user: 1 to 64 of a-z 0-9 . _ -; 'anyone' is everybody without a login" };
+    private readonly Option<string?> ttl = new("--ttl") { HelpName = "TIME", Description = "The time after which the token ends, as in 90d [never]" };
+    private readonly Option<string?> output = new("--out")
+    {
+        HelpName = "FILE",
+        Description = "Writes the file with the token here, so that only you can read it. Without a new token FILE stays as it is [stdout]",
+    };
+
+    private AccessCommand(Terminal terminal, TimeProvider clock) => (this.terminal, this.clock) = (terminal, clock);
+
+    /// <summary>Creates the command with all its subcommands.</summary>
+    public static Command Create(Terminal terminal, TimeProvider clock) => new AccessCommand(terminal, clock).Create();
+
+    private Command Create() => new(
+        "access",
+        "Shows and changes users and their rights.\nThe cluster must have a key: see gache key --help.\n"
+        + "A change takes effect at all nodes within a second. Requests that use a right end when you take it away.\n"
+        + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
+    {
+        Subcommand("list", "Lists the users with their rights and their tokens: id, and when each was made",
+            (_, client, cancel) => ListAsync(client, cancel)).WithExamples("gache access list --as cluster.key"),
+        Add().WithExamples("gache access add shop --read shop/ --write shop/ --out shop.curl --as cluster.key"),
+        Subcommand("token", "Makes another token for a user, and prints a file for curl -K and --as", TokenAsync, name, ttl, output)
+            .WithExamples("gache access token shop --ttl 90d --out shop.curl --as cluster.key"),
+        Revoke().WithExamples("gache access revoke shop --as cluster.key"),
+        Subcommand("remove", "Removes a user with all its tokens", (parse, client, cancel) => ChangeAsync(client, HttpMethod.Delete, $"{Path}/{Escaped(parse)}", null, "removed", cancel), name)
+            .WithExamples("gache access remove shop --as cluster.key"),
+    };
+
+    private Command Add()
+    {
+        var read = new Option<string[]>("--read") { HelpName = "PREFIX", Description = "The user may read keys that begin with PREFIX; may be repeated; '' stands for all keys" };
+        var write = new Option<string[]>("--write") { HelpName = "PREFIX", Description = "The user may write keys that begin with PREFIX; may be repeated" };
+        var observe = new Option<bool>("--observe") { Description = "The user may look at the cluster and its metrics" };
+        var operate = new Option<bool>("--operate") { Description = "The user may change the cluster: members, leaders, slots" };
+        var admin = new Option<bool>("--admin") { Description = "The user may do everything, and give rights to others" };
+        return Subcommand(
+            "add", "Makes a user, and prints a file for curl -K and --as. If the user has a token already, replaces only its rights",
+            async (parse, client, cancel) =>
+            {
+                var rights = new RightsRequest(parse.GetValue(read) ?? [], parse.GetValue(write) ?? [], parse.GetValue(observe), parse.GetValue(operate), parse.GetValue(admin));
+                byte[] body = JsonSerializer.SerializeToUtf8Bytes(rights, Wire.Default.RightsRequest);
+                string user = parse.GetRequiredValue(name);
+                Reply made = await client.SendAsync(new Request(HttpMethod.Put, $"{Path}/{Escaped(parse)}", body), cancel).ConfigureAwait(false);
+                if (!made.IsSuccess) return terminal.Refuse(made.ExitCode, made.Words);
+                if (made.Read(Wire.Default.UserJson) is not { } now) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
+                foreach (string prefix in rights.Read.Concat(rights.Write).Distinct().Where(HasNoEnd))
+                    await terminal.Errors.WriteLineAsync($"Note: '{Printable.Line(prefix)}' also allows keys such as '{Printable.Line(prefix)}2'. To allow one folder only, end the prefix with /").ConfigureAwait(false);
+                if (now.Tokens.Length == 0 && user != Anyone) return await TokenAsync(parse, client, cancel).ConfigureAwait(false);
+                if (user != Anyone)
+                    await terminal.Errors.WriteLineAsync(NoteOfKeptTokens(user, parse.GetValue(output))).ConfigureAwait(false);
+                return await TellForceAsync(client, made.Revision, $"{user} has {RightsOf(now) switch { "" => "no rights now", var all => $"only these rights now: {all}" }}", cancel).ConfigureAwait(false);
+            },
+            name, read, write, observe, operate, admin, ttl, output);
+    }
+
+    private Command Revoke()
+    {
+        var id = new Argument<string?>("ID") { Description = "The token, as list shows it [all tokens of the user]", Arity = ArgumentArity.ZeroOrOne };
+        return Subcommand("revoke", "Takes back one token of a user, or all of them", (parse, client, cancel) =>
+        {
+            string one = parse.GetValue(id) is { } token ? $"/{Uri.EscapeDataString(token)}" : "";
+            return ChangeAsync(client, HttpMethod.Delete, $"{Path}/{Escaped(parse)}/tokens{one}", null, "revoked", cancel);
+        }, name, id);
+    }
+
+    private Command Subcommand(string word, string description, Func<ParseResult, ClusterClient, CancellationToken, Task<int>> act, params Symbol[] symbols)
+    {
+        var command = new Command(word, description);
+        foreach (Symbol symbol in symbols)
+        {
+            if (symbol is Argument argument) command.Arguments.Add(argument);
+            else command.Options.Add((Option)symbol);
+        }
+
+        cluster.AddTo(command);
+        command.SetAction(async (parse, cancel) =>
+        {
+            if (cluster.Read(parse, out ClusterTarget target) is { } fault) return terminal.Refuse(ToolExitCode.Usage, fault);
+            using ClusterClient client = await ClusterClient.OpenAsync(target).ConfigureAwait(false);
+            return await act(parse, client, cancel).ConfigureAwait(false);
+        });
+        return command;
+    }
+
+    private async Task<int> ListAsync(ClusterClient client, CancellationToken cancel)
+    {
+        Reply reply = await client.GetAsync(Path, cancel).ConfigureAwait(false);
+        if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, reply.Words);
+        if (reply.Read(Wire.Default.AccessJson) is not { } access) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
+        if (terminal.IsJson)
+        {
+            terminal.WriteJson(Encoding.UTF8.GetString(reply.Body).Trim());
+            return ToolExitCode.Done;
+        }
+
+        if (access.Warning is { } warning)
+            await terminal.Errors.WriteLineAsync($"Warning: {Printable.Line(warning)}").ConfigureAwait(false);
+        if (access.Users.Length == 0) await terminal.Output.WriteLineAsync("There are no users: only the cluster's key can log in").ConfigureAwait(false);
+        foreach (UserJson user in access.Users)
+        {
+            await terminal.Output.WriteLineAsync($"{user.Name}  {RightsOf(user)}").ConfigureAwait(false);
+            foreach (TokenJson token in user.Tokens.OrderBy(token => token.Made, StringComparer.Ordinal))
+            {
+                string times = $"made {token.Made ?? "at an unknown time"}{(token.Ends is { } ends ? $", until {ends}" : "")}";
+                await terminal.Output.WriteLineAsync($"    token {token.Id}, {times}").ConfigureAwait(false);
+            }
+        }
+
+        return ToolExitCode.Done;
+    }
+
+    /// <summary>Makes a token, and prints a file with which curl and the tools log in. Notes for the person go to stderr.</summary>
+    private async Task<int> TokenAsync(ParseResult parse, ClusterClient client, CancellationToken cancel)
+    {
+        string? path = parse.GetValue(output);
+        try
+        {
+            // The file is opened first, because a token that cannot be written is lost.
+            using OutputFile? file = path is null ? null
+                : await Task.Run(() => OutputFile.Open(path, isSecret: true)).WaitAsync(cancel).ConfigureAwait(false);
+            return await TokenAsync(parse, client, file, cancel).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (path is not null && failure is IOException or UnauthorizedAccessException)
+        {
+            return terminal.Refuse(ToolExitCode.Failed, $"{path} cannot be written, so there is no new token: {failure.Message}");
+        }
+    }
+
+    private async Task<int> TokenAsync(ParseResult parse, ClusterClient client, OutputFile? file, CancellationToken cancel)
+    {
+        string user = parse.GetRequiredValue(name), tokens = $"{Path}/{Escaped(parse)}/tokens";
+        byte[] body = parse.GetValue(ttl) is { } time ? JsonSerializer.SerializeToUtf8Bytes(new TokenRequest(time), Wire.Default.TokenRequest) : [];
+        Reply reply = await client.SendAsync(new Request(HttpMethod.Post, tokens, body), cancel).ConfigureAwait(false);
+        if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, reply.Words);
+        if (reply.Read(Wire.Default.TokenJson) is not { Token: not null } made)
+            return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
+        string ownLogin = parse.GetValue(cluster.As) ?? Environment.GetEnvironmentVariable(Login.Variable) ?? "";
+        string text = CurlFile(user, made, client.At, ownLogin);
+        try
+        {
+            if (file is null && terminal.IsJson) terminal.WriteJson(Encoding.UTF8.GetString(reply.Body).Trim());
+            else if (file is null) await terminal.Output.WriteAsync(text).ConfigureAwait(false);
+            file?.Write(Encoding.UTF8.GetBytes(text));
+            file?.Finish();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            var revoke = new Request(HttpMethod.Delete, $"{tokens}/{Uri.EscapeDataString(made.Id)}", []);
+            await client.SendAsync(revoke, cancel).ConfigureAwait(false);
+            throw;
+        }
+
+        return await TellForceAsync(client, reply.Revision, $"{user} has the token {made.Id}", cancel).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the text of a user's file.</summary>
+    /// <param name="user">The user's name.</param>
+    /// <param name="made">Its new token.</param>
+    /// <param name="at">The address of the node.</param>
+    /// <param name="login">The caller's own login file. The file for clients has the name of a key file.</param>
+    private static string CurlFile(string user, TokenJson made, string at, string login)
+    {
+        string head = $"# {user}, token {made.Id}: a secret.", line = $"user = \"{user}:{made.Token}\"";
+        if (made.Host is { } host)
+        {
+            return $"{head} curl -K THIS-FILE https://{Printable.Line(host)}{at[at.LastIndexOf(':')..]}/...\n{line}\n"
+                + "# The node shows its own certificate (--api-certificate). If your system does not trust its CA, add: cacert = \"FILE\"\n"
+                + "location-trusted\n";
+        }
+
+        string authority = login.EndsWith(".key", StringComparison.Ordinal)
+            ? System.IO.Path.GetFileName(login[..^"key".Length] + "ca")
+            : "cluster.ca";
+        return $"{head} In the folder with {authority}: curl -K THIS-FILE https://{at}/...\n"
+            + $"{line}\ncacert = \"{authority}\"\nlocation-trusted\n";
+    }
+
+    private static string NoteOfKeptTokens(string user, string? path) =>
+        $"Note: {user} keeps its tokens, so {(path is null ? "nothing is printed" : $"{path} is not written")}. "
+        + $"For another one, type: gache access token {user} --out FILE";
+
+    private async Task<int> ChangeAsync(ClusterClient client, HttpMethod method, string path, byte[]? body, string done, CancellationToken cancel)
+    {
+        Reply reply = await client.SendAsync(new Request(method, path, body ?? []), cancel).ConfigureAwait(false);
+        return reply.IsSuccess ? await TellForceAsync(client, reply.Revision, done, cancel).ConfigureAwait(false) : terminal.Refuse(reply.ExitCode, reply.Words);
+    }
+
+    /// <summary>Waits until every node has the change, and says how many have it.</summary>
+    /// <param name="client">The node that was asked for the change.</param>
+    /// <param name="wanted">The revision of the change.</param>
+    /// <param name="done">What was done.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    private async Task<int> TellForceAsync(ClusterClient client, ulong wanted, string done, CancellationToken cancel)
+    {
+        Reply cluster = await client.GetAsync("/cluster", cancel).ConfigureAwait(false);
+        string[] nodes = [.. (cluster.IsSuccess ? cluster.Read(Wire.Default.ShardJsonArray) ?? [] : []).SelectMany(shard => shard.Members).Select(member => member.Api).OfType<string>().Where(api => api.Length > 0).Distinct()];
+        long began = clock.GetTimestamp();
+        int have;
+        while (true)
+        {
+            bool[] each = await Task.WhenAll(nodes.Select(async node =>
+            {
+                if (await client.RelayViewAsync(node, cancel).ConfigureAwait(false) is { Source.AccessRevision: { } has })
+                    return has >= wanted;
+                using ClusterClient one = client.To(node);
+                return await RevisionAsync(one, cancel).ConfigureAwait(false) >= wanted;
+            })).ConfigureAwait(false);
+            have = each.Count(has => has);
+            if (have == nodes.Length || clock.GetElapsedTime(began) > Patience) break;
+            await Task.Delay(LookAgain, clock, cancel).ConfigureAwait(false);
+        }
+
+        string missing = have == nodes.Length ? "" : "; a node that does not answer now gets the change before it serves again";
+        await terminal.Errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{done}: in force at {have} of {nodes.Length} nodes{missing}")).ConfigureAwait(false);
+        return ToolExitCode.Done;
+    }
+
+    private static async Task<ulong?> RevisionAsync(ClusterClient client, CancellationToken cancel)
+    {
+        Reply reply = await client.GetAsync(Path, cancel).ConfigureAwait(false);
+        return reply.IsSuccess ? reply.Read(Wire.Default.AccessJson)?.Revision : null;
+    }
+
+    private string Escaped(ParseResult parse) => Uri.EscapeDataString(parse.GetRequiredValue(name));
+
+    private static bool HasNoEnd(string prefix) => prefix.Length > 0 && char.IsLetterOrDigit(prefix[^1]);
+
+    /// <summary>Returns the rights of a user as a person types them; empty if there are none.</summary>
+    private static string RightsOf(UserJson user)
+    {
+        IEnumerable<string> keys = (user.Read ?? []).Select(prefix => $"--read {Shown(prefix)}").Concat((user.Write ?? []).Select(prefix => $"--write {Shown(prefix)}"));
+        (string Name, bool IsGiven)[] roles = [("--observe", user.Observe), ("--operate", user.Operate), ("--admin", user.Admin)];
+        return string.Join(' ', keys.Concat(roles.Where(role => role.IsGiven).Select(role => role.Name)));
+    }
+
+    /// <summary>Returns a prefix as a person types it in a shell.</summary>
+    private static string Shown(JsonElement prefix) => prefix.ValueKind == JsonValueKind.String
+        ? new StringBuilder("'").Append(Printable.Line(prefix.GetString()!).Replace("'", "'\\''", StringComparison.Ordinal)).Append('\'').ToString()
+        : prefix.GetRawText();
+}

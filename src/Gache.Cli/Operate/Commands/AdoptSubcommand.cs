@@ -1,0 +1,53 @@
+using System.CommandLine;
+using System.Globalization;
+using Gache.Cli.Operate.Act;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.View;
+
+namespace Gache.Cli.Operate.Commands;
+
+/// <summary>The subcommand <c>gache cluster adopt SHARD --to SHARD</c>.</summary>
+internal static class AdoptSubcommand
+{
+    public static Command Create(ClusterCommand common)
+    {
+        var lost = new Argument<string>("SHARD") { Description = "A shard whose nodes and folders are all gone for good. Give its whole id if it is not listed. Separate several shards with commas" };
+        var to = new Option<string>("--to") { HelpName = "SHARD", Description = "The shard that takes over its slots", Required = true };
+        return common.Acting("adopt", "Gives the slots of a shard that is lost for good to another shard", (parse, _, view) => Adopt(view, parse.GetRequiredValue(lost), parse.GetRequiredValue(to)), lost, to);
+    }
+
+    private static Plan Adopt(ClusterView view, string names, string to)
+    {
+        if (view.Find(to, out ShardJson target) is { } unknownTarget) return Plan.Refused(unknownTarget);
+        var ids = new List<string>();
+        var gives = new List<string>();
+        foreach (string name in names.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            string? unknown = view.Find(name, out ShardJson lost);
+            if (unknown is not null && !ClusterView.IsId(name)) return Plan.Refused(unknown);
+            ids.Add(unknown is null ? lost.Shard : name);
+            gives.Add(unknown is null ? $"{ClusterView.SlotsOf(lost).Count} slots of shard {ClusterView.Name(lost)}" : $"the slots of shard {ClusterView.Short(name)} that no other shard has");
+        }
+
+        if (ids.Count == 0) return Plan.Refused("name the shard that is lost");
+        if (ids.Contains(target.Shard)) return Plan.Refused("a lost shard cannot take over its own slots");
+        return new Intention
+        {
+            Does =
+            [
+                $"gives {string.Join(", and ", gives)} to shard {ClusterView.Name(target)}: they start empty, and ALL KEYS IN THEM ARE LOST",
+                "slots that were moving to a lost shard and had not arrived go back to their old shard, with all their keys",
+                "if nodes of a lost shard come back, they neither vote nor serve requests",
+            ],
+            Needs =
+            [
+                "that every node of a lost shard is gone, with its folder; if one folder is left, gache cluster recover saves its data",
+                "a leader in every other shard, because each must first say which slots it has",
+            ],
+            Requests = [Request.Post("/cluster/adopt", new AdoptRequest(string.Join(',', ids), target.Shard), Wire.Default.AdoptRequest)],
+            Afterwards = answer => answer?.Read(Wire.Default.AdoptedJson) is { Restored: { } restored, Begun: { } begun }
+                ? string.Create(CultureInfo.InvariantCulture, $"done: {restored} slots are back at their old shard, and {begun} start empty in shard {ClusterView.Short(target.Shard)}")
+                : "done; to see who owns the slots, type gache cluster show",
+        };
+    }
+}

@@ -1,0 +1,103 @@
+using System.CommandLine;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Operate.Act;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.View;
+using Gache.Cli.Recovery;
+using Gache.Cli.Terminals;
+
+namespace Gache.Cli.Operate.Commands;
+
+/// <summary>The command <c>gache cluster</c>, and what its subcommands share.</summary>
+internal sealed class ClusterCommand
+{
+    private readonly Terminal terminal;
+    private readonly TimeProvider clock;
+
+    private readonly ClusterOptions cluster = new();
+    private readonly Option<bool> dryRun = new("--dry-run") { Description = "Shows what the command would do, and changes nothing" };
+    private readonly Option<bool> yes = new("--yes", "-y") { Description = "Makes the change without asking; required if there is no terminal to ask on" };
+
+    private ClusterCommand(Terminal terminal, TimeProvider clock)
+    {
+        this.terminal = terminal;
+        this.clock = clock;
+    }
+
+    /// <summary>Creates the command with all its subcommands.</summary>
+    public static Command Create(Terminal terminal, TimeProvider clock)
+    {
+        var common = new ClusterCommand(terminal, clock);
+        return new Command(
+            "cluster",
+            "Shows a cluster and changes it.\nEach command that changes something first says what it will do and what it needs.\n"
+            + "To name a shard or a node, give the first digits of its id, or an API address.\n"
+            + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid, or --yes is missing; 69 no node answers.")
+        {
+            ShowSubcommand.Create(common),
+            MoveSubcommand.Create(common).WithExamples("gache cluster move 0-99 --to 127.0.0.1:8004", "gache cluster move 0-99 --abort"),
+            RebalanceSubcommand.Create(common).WithExamples("gache cluster rebalance --dry-run"),
+            TransferSubcommand.Create(common).WithExamples("gache cluster transfer 127.0.0.1:8001"),
+            MemberSubcommands.Add(common).WithExamples("gache cluster add 127.0.0.1:7004"),
+            MemberSubcommands.Remove(common).WithExamples("gache cluster remove 127.0.0.1:8003"),
+            ReplaceSubcommand.Create(common).WithExamples("gache cluster replace 127.0.0.1:8003 --with 127.0.0.1:7004"),
+            UpgradeSubcommand.Create(common).WithExamples("gache cluster upgrade --dry-run"),
+            ForgetSubcommand.Create(common).WithExamples("gache cluster forget 3f2a"),
+            AdoptSubcommand.Create(common).WithExamples("gache cluster adopt 3f2a --to 9c41"),
+            RecoverSubcommand.Create(terminal),
+        };
+    }
+
+    /// <summary>Creates a subcommand that only reads.</summary>
+    public Command Looking(string name, string description, Func<ClusterClient, ClusterView, Task<int>> look)
+    {
+        Command word = cluster.AddTo(new Command(name, description));
+        word.SetAction((parse, _) => WithClusterAsync(parse, look));
+        return word;
+    }
+
+    /// <summary>Creates a subcommand that changes the cluster. <paramref name="plan"/> makes its plan from the current view.</summary>
+    public Command Acting(string name, string description, Func<ParseResult, string, ClusterView, Plan> plan, params Symbol[] symbols) =>
+        Acting(name, description, (parse, client, view) => Task.FromResult(plan(parse, client.At, view)), symbols);
+
+    /// <summary>Creates a subcommand that changes the cluster, and first asks the node for more than the view.</summary>
+    public Command Acting(string name, string description, Func<ParseResult, ClusterClient, ClusterView, Task<Plan>> plan, params Symbol[] symbols)
+    {
+        var word = new Command(name, description);
+        foreach (Symbol symbol in symbols)
+        {
+            if (symbol is Argument argument) word.Arguments.Add(argument);
+            else word.Options.Add((Option)symbol);
+        }
+
+        cluster.AddTo(word);
+        word.Options.Add(dryRun);
+        word.Options.Add(yes);
+        word.SetAction((parse, _) => WithClusterAsync(parse, async (client, view) =>
+        {
+            Plan made = await plan(parse, client, view).ConfigureAwait(false);
+            return await new Carrier(terminal, clock).CarryOutAsync(client, made, parse.GetValue(dryRun), parse.GetValue(yes)).ConfigureAwait(false);
+        }));
+        return word;
+    }
+
+    /// <summary>The terminal for answers.</summary>
+    public Terminal Terminal => terminal;
+
+    /// <summary>Returns the current moves, or null if the node has no such page and so no moves.</summary>
+    public static async Task<MovesJson?> MovesAsync(ClusterClient client)
+    {
+        Reply moves = await client.GetAsync("/cluster/moves", CancellationToken.None).ConfigureAwait(false);
+        return moves.IsSuccess ? moves.Read(Wire.Default.MovesJson) : null;
+    }
+
+    private async Task<int> WithClusterAsync(ParseResult parse, Func<ClusterClient, ClusterView, Task<int>> act)
+    {
+        if (cluster.Read(parse, out ClusterTarget target) is { } fault) return terminal.Refuse(ToolExitCode.Usage, fault);
+        using ClusterClient client = await ClusterClient.OpenAsync(target).ConfigureAwait(false);
+        Reply reply = await client.GetAsync("/cluster", CancellationToken.None).ConfigureAwait(false);
+        if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, reply.Words);
+        if (reply.Read(Wire.Default.ShardJsonArray) is not { } shards) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
+        return await act(client, new ClusterView(shards)).ConfigureAwait(false);
+    }
+}

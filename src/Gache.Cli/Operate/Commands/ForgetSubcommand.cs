@@ -1,0 +1,35 @@
+using System.CommandLine;
+using Gache.Cli.Operate.Act;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.View;
+
+namespace Gache.Cli.Operate.Commands;
+
+/// <summary>The subcommand <c>gache cluster forget NODE</c>.</summary>
+internal static class ForgetSubcommand
+{
+    public static Command Create(ClusterCommand common)
+    {
+        var node = new Argument<string>("NODE") { Description = "A node that is gone for good. Give its whole id if no shard lists it" };
+        return common.Acting("forget", "Makes the cluster forget a node that is gone for good", (parse, _, view) => Forget(view, parse.GetRequiredValue(node)), node);
+    }
+
+    private static Plan Forget(ClusterView view, string name)
+    {
+        string? unknown = view.Find(name, out (ShardJson Shard, MemberJson Member) node);
+        if (unknown is not null && !ClusterView.IsId(name)) return Plan.Refused(unknown);
+
+        string id = unknown is null ? node.Member.Id : name;
+        List<string> does = [$"tells every node to forget the addresses and the state of node {(unknown is null ? ClusterView.Name(node.Member) : id)}, and to stop looking for it"];
+        if (unknown is null) does.Add($"it stays a member of shard {ClusterView.Name(node.Shard)}: to end that, see gache cluster remove --help");
+        if (unknown is null && node.Member.Reachable is true) does.Add("it is reachable now, so it will announce itself to the cluster again");
+        if (unknown is null && node.Shard.Slots.Length > 0 && node.Shard.Members.All(member => member.Reachable is false))
+            does.Add($"nobody may know any more which slots shard {ClusterView.Name(node.Shard)} had. First give them to another shard: see gache cluster adopt --help");
+        return new Intention
+        {
+            Does = does,
+            Needs = ["that the node does not run: a running node announces itself again"],
+            Requests = [Request.Post("/cluster/forget", new ForgetRequest(id), Wire.Default.ForgetRequest)],
+        };
+    }
+}

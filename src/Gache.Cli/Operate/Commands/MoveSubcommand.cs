@@ -1,0 +1,138 @@
+using System.CommandLine;
+using System.Text.Json;
+using Gache.Cli.Operate.Act;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.Balance;
+using Gache.Cli.Operate.View;
+
+namespace Gache.Cli.Operate.Commands;
+
+/// <summary>The subcommand <c>gache cluster move SLOTS --to SHARD</c>, with its other forms <c>--abort</c> and <c>--drop-copy</c>.</summary>
+internal static class MoveSubcommand
+{
+    private const string Path = "/cluster/move";
+
+    public static Command Create(ClusterCommand common)
+    {
+        Argument<IReadOnlyList<int>> slots = SlotsArgument.Create();
+        var to = new Option<string?>("--to") { HelpName = "SHARD", Description = "The shard that gets the slots" };
+        var abort = new Option<bool>("--abort") { Description = "Stops the moves of these slots. Slots that already have their new owner stay with it" };
+        var dropCopy = new Option<string?>("--drop-copy") { HelpName = "SHARD", Description = "Deletes the copies of these slots that this shard kept because their new owner was recovered from an older folder; /readyz says so if there are any" };
+        Command word = common.Acting(
+            "move", "Moves slots to another shard. Clients can use the slots meanwhile",
+            async (parse, client, view) => parse.GetValue(abort) ? Abort(parse.GetRequiredValue(slots))
+                : parse.GetValue(dropCopy) is { } keeper ? DropCopies(view, parse.GetRequiredValue(slots), keeper)
+                : await WarnAsync(client, view, Move(view, parse.GetRequiredValue(slots), parse.GetValue(to)!)).ConfigureAwait(false),
+            slots, to, abort, dropCopy);
+        word.Validators.Add(result =>
+        {
+            int given = (result.GetResult(to) is not null ? 1 : 0) + (result.GetValue(abort) ? 1 : 0) + (result.GetResult(dropCopy) is not null ? 1 : 0);
+            if (given != 1) result.AddError("give one of --to SHARD, --abort and --drop-copy SHARD");
+        });
+        return word;
+    }
+
+    /// <summary>Returns the plan that moves <paramref name="slots"/> to one shard.</summary>
+    public static Plan Move(ClusterView view, IReadOnlyList<int> slots, string to)
+    {
+        if (view.Find(to, out ShardJson target) is { } unknown) return Plan.Refused(unknown);
+        ShardJson?[] owners = view.Owners();
+        int[] holes = [.. slots.Where(slot => owners[slot] is null)];
+        if (holes.Length > 0) return Plan.Refused($"slots {SlotRanges.Text(holes, 8)} have no owner and cannot be moved: start a new shard with them (--cluster-slot)");
+
+        PlannedMove[] transfers =
+        [
+            .. slots.GroupBy(slot => owners[slot]!.Shard)
+                .Where(group => group.Key != target.Shard)
+                .Select(group => new PlannedMove(group.Key, target.Shard, [.. group])),
+        ];
+        return transfers.Length == 0 ? Plan.Nothing($"shard {ClusterView.Name(target)} owns these slots already: there is nothing to do") : Carry(view, transfers, []);
+    }
+
+    /// <summary>Returns the intention to carry out <paramref name="transfers"/>. Each needs its own request, because it concerns one giver and one taker.</summary>
+    public static Intention Carry(ClusterView view, IReadOnlyCollection<PlannedMove> transfers, IEnumerable<string> before) => new()
+    {
+        Does =
+        [
+            .. before,
+            .. transfers.Select(transfer =>
+                $"moves {transfer.Slots.Count} slots from shard {Name(view, transfer.From)} to shard {Name(view, transfer.To)}: {SlotRanges.Text(transfer.Slots, 8)}"),
+            "keys, revisions, expiry times and idempotency records move too; while a slot changes its owner, its requests get a 503 for a moment, and clients must send them again",
+            "the moves continue without this command, also after crashes and failovers; gache cluster move SLOTS --abort stops those whose slots have not changed their owner yet",
+            .. FewerDisks(view, transfers),
+        ],
+        Needs =
+        [
+            $"a leader in each of these shards, and enough memory for the keys in {Taking(view, transfers)}",
+            .. Leaderless(view, transfers),
+        ],
+        Requests = [.. transfers.Select(transfer => Request.Post(Path, new MoveRequest(SlotRanges.Pairs(transfer.Slots), transfer.To), Wire.Default.MoveRequest))],
+        Goal = transfers.SelectMany(transfer => transfer.Slots.Select(slot => (slot, transfer.To))).ToDictionary(pair => pair.slot, pair => pair.To),
+    };
+
+    /// <summary>Adds a warning for each shard whose clients use several slots in one command, if the plan moves its slots.</summary>
+    public static async Task<Plan> WarnAsync(ClusterClient client, ClusterView view, Plan plan)
+    {
+        if (plan.Intention is not { } intention) return plan;
+        IEnumerable<ShardJson> givers = view.Shards.Where(
+            shard => shard.Leader.Length > 0 && ClusterView.SlotsOf(shard).Any(intention.Goal.ContainsKey));
+        string?[] warnings = await Task.WhenAll(givers.Select(shard => WarningAsync(client, shard))).ConfigureAwait(false);
+        return intention with { Does = [.. intention.Does, .. warnings.OfType<string>()] };
+    }
+
+    private static async Task<string?> WarningAsync(ClusterClient client, ShardJson giver)
+    {
+        Reply reply = await client.GetAsync($"/cluster/moves?shard={giver.Shard}", CancellationToken.None).ConfigureAwait(false);
+        if (!reply.IsSuccess || reply.Read(Wire.Default.MovesJson)?.CommandsAcrossSlots is not (> 0 and var count)) return null;
+        return $"WARNING: clients of shard {ClusterView.Short(giver.Shard)} use keys of several slots in one command ({count} so far). "
+            + "Such commands FAIL while their keys are in different shards. Keys with the same {tag} always stay together";
+    }
+
+    private static Plan Abort(IReadOnlyList<int> slots) => new Intention
+    {
+        Does = [$"stops the moves of slots {SlotRanges.Text(slots, 8)}: their current owners keep them, at a higher epoch, and the target shards drop their copies"],
+        Needs = ["slots that have not changed their owner yet; the other slots arrive, and you can move them back"],
+        Requests = [new Request(HttpMethod.Delete, Path, JsonSerializer.SerializeToUtf8Bytes(new AbortRequest(SlotRanges.Pairs(slots)), Wire.Default.AbortRequest))],
+        Afterwards = answer => answer?.Read(Wire.Default.KeptJson)?.Kept switch
+        {
+            0 => "none of these slots was moving",
+            { } kept => $"done: {kept} {(kept == 1 ? "slot stays" : "slots stay")} with {(kept == 1 ? "its owner" : "their owners")}",
+            null => "done; to see the progress, type gache cluster show",
+        },
+    };
+
+    private static Plan DropCopies(ClusterView view, IReadOnlyList<int> slots, string keeper) =>
+        view.Find(keeper, out ShardJson shard) is { } unknown ? Plan.Refused(unknown) : new Intention
+        {
+            Does = [$"DELETES the copies of slots {SlotRanges.Text(slots, 8)} that shard {ClusterView.Name(shard)} kept: writes that the new owner lacks are then gone for good"],
+            Needs = ["slots whose new owner was recovered from a folder; all other slots stay as they are"],
+            Requests = [new Request(HttpMethod.Delete, Path, JsonSerializer.SerializeToUtf8Bytes(new DropCopiesRequest(SlotRanges.Pairs(slots), shard.Shard), Wire.Default.DropCopiesRequest))],
+            Afterwards = answer => answer?.Read(Wire.Default.DroppedJson)?.Dropped switch
+            {
+                0 => "that shard has no such copy of these slots, or its leader has just changed: look at its /readyz again in a few seconds",
+                var dropped => $"done: {dropped} {(dropped == 1 ? "copy is" : "copies are")} deleted",
+            },
+        };
+
+    private static string Name(ClusterView view, string shard) => ClusterView.Name(Shard(view, shard));
+
+    /// <summary>Returns warnings about targets that keep the keys on fewer disks than the current owners.</summary>
+    private static IEnumerable<string> FewerDisks(ClusterView view, IEnumerable<PlannedMove> transfers) =>
+        from transfer in transfers
+        group Voters(view, transfer.From) by transfer.To into givers
+        let voters = Voters(view, givers.Key)
+        where voters > 0 && voters < givers.Max()
+        select $"WARNING: shard {ClusterView.Short(givers.Key)} has {voters} {(voters == 1 ? "voter" : "voters")}, but the current owner has {givers.Max()}: these keys will be on fewer disks than now";
+
+    private static IEnumerable<string> Leaderless(ClusterView view, IEnumerable<PlannedMove> transfers) =>
+        transfers.SelectMany(transfer => (string[])[transfer.From, transfer.To]).Distinct()
+            .Where(id => Shard(view, id).Leader.Length == 0)
+            .Select(id => $"a leader in shard {ClusterView.Short(id)}, which HAS NONE NOW: nothing moves until it has one");
+
+    private static int Voters(ClusterView view, string id) => Shard(view, id).Members.Count(MemberSubcommands.IsVoter);
+
+    private static ShardJson Shard(ClusterView view, string id) => view.Shards.First(candidate => candidate.Shard == id);
+
+    private static string Taking(ClusterView view, IEnumerable<PlannedMove> transfers) =>
+        string.Join(", ", transfers.Select(transfer => transfer.To).Distinct().Select(ClusterView.Short));
+}

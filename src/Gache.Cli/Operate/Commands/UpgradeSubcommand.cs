@@ -1,0 +1,25 @@
+using System.CommandLine;
+using Gache.Cli.Operate.Act;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.View;
+
+namespace Gache.Cli.Operate.Commands;
+
+/// <summary>The subcommand <c>gache cluster upgrade</c>.</summary>
+internal static class UpgradeSubcommand
+{
+    public static Command Create(ClusterCommand common) => common.Acting(
+        "upgrade", "Ends an upgrade: turns on the new features in every shard. After that there is no way back to the earlier version", (_, _, view) => Upgrade(view));
+
+    private static Plan Upgrade(ClusterView view) => view.Shards.Count == 0 ? Plan.Refused("this node is in no shard yet, and knows none") : new Intention
+    {
+        Does =
+        [
+            $"turns on the features that earlier versions of gache do not know, in {(view.Shards.Count == 1 ? "the shard" : $"all {view.Shards.Count} shards")}",
+            "after that, earlier versions cannot run the members any more: THERE IS NO WAY BACK",
+        ],
+        Needs = ["the new version on every member, and a leader in every shard; a shard that lacks this stays as it is, and you can repeat the command"],
+        Requests = [],
+        Upgrades = [.. view.Shards.Select(shard => new ShardUpgrade(ClusterView.Name(shard), Request.Post("/cluster/upgrade", new UpgradeRequest(shard.Shard), Wire.Default.UpgradeRequest)))],
+    };
+}

@@ -1,0 +1,225 @@
+using System.CommandLine;
+using System.Globalization;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
+using Gache.Log;
+using Gache.Log.Files;
+using Gache.Node.Access;
+using Gache.Node.Life;
+using Gache.Node.Life.Recovery;
+using Gache.Primitives;
+using Gache.Raft.Membership;
+using Gache.Replication.Node.Founding;
+using Gache.Server.Hosting;
+using Gache.Server.Http.Cluster;
+using Command = System.CommandLine.Command;
+
+namespace Gache.Cli.Recovery;
+
+/// <summary><c>gache cluster recover --raft-dir DIR</c>: prepares a stopped member, so that its next start founds a new shard with its data.</summary>
+internal sealed class RecoverSubcommand(Terminal terminal)
+{
+    private const int MaxShown = 8;
+
+    private readonly TextWriter output = terminal.Output;
+
+    /// <summary>Creates the command with its options.</summary>
+    public static Command Create(Terminal terminal) => new RecoverSubcommand(terminal).Create();
+
+    private Command Create()
+    {
+        var dirs = new Option<string[]>("--raft-dir")
+        {
+            Description = "The data folder of the stopped member from which the shard continues. If you give several, they are compared, and nothing is done", HelpName = "DIR", Required = true,
+        };
+        var copy = new Option<bool>("--copy") { Description = "Says that the folder is a copy (a backup), not the member's own. Needed only if this member and the others that answer are a majority of the shard" };
+        var loses = new Option<string?>("--yes-lose") { Description = "Accepts the loss without a question. SHARD is the shard's id", HelpName = "SHARD" };
+        var apart = new Option<string?>("--apart") { Description = "Recovers nothing. Copies the data to this new folder as a separate database, so that you can look at it while the shard runs", HelpName = "NEW" };
+        var node = new Option<string?>("--node") { Description = "With --apart: the beginning of the id of the member whose data is copied, if the folder also has data that was set aside", HelpName = "ID" };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would be done and lost, and does nothing" };
+        var command = new Command(
+            "recover",
+            "Recovers a shard that lost its majority for good, or a backup.\n"
+            + "The next start of this node makes a new shard from its data.\n"
+            + "The command shows what is lost and asks for the old shard's id. If other members are only down, start them instead.")
+        {
+            dirs, copy, loses, dryRun, apart, node,
+        };
+        var yes = new Option<bool>("--yes", "-y") { Hidden = true };
+        yes.Validators.Add(result =>
+        {
+            if (!result.Implicit) result.AddError("recover takes --yes-lose SHARD instead of --yes, with the shard's id");
+        });
+        command.Options.Add(yes);
+        command.SetAction(async (parse, cancel) =>
+        {
+            string[] folders = parse.GetRequiredValue(dirs);
+            if (parse.GetValue(apart) is { } target) return Try(() => new ApartCopy(output, Refuse).Run(folders[0], target, parse.GetValue(node)));
+            return folders is [var one]
+                ? await RecoverAsync(one, parse.GetValue(copy), parse.GetValue(loses), parse.GetValue(dryRun), cancel).ConfigureAwait(false)
+                : Compare(folders);
+        });
+        return command.WithExamples("gache cluster recover --raft-dir ./node1 --dry-run");
+    }
+
+    private async Task<int> RecoverAsync(string dir, bool isCopy, string? agreed, bool isDryRun, CancellationToken cancel)
+    {
+        if (TryRead(dir, out RecoveryView? read, out FolderLock? taken) is { } refused) return refused;
+        using (taken)
+        {
+            RecoveryView picture = read!;
+            string location = Path.GetFullPath(dir);
+            var rule = RecoveryRule.Of(new DataFolder(RealFileSystem.Instance, location), picture, process: 0);
+            (string Address, FolderReport Report)[] answers = await AskAsync(rule.Addresses, cancel).ConfigureAwait(false);
+            foreach (string line in Lines(location, picture, answers)) output.WriteLine(line);
+            if (rule.WhyNot(answers) is { } alive) return Refuse(ServerExitCode.FolderNotUsable, alive);
+            bool needsOnlyStart = rule.NeedsOnlyStart(answers);
+            if (needsOnlyStart && !isCopy && !IsSaidToBeCopy())
+                return Refuse(ServerExitCode.Usage, $"nothing was done: this member and the others that answer are a majority of the shard, so start this member instead of recovering it. If {location} is a copy (a backup), add --copy");
+
+            if (BetterFolder(picture, answers) is { } better) output.WriteLine(better);
+            foreach (string line in Losses(location, picture)) output.WriteLine(line);
+            ShardId shard = picture.Who.Shard;
+            if (isDryRun)
+            {
+                output.WriteLine($"Nothing was done. To do it: {OwnCommand.Typed} cluster recover --raft-dir {dir}{(needsOnlyStart ? " --copy" : "")} --yes-lose {shard}");
+                return ServerExitCode.Stopped;
+            }
+
+            if (WhyNotAgreed(shard, agreed) is { } why) return Refuse(ServerExitCode.Usage, $"nothing was done: {why}");
+            return Try(() =>
+            {
+                new RecoveryFiles(new DataFolder(new RealFileSystem(), location)).WriteWish(picture.Who);
+                output.WriteLine("done: the next start with this folder makes a new shard from its data, unless the old shard is alive then. Start the node as before. Then let other nodes join it, with empty folders.");
+                return ServerExitCode.Stopped;
+            });
+        }
+    }
+
+    /// <summary>Says which of several folders has the longest log of each shard.</summary>
+    private int Compare(string[] dirs)
+    {
+        var read = new List<(string Dir, RecoveryView Picture)>();
+        foreach (string dir in dirs)
+        {
+            if (TryRead(dir, out RecoveryView? picture, out FolderLock? taken) is { } refused) return refused;
+            taken!.Dispose();
+            read.Add((dir, picture!));
+            output.WriteLine(Head(Path.GetFullPath(dir), picture!));
+        }
+
+        foreach (IGrouping<ShardId, (string Dir, RecoveryView Picture)> shard in read.GroupBy(one => one.Picture.Who.Shard))
+            output.WriteLine($"The longest log of shard {shard.Key} is in {shard.MaxBy(one => (one.Picture.LastTerm, one.Picture.LastIndex)).Dir}.");
+        output.WriteLine("Nothing was done. To recover a shard, name one folder.");
+        return ServerExitCode.Stopped;
+    }
+
+    /// <summary>Reads a folder whose node is not running. The folder's lock stays taken.</summary>
+    /// <returns>The exit code if it cannot be read, else null.</returns>
+    private int? TryRead(string dir, out RecoveryView? picture, out FolderLock? taken)
+    {
+        string path = Path.GetFullPath(dir);
+        (picture, taken) = (null, null);
+        if (!Directory.Exists(path)) return Refuse(ServerExitCode.FolderNotUsable, $"there is no folder {path}");
+        if (FolderLock.Take(path, out taken) is { } words) return Refuse(ServerExitCode.FolderNotUsable, words);
+        RecoveryView? read = null;
+        int code = Try(() =>
+        {
+            var files = new OverlayFileSystem(RealFileSystem.Instance); // only the start that carries out the recovery may repair anything
+            using ShardRecovery recovery = ShardRecovery.Open(files, new DataFolder(files, path), new LogOptions(), Random.Shared);
+            read = recovery.View;
+            return ServerExitCode.Stopped;
+        });
+        picture = read;
+        if (read is null) taken!.Dispose();
+        return read is null ? code : null;
+    }
+
+    private int Try(Func<int> work)
+    {
+        try
+        {
+            return work();
+        }
+        catch (Exception failure) when (NodeStart.ExitCodeOf(failure) is not null)
+        {
+            return Refuse(NodeStart.ExitCodeOf(failure)!.Value, failure.Message);
+        }
+    }
+
+    /// <summary>Asks all nodes that the folder knows. This includes the member's own address, because a process there runs from another copy.</summary>
+    private static async Task<(string Address, FolderReport Report)[]> AskAsync(IReadOnlyList<string> addresses, CancellationToken cancel)
+    {
+        using HttpClient http = JoinClient.CreateHttpClient();
+        var client = new JoinClient(http);
+        FolderReport?[] reports = await Task.WhenAll(addresses.Select(address => client.ReportAsync(address, cancel))).ConfigureAwait(false);
+        return [.. addresses.Zip(reports).Where(one => one.Second is not null).Select(one => (one.First, one.Second!))];
+    }
+
+    private bool IsSaidToBeCopy()
+    {
+        if (!terminal.CanAsk) return false;
+        output.Write("This member and the others that answer are a majority of the shard. Is the folder a copy (a backup), not the member's own? Type yes, or press Enter for no: ");
+        output.Flush();
+        return terminal.Input.ReadLine()?.Trim() is "yes" or "y";
+    }
+
+    /// <summary>Returns null if the shard's id was given, else the reason why the given text is not accepted.</summary>
+    private string? WhyNotAgreed(ShardId shard, string? agreed)
+    {
+        if (agreed is null)
+        {
+            if (!terminal.CanAsk) return $"recover needs --yes-lose {shard}, because there is no terminal to ask on";
+            output.Write("To accept this loss and continue, type the shard's id: ");
+            output.Flush();
+            agreed = terminal.Input.ReadLine()?.Trim() ?? "";
+        }
+
+        return ShardId.TryParse(agreed, out ShardId typed) && typed == shard ? null : $"'{agreed}' is not the shard's id. Type the whole id: {shard}";
+    }
+
+    private static string Head(string location, RecoveryView picture) => Text(
+        $"{location}: node {picture.Who.Node} of shard {picture.Who.Shard}, cluster {picture.Who.Cluster}\n  holds {picture.KeyCount} keys, revision {picture.Revision}, log up to entry {picture.LastIndex} of term {picture.LastTerm}; slots {picture.Slots}");
+
+    private static IEnumerable<string> Lines(string location, RecoveryView picture, (string Address, FolderReport Report)[] answers)
+    {
+        yield return Head(location, picture);
+        foreach (Member other in picture.Configuration.Members.Where(member => member.Id != picture.Who.Node))
+        {
+            FolderReport? report = answers.FirstOrDefault(one => one.Address == other.ApiAddress).Report;
+            string state = report is null ? "nobody answers there" : report.Shard == picture.Who.Shard ? Text($"it answers; log up to entry {report.LastIndex} of term {report.LastTerm}") : "another node answers at this address";
+            yield return $"  other member: {other.Id} at {other.ApiAddress}, {(picture.Configuration.IsVoter(other.Id) ? "voter" : "learner")}: {state}";
+        }
+    }
+
+    /// <summary>Names a member that has a longer log, so that less would be lost; null if none answers. Use it only if the shard is not alive, because nodes of a
+    /// living shard must keep running.</summary>
+    private static string? BetterFolder(RecoveryView picture, (string Address, FolderReport Report)[] answers)
+    {
+        (string Address, FolderReport Report) longest = answers.Where(one => one.Report.Shard == picture.Who.Shard).OrderByDescending(one => (one.Report.LastTerm, one.Report.LastIndex)).FirstOrDefault();
+        return longest.Report is { } best && (best.LastTerm, best.LastIndex).CompareTo((picture.LastTerm, picture.LastIndex)) > 0
+            ? $"The node at {longest.Address} has a longer log. To lose less, stop it and recover from its folder instead." : null;
+    }
+
+    private static IEnumerable<string> Losses(string location, RecoveryView picture)
+    {
+        yield return "The next start makes a new shard from this folder alone:";
+        yield return $"- Writes that only the other members have are lost for good, even if they were acknowledged. Nothing can list them{(picture.HasLostData ? "; this member also lost data itself" : "")}.";
+        yield return "- Writes in this folder that were never acknowledged may become part of the data.";
+        if (File.Exists(Path.Combine(location, SavedAccess.Name)))
+            yield return "- Tokens that were revoked recently may be valid again: look through gache access list afterwards.";
+        yield return "- Revisions and the epochs of slots jump far above those of the old shard, so that no number is used twice.";
+        yield return "- If the cluster has other shards, start them first. Only they know which slots have left this shard since; without them such slots get two owners.";
+        foreach (IGrouping<ShardId, int> peer in picture.Moving.GroupBy(move => move.State.Transfer.Peer, move => move.Slot).OrderBy(group => group.Key))
+            yield return Text($"- {peer.Count()} slots were moving between this shard and shard {peer.Key} ({string.Join(", ", peer.Take(MaxShown))}{(peer.Count() > MaxShown ? ", …" : "")}). Start a node of that shard first. Otherwise some of these slots may get two owners, or none; /readyz of the nodes then names them.");
+        if (picture.GrantsSlots)
+            yield return "- The lost writes may include a grant of slots to another shard. So the recovered shard grants no slots to new shards: start those with --cluster-slot none, and move slots to them.";
+        if (picture.Configuration.Members.Length > 1)
+            yield return "- The other members still belong to the old shard. Delete their folders; then they can join the new one.";
+        yield return $"- The present data stays in {Path.Combine(location, picture.Who.Node.ToString())} until you delete it, so the disk needs space for a copy.";
+    }
+
+    private int Refuse(int code, string words) => terminal.Refuse(code, words);
+
+    private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,8 @@
+namespace Gache.Server.Http.Backups;
+
+/// <summary>A place in a shard's log from which a backup may be taken.</summary>
+/// <param name="Index">The index of an applied entry.</param>
+/// <param name="Ownership">
+/// The <see cref="Store.KeyValueStore.OwnershipVersion"/> there. Null below feature level 3, where transactions stay within a slot.
+/// </param>
+internal readonly record struct BackupPoint(ulong Index, ulong? Ownership);
