@@ -2,11 +2,18 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Gache.Store;
+using Gache.Store.Bench;
 using Gache.Store.Commands;
 using Gache.Store.Snapshots;
 
 // Measures the store alone, on one thread, with 1,000,000 keys of 15 bytes and values of 100 bytes.
 CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
+if (args is ["listings"])
+{
+    Listings.Run();
+    return;
+}
+
 const int Keys = 1_000_000;
 byte[] value = new byte[100];
 Random.Shared.NextBytes(value);

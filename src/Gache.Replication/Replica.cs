@@ -21,6 +21,7 @@ using Gache.Replication.Waiting;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
+using Gache.Store.Time;
 
 namespace Gache.Replication;
 
@@ -360,9 +361,15 @@ public sealed class Replica : ITransportEvents
     /// <param name="look">Runs in the step, for half a millisecond at most. It must keep no reference to the store.</param>
     /// <param name="continuesInline">True if code that awaits the answer may continue on the thread that ran the step. Then it must not block.</param>
     /// <returns>The result of that code, or the refusal that a read would get.</returns>
-    public Task<Inspected<T>> InspectLatestAsync<T>(Func<KeyValueStore, T> look, bool continuesInline = false)
+    public Task<Inspected<T>> InspectLatestAsync<T>(Func<KeyValueStore, T> look, bool continuesInline = false) =>
+        Inspect(new InspectOperation<T>((store, _) => look(store), continuesInline));
+
+    /// <summary>Runs code on the latest state in the same way. The code also gets the present, to compute times to live.</summary>
+    public Task<Inspected<T>> InspectLatestAsync<T>(Func<KeyValueStore, Moment, T> look, bool continuesInline = false) =>
+        Inspect(new InspectOperation<T>((store, now) => look(store, now()), continuesInline));
+
+    private Task<Inspected<T>> Inspect<T>(InspectOperation<T> operation)
     {
-        var operation = new InspectOperation<T>(look, continuesInline);
         if (Enqueue(operation)) guard.Signal();
         return operation.Answer;
     }

@@ -5,6 +5,7 @@ using Gache.Store.Commands;
 using Gache.Store.Items;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
+using Gache.Store.Time;
 
 namespace Gache.Store;
 
@@ -14,13 +15,20 @@ public sealed partial class KeyValueStore
 {
     private const int CountedItemsOfWork = 32; // of a packed value; they take as long as packing one
 
+    /// <summary>A counter that rises with the work of scans, by about one for each block that they search. It is not replicated.</summary>
+    public long ScanWork { get; private set; }
+
     /// <summary>
-    /// Reads the next page of keys, in about 2 ms, beside packing (<see cref="MaxPackingWork"/>).
+    /// Reads the next page of keys, in about 3 ms, beside packing (<see cref="MaxPackingWork"/>).
     /// At a slot that this shard does not serve, the page ends or skips the slot, as the query says.
     /// </summary>
-    public ScanPage Scan(ScanQuery query)
+    /// <param name="query">The keys to read.</param>
+    /// <param name="now">The present, for <see cref="ScanQuery.WithExpiry"/>.</param>
+    public ScanPage Scan(ScanQuery query, Moment now = default)
     {
         ArgumentNullException.ThrowIfNull(query);
+        var firsts = new FirstRecords(table.Blocks, query.Prefix, query.LastSlot);
+        var details = new KeyDetails(query.WithValues, query.MaxPackedBytes, query.WithExpiry ? now : null);
         var keys = new List<ScannedKey>();
         int bytes = 0;
         int slotsLeft = ScanQuery.MaxSlotsOfPage;
@@ -31,14 +39,15 @@ public sealed partial class KeyValueStore
         SlotSet? passed = query.PassesForeign ? new SlotSet() : null;
         for (; slot <= query.LastSlot; slot++, after = default)
         {
-            if ((!ownership.IsServed(slot) || query.Without?.Contains(slot) is true) && !Planted.Is(PlantedFault.ScanOfForeignSlots))
+            if (!MayScan(slot, query.Without))
             {
                 if (passed is null) return Page(ScanEnd.NotServed, after);
                 passed.Add(slot);
                 continue;
             }
 
-            if (table.Blocks.IsEmpty(slot)) continue;
+            if (firsts.SearchedBlocks >= ScanQuery.MaxBlocksOfPage) return Page(ScanEnd.Bound, after);
+            if (!firsts.TryFind(slot, out BlockRecord first) || !first.Key.StartsWith(query.Prefix.Span)) continue;
             if (slotsLeft-- == 0) return Page(ScanEnd.Bound, after);
 
             var cursor = default(BlockCursor);
@@ -56,15 +65,19 @@ public sealed partial class KeyValueStore
 
                 bool isFull = (bytes >= query.MaxBytes && keys.Count > 0) || PackingWork >= lastWork;
                 if (keys.Count == query.MaxKeys || isFull) return Page(ScanEnd.Bound, last);
-                keys.Add(Describe(slot, record, query));
+                keys.Add(Describe(slot, record, details));
                 last = keys[^1].Key;
-                bytes += last.Length + (keys[^1].Value?.Length ?? 0);
+                bytes += keys[^1].Bytes;
             }
         }
 
         return Page(ScanEnd.Complete, default);
 
-        ScanPage Page(ScanEnd end, ReadOnlyMemory<byte> behind) => new(keys, end, new ScanPosition(slot, behind)) { Passed = passed };
+        ScanPage Page(ScanEnd end, ReadOnlyMemory<byte> behind)
+        {
+            ScanWork += firsts.SearchedBlocks;
+            return new ScanPage(keys, end, new ScanPosition(slot, behind)) { Passed = passed };
+        }
     }
 
     /// <summary>Counts the keys of a database in the wanted slots that this shard serves.</summary>
@@ -104,23 +117,27 @@ public sealed partial class KeyValueStore
         return sizes;
     }
 
-    private ScannedKey Describe(int slot, BlockRecord record, ScanQuery query)
+    private bool MayScan(int slot, SlotSet? without) =>
+        (ownership.IsServed(slot) && without?.Contains(slot) is not true) || Planted.Is(PlantedFault.ScanOfForeignSlots);
+
+    private ScannedKey Describe(int slot, BlockRecord record, in KeyDetails details)
     {
         byte[]? value;
         CollectionSize? size;
         if (record.IsHead)
         {
             var head = CollectionHead.Parse(record.Value);
-            (value, size) = (query.WithValues ? Pack(slot, head, query.MaxPackedBytes) : null, head.Size);
+            (value, size) = (details.WithValues ? Pack(slot, head, details.MaxPackedBytes) : null, head.Size);
         }
         else
         {
             var packed = new PackedValue(record.Value);
             PackingWork += packed.CheckedItems / CountedItemsOfWork;
-            (value, size) = (query.WithValues ? record.Value.ToArray() : null, CollectionSize.Of(packed));
+            (value, size) = (details.WithValues ? record.Value.ToArray() : null, CollectionSize.Of(packed));
         }
 
-        var key = new ScannedKey(record.Key.ToArray(), record.Revision, null) { Collection = size };
+        ulong? left = record.Expires && details.ExpiryFrom is { } now ? Remaining(slot, record.Due, now) : null;
+        var key = new ScannedKey(record.Key.ToArray(), record.Revision, null) { Collection = size, ExpiresInMilliseconds = left };
         return value is null ? key : key with { Value = value };
     }
 
@@ -197,4 +214,7 @@ public sealed partial class KeyValueStore
 
         return (ScanEnd.Complete, new ScanPosition(slot, default), deleted);
     }
+
+    /// <summary>Says what a page tells about each key. Without <paramref name="ExpiryFrom"/> it tells no time to live.</summary>
+    private readonly record struct KeyDetails(bool WithValues, int MaxPackedBytes, Moment? ExpiryFrom);
 }

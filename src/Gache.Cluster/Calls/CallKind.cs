@@ -78,15 +78,18 @@ public enum CallKind : byte
     /// <summary>Waits until a key has items for a blocking command. Uses a connection of its own, and may be given up.</summary>
     AwaitItems = 25,
 
-    /// <summary>Like <see cref="ScanOwnKeys"/> if its last byte is 1, else like <see cref="ScanKeys"/>. The answer has types.</summary>
+    /// <summary>Like <see cref="ScanKeys"/> or <see cref="ScanOwnKeys"/>, with flags in its last byte. The answer has types.</summary>
     ScanWithTypes = 26,
+
+    /// <summary>Asks for the least keys, in byte order, of some slots that the receiver's shard serves.</summary>
+    ScanInOrder = 27,
 }
 
 /// <summary>Properties of call kinds.</summary>
 internal static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.ScanWithTypes;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.ScanInOrder;
 
     /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
     public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;
@@ -102,5 +105,5 @@ internal static class CallKinds
     public static bool IsBulk(this CallKind kind) =>
         kind is CallKind.Forward or CallKind.ScanKeys or CallKind.ScanOwnKeys or CallKind.Steps or CallKind.JoinedReads
             or CallKind.Commands or CallKind.Subscribers or CallKind.WatchRead or CallKind.StepsOfLevel3 or CallKind.ScanWithTypes
-            or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop;
+            or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop or CallKind.ScanInOrder;
 }

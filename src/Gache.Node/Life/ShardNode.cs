@@ -14,6 +14,7 @@ using Gache.Replication.Requests;
 using Gache.Replication.Transport;
 using Gache.Replication.Waiting;
 using Gache.Store;
+using Gache.Store.Time;
 
 namespace Gache.Node.Life;
 
@@ -212,6 +213,10 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
 
     /// <inheritdoc/>
     public Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, T> look) =>
+        Replica is { } replica ? replica.InspectLatestAsync(look) : Task.FromResult(new Inspected<T>(default, Outside()));
+
+    /// <inheritdoc/>
+    public Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, Moment, T> look) =>
         Replica is { } replica ? replica.InspectLatestAsync(look) : Task.FromResult(new Inspected<T>(default, Outside()));
 
     /// <inheritdoc/>

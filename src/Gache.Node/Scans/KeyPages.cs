@@ -41,14 +41,12 @@ internal sealed class KeyPages(Permit permit, ManyWork work, Router places, ISha
             // that have no keys.
             List<SlotLeader> asked = bounds.WithValues || !isInCluster ? [next] : Beside(next, merge, bounds, ref most);
             (int keys, int bytes) = (bounds.MaxKeys - merge.Keys.Count, bounds.MaxBytes - merge.Bytes);
-            if (asked.Count > 1)
-            {
-                (keys, bytes) =
-                    (Math.Min(keys, (keys * 3 / 2 / asked.Count) + 8), Math.Max(bytes / asked.Count, ManyLimits.LeastBytesOfShard));
-            }
-
+            if (asked.Count > 1) (keys, bytes) = PageBounds.ShareOfShard(keys, bytes, asked.Count);
             var query = new ScanQuery(
-                prefix, from, bounds.LastSlot, keys, bytes, bounds.WithValues, PassesForeign: isInCluster && !bounds.WithValues);
+                prefix, from, bounds.LastSlot, keys, bytes, bounds.WithValues, PassesForeign: isInCluster && !bounds.WithValues)
+            {
+                WithExpiry = bounds.WithExpiry,
+            };
             Task<(ScanPage? Page, Refusal? Refusal)>[] answers = [.. asked.Select(place => work.ScanAsync(permit, own, place.Peer, query))];
             await Task.WhenAll(answers).ConfigureAwait(false);
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return new WalkStop(null, Refused.OfEnded(permit));
@@ -105,4 +103,10 @@ internal sealed class KeyPages(Permit permit, ManyWork work, Router places, ISha
 /// <param name="MaxKeys">The most keys.</param>
 /// <param name="MaxBytes">The page ends once its keys and values have this many bytes.</param>
 /// <param name="WithValues">True if values are read.</param>
-internal readonly record struct PageBounds(int LastSlot, int MaxKeys, int MaxBytes, bool WithValues);
+/// <param name="WithExpiry">True if the times to live are read.</param>
+internal readonly record struct PageBounds(int LastSlot, int MaxKeys, int MaxBytes, bool WithValues, bool WithExpiry = false)
+{
+    /// <summary>Returns the limits for each of several shards that are asked together. The keys have a margin for uneven shards.</summary>
+    public static (int Keys, int Bytes) ShareOfShard(int keys, int bytes, int shards) =>
+        (Math.Min(keys, (keys * 3 / 2 / shards) + 8), Math.Max(bytes / shards, ManyLimits.LeastBytesOfShard));
+}

@@ -12,16 +12,15 @@ namespace Gache.Node.Steps;
 /// <remarks>If a write was sent and not answered, its outcome is unknown. It counts as not applied only if it surely did not arrive (P11).</remarks>
 internal sealed class ManyCalls(Router router, TimeSpan timeout)
 {
-    /// <summary>Asks for the next keys. Earlier versions tell no types, and the first one skips no slots.</summary>
+    /// <summary>Asks for the next keys. Earlier versions tell no types and no expiry, and the first one skips no slots.</summary>
     public async Task<Inspected<ScanPage>> ScanAsync(ClusterPeer peer, ScanQuery query)
     {
         bool passes = query.PassesForeign;
         Task<CallResult> AskAsync(CallKind kind, ReadOnlyMemory<byte> body) =>
             router.CallAsync(peer, query.From.Slot, kind, body, isRead: true, CancellationToken.None, timeout);
 
-        byte[] typed = [.. ManyWire.Encode(query).Span, passes ? (byte)1 : (byte)0];
-        CallResult result = await AskAsync(CallKind.ScanWithTypes, typed).ConfigureAwait(false);
-        if (result.IsOfUnknownKind)
+        CallResult result = await AskAsync(CallKind.ScanWithTypes, ManyWire.EncodeWithFlags(query)).ConfigureAwait(false);
+        if (result.IsOfUnknownKind && !query.WithExpiry)
         {
             ReadOnlyMemory<byte> released = ManyWire.Encode(query with { WithValues = query.WithValues || query.NeedsTypes });
             if (passes) result = await AskAsync(CallKind.ScanOwnKeys, released).ConfigureAwait(false);
@@ -32,6 +31,20 @@ internal sealed class ManyCalls(Router router, TimeSpan timeout)
         return result.Outcome == CallOutcome.Answered && ManyWire.ReadPage(result.Body, passes) is { } page
             ? page
             : new Inspected<ScanPage>(null, NotAsked(peer, result));
+    }
+
+    /// <summary>Asks for the least keys of some slots. Earlier versions refuse the call.</summary>
+    /// <param name="peer">The leader.</param>
+    /// <param name="slot">A slot that its shard is said to serve.</param>
+    /// <param name="query">The keys to read.</param>
+    public async Task<Inspected<OrderedPage>> ScanAsync(ClusterPeer peer, int slot, OrderedQuery query)
+    {
+        CallResult result = await router
+            .CallAsync(peer, slot, CallKind.ScanInOrder, OrderedWire.Encode(query), isRead: true, CancellationToken.None, timeout)
+            .ConfigureAwait(false);
+        return result.Outcome == CallOutcome.Answered && OrderedWire.ReadPage(result.Body) is { } page
+            ? page
+            : new Inspected<OrderedPage>(null, NotAsked(peer, result));
     }
 
     /// <summary>Asks for a count of keys.</summary>

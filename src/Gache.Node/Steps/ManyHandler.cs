@@ -40,6 +40,8 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
         var share = new BudgetShare(budget); // values count with their real sizes, so that many small reads fit at once
         if (QueryOf(kind, body.Span) is { } query)
             work = here => ScanAsync(here, kind, query, share);
+        else if (kind == CallKind.ScanInOrder && OrderedWire.ReadQuery(body.Span) is { } ordered)
+            work = here => ScanAsync(here, ordered, share);
         else if (kind == CallKind.CountKeys && ManyWire.ReadCountQuery(body.Span) is { } count)
             work = async here =>
                 ManyWire.Encode(await ShardWork.CountAsync(Grant.Forwarded, here, count, outdated()).ConfigureAwait(false));
@@ -51,7 +53,7 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
     private static ScanQuery? QueryOf(CallKind kind, ReadOnlySpan<byte> body) => kind switch
     {
         CallKind.ScanKeys or CallKind.ScanOwnKeys => ManyWire.ReadQuery(body, kind == CallKind.ScanOwnKeys),
-        CallKind.ScanWithTypes when body is [.. var query, <= 1 and var passesForeign] => ManyWire.ReadQuery(query, passesForeign == 1),
+        CallKind.ScanWithTypes => ManyWire.ReadQueryWithFlags(body),
         _ => null,
     };
 
@@ -68,6 +70,11 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
         Inspected<ScanPage> page = await ShardWork.ScanAsync(router, Grant.Forwarded, here, query, outdated()).ConfigureAwait(false);
         return ManyWire.Encode(kind == CallKind.ScanWithTypes ? page : ReleasedForms.Of(page, query));
     }
+
+    private async Task<ReadOnlyMemory<byte>> ScanAsync(IShard here, OrderedQuery query, BudgetShare share) =>
+        share.TryGrow(BodyLimits.AnswerShareBytes)
+            ? OrderedWire.Encode(await ShardWork.ScanAsync(router, Grant.Forwarded, here, query, outdated()).ConfigureAwait(false))
+            : ManyWire.Encode(ShardWork.NoRoom);
 
     private async Task<ReadOnlyMemory<byte>> RunAsync(
         IShard here, CallKind kind, List<Step> steps, BudgetShare share, CancellationToken abandoned)

@@ -24,14 +24,21 @@ namespace Gache.Node.Steps;
 /// </remarks>
 internal static class ManyWire
 {
-    private const byte IsAnswer = 0;
-    private const byte IsRefusal = 1;
+    /// <summary>The first byte of an answer.</summary>
+    public const byte IsAnswer = 0;
+
+    /// <summary>The first byte of the refusal of a whole call.</summary>
+    public const byte IsRefusal = 1;
+
+    private const byte PassesForeignFlag = 1;
+    private const byte WithExpiryFlag = 2;
 
     private const byte JoinedFlag = 1;
     private const byte SkipsValueFlag = 2;
 
     private const byte HasValueFlag = 1;
     private const byte HasSizeFlag = 2;
+    private const byte HasExpiryFlag = 4;
 
     private const int LeastBytesOfStep = 1 + sizeof(uint);
 
@@ -67,6 +74,16 @@ internal static class ManyWire
         return isGood ? new ScanQuery(prefix, from, lastSlot, maxKeys, (int)maxBytes, withValues, passesForeign) : null;
     }
 
+    /// <summary>Encodes the query of <see cref="CallKind.ScanWithTypes"/>.</summary>
+    public static ReadOnlyMemory<byte> EncodeWithFlags(ScanQuery query) =>
+        (byte[])[.. Encode(query).Span, (byte)((query.PassesForeign ? PassesForeignFlag : 0) | (query.WithExpiry ? WithExpiryFlag : 0))];
+
+    /// <summary>Reads what <see cref="EncodeWithFlags"/> wrote. Returns null if it is malformed.</summary>
+    public static ScanQuery? ReadQueryWithFlags(ReadOnlySpan<byte> bytes) =>
+        bytes is [.. var rest, <= (PassesForeignFlag | WithExpiryFlag) and var flags] && ReadQuery(rest) is { } query
+            ? query with { PassesForeign = (flags & PassesForeignFlag) != 0, WithExpiry = (flags & WithExpiryFlag) != 0 }
+            : null;
+
     /// <summary>Encodes a page, or the refusal of one.</summary>
     public static ReadOnlyMemory<byte> Encode(Inspected<ScanPage> answer)
     {
@@ -76,17 +93,7 @@ internal static class ManyWire
         writer.WriteByte(IsAnswer);
         writer.WriteByte((byte)page.End);
         page.Next.WriteTo(writer);
-        writer.WriteUInt16((ushort)page.Keys.Count);
-        foreach (ScannedKey key in page.Keys)
-        {
-            writer.WriteUInt16((ushort)key.Key.Length);
-            writer.WriteBytes(key.Key.Span);
-            writer.WriteUInt64(key.Revision);
-            writer.WriteByte((byte)((key.Value is null ? 0 : HasValueFlag) | (key.Collection is null ? 0 : HasSizeFlag)));
-            if (key.Value is { } value) writer.WriteBlob(value.Span);
-            key.Collection?.WriteTo(writer);
-        }
-
+        WriteKeys(writer, page.Keys);
         page.Passed?.WriteTo(writer);
         return writer.WrittenMemory;
     }
@@ -98,6 +105,32 @@ internal static class ManyWire
         if (reader.ReadByte() == IsRefusal) return ReadRefusal(ref reader) is { } refusal ? new Inspected<ScanPage>(null, refusal) : null;
         var end = (ScanEnd)reader.ReadByte();
         if (!ScanPosition.TryReadFrom(ref reader, out ScanPosition next)) return null;
+        if (ReadKeys(ref reader, bytes) is not { } keys) return null;
+        SlotSet? passed = null;
+        if (passesForeign && !SlotSet.TryReadFrom(ref reader, out passed)) return null;
+        return reader.IsValid && reader.Remaining == 0 && end <= ScanEnd.NotServed ? new Inspected<ScanPage>(new ScanPage(keys, end, next) { Passed = passed }, null) : null;
+    }
+
+    /// <summary>Writes the keys of a page.</summary>
+    public static void WriteKeys(ByteWriter writer, IReadOnlyList<ScannedKey> keys)
+    {
+        writer.WriteUInt16((ushort)keys.Count);
+        foreach (ScannedKey key in keys)
+        {
+            writer.WriteUInt16((ushort)key.Key.Length);
+            writer.WriteBytes(key.Key.Span);
+            writer.WriteUInt64(key.Revision);
+            int flags = (key.Value is null ? 0 : HasValueFlag) | (key.Collection is null ? 0 : HasSizeFlag);
+            writer.WriteByte((byte)(key.ExpiresInMilliseconds is null ? flags : flags | HasExpiryFlag));
+            if (key.Value is { } value) writer.WriteBlob(value.Span);
+            key.Collection?.WriteTo(writer);
+            if (key.ExpiresInMilliseconds is { } left) writer.WriteUInt64(left);
+        }
+    }
+
+    /// <summary>Reads the keys of a page. They refer to <paramref name="bytes"/>. Returns null if they are malformed.</summary>
+    public static ScannedKey[]? ReadKeys(ref ByteReader reader, ReadOnlyMemory<byte> bytes)
+    {
         int count = reader.ReadUInt16();
         if (count > ScanQuery.MaxKeysOfPage || count * LeastBytesOfKey > reader.Remaining) return null;
         var keys = new ScannedKey[count];
@@ -110,13 +143,12 @@ internal static class ManyWire
             if ((flags & HasValueFlag) != 0) value = Slice(ref reader, bytes, reader.ReadUInt32());
             bool hasSize = (flags & HasSizeFlag) != 0;
             CollectionSize? size = hasSize ? CollectionSize.Read(ref reader) : CollectionSize.Of(new(value.GetValueOrDefault().Span));
-            if (flags > (HasValueFlag | HasSizeFlag) || (hasSize && size is null)) return null;
-            keys[i] = new ScannedKey(key, revision, value) { Collection = size };
+            if (flags > (HasValueFlag | HasSizeFlag | HasExpiryFlag) || (hasSize && size is null)) return null;
+            ulong? left = (flags & HasExpiryFlag) != 0 ? reader.ReadUInt64() : null;
+            keys[i] = new ScannedKey(key, revision, value) { Collection = size, ExpiresInMilliseconds = left };
         }
 
-        SlotSet? passed = null;
-        if (passesForeign && !SlotSet.TryReadFrom(ref reader, out passed)) return null;
-        return reader.IsValid && reader.Remaining == 0 && end <= ScanEnd.NotServed ? new Inspected<ScanPage>(new ScanPage(keys, end, next) { Passed = passed }, null) : null;
+        return keys;
     }
 
     /// <summary>Encodes the query of a count: the database (1 byte) and the slots.</summary>
@@ -315,7 +347,8 @@ internal static class ManyWire
         writer.WriteText(refusal.Detail);
     }
 
-    private static Refusal? ReadRefusal(ref ByteReader reader)
+    /// <summary>Reads a refusal behind its first byte. Returns null if it is malformed.</summary>
+    public static Refusal? ReadRefusal(ref ByteReader reader)
     {
         var code = (RefusalCode)reader.ReadByte();
         string detail = reader.ReadText();

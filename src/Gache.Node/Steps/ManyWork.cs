@@ -25,6 +25,22 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
         return isOthers ? (null, NotServed(query.From.Slot)) : (page, refusal);
     }
 
+    /// <summary>Reads the least keys of the wanted slots that one shard serves.</summary>
+    /// <param name="permit">The right to read them.</param>
+    /// <param name="own">This node's shard.</param>
+    /// <param name="peer">The leader to ask; null for this node.</param>
+    /// <param name="slot">A wanted slot that the shard is said to serve.</param>
+    /// <param name="query">The keys to read.</param>
+    /// <returns>The page, or a refusal if the asked shard serves none of the slots.</returns>
+    public async Task<(OrderedPage? Page, Refusal? Refusal)> ScanAsync(
+        Permit permit, IShard own, ClusterPeer? peer, int slot, OrderedQuery query)
+    {
+        (OrderedPage? page, Refusal? refusal) = await (peer is null
+            ? ShardWork.ScanAsync(router, permit, own, query, router.Cluster?.Outdated)
+            : Calls.ScanAsync(peer, slot, query)).ConfigureAwait(false);
+        return page?.Slots.Overlaps(query.Slots) is false ? (null, NotServed(slot)) : (page, refusal);
+    }
+
     /// <summary>Counts keys in the slots that one shard serves.</summary>
     /// <param name="permit">The right to count them.</param>
     /// <param name="own">This node's shard.</param>

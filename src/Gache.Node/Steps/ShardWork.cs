@@ -22,9 +22,16 @@ internal static class ShardWork
     /// <param name="query">The keys to read.</param>
     /// <param name="outdated">See <see cref="Gache.Cluster.ClusterNode.Outdated"/>.</param>
     public static Task<Inspected<ScanPage>> ScanAsync(Router router, Permit permit, IShard shard, ScanQuery query, SlotSet? outdated) =>
-        shard.InspectLatestAsync(permit, store => store.Scan(query with { Without = outdated, MaxPackedBytes = router.MaxPackedBytes }));
+        shard.InspectLatestAsync(
+            permit, (store, now) => store.Scan(query with { Without = outdated, MaxPackedBytes = router.MaxPackedBytes }, now));
 
-    /// <summary>Counts keys, at a linearizable point. The parameters are those of <see cref="ScanAsync"/>.</summary>
+    /// <summary>Reads the least keys of some slots, at a linearizable point.</summary>
+    public static Task<Inspected<OrderedPage>> ScanAsync(
+        Router router, Permit permit, IShard shard, OrderedQuery query, SlotSet? outdated) =>
+        shard.InspectLatestAsync(
+            permit, (store, now) => store.Scan(query with { Without = outdated, MaxPackedBytes = router.MaxPackedBytes }, now));
+
+    /// <summary>Counts keys, at a linearizable point.</summary>
     public static Task<Inspected<CountedKeys>> CountAsync(Permit permit, IShard shard, CountQuery query, SlotSet? outdated) =>
         shard.InspectLatestAsync(permit, store => store.Count(query, outdated));
 

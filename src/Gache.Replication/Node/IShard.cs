@@ -8,6 +8,7 @@ using Gache.Replication.Requests;
 using Gache.Replication.Transport;
 using Gache.Replication.Waiting;
 using Gache.Store;
+using Gache.Store.Time;
 
 namespace Gache.Replication.Node;
 
@@ -72,8 +73,11 @@ public interface IShard
     /// <summary>Reads a key, and first waits for the revision and the condition that the terms name.</summary>
     ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadTerms terms, CancellationToken gone);
 
-    /// <summary>Runs a function on the latest state, with the promise of a linearizable read (see <see cref="Replica.InspectLatestAsync"/>).</summary>
+    /// <summary>Runs a function on the latest state, with the promise of a linearizable read.</summary>
     Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, T> look);
+
+    /// <summary>Runs a function on the latest state in the same way. It also gets the present, to compute times to live.</summary>
+    Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, Moment, T> look);
 
     /// <summary>Runs a function on the state that is applied here, also at a follower (see <see cref="Replica.InspectAsync"/>). It also gets the store time, in milliseconds.</summary>
     /// <returns>The result, or the refusal that a stale read would get.</returns>

@@ -1,4 +1,5 @@
 using Gache.Store;
+using Gache.Store.Time;
 
 namespace Gache.Replication.Reads;
 
@@ -8,11 +9,11 @@ internal abstract class InspectOperation : RoundOperation
     public override int QueuedBytes => 0;
 
     /// <summary>Looks at the state. Called by the store's owner.</summary>
-    public abstract void Look(KeyValueStore store);
+    public abstract void Look(KeyValueStore store, Func<Moment> now);
 }
 
 /// <inheritdoc/>
-internal sealed class InspectOperation<T>(Func<KeyValueStore, T> look, bool continuesInline) : InspectOperation
+internal sealed class InspectOperation<T>(Func<KeyValueStore, Func<Moment>, T> look, bool continuesInline) : InspectOperation
 {
     // Operators ask rarely, and do much work with the result. That work must not run on the thread that gives the other answers.
     private readonly TaskCompletionSource<Inspected<T>> source =
@@ -21,7 +22,7 @@ internal sealed class InspectOperation<T>(Func<KeyValueStore, T> look, bool cont
 
     public Task<Inspected<T>> Answer => source.Task;
 
-    public override void Look(KeyValueStore store) => answer = new Inspected<T>(look(store), null);
+    public override void Look(KeyValueStore store, Func<Moment> now) => answer = new Inspected<T>(look(store, now), null);
 
     public override void Refuse(Refusal refusal) => answer = new Inspected<T>(default, refusal);
 

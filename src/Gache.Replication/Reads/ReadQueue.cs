@@ -3,6 +3,7 @@ using Gache.Replication.Requests;
 using Gache.Replication.Waiting;
 using Gache.Store;
 using Gache.Store.Effects;
+using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.Time;
 
@@ -67,7 +68,8 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     {
         hasBegunKeys = false;
         long lastPacking = store.PackingWork + KeyValueStore.MaxPackingWork;
-        for (int left = 0; !(hasBegunKeys && keys.IsFull) && store.PackingWork < lastPacking; left--)
+        long lastScan = store.ScanWork + (ScanQuery.MaxBlocksOfPage / 2); // one search of all slots is enough for a step
+        for (int left = 0; !(hasBegunKeys && keys.IsFull) && store.PackingWork < lastPacking && store.ScanWork < lastScan; left--)
         {
             if (left <= 0 && !state.IsLoading) left = ExpectNext();
             if (pending.TakeServable(state.AppliedIndex) is not { } read) return false;
@@ -132,7 +134,7 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
                 state.Counters.Reads += ofCommands.Count;
                 break;
             default:
-                ((InspectOperation)read).Look(store);
+                ((InspectOperation)read).Look(store, now);
                 break;
         }
 

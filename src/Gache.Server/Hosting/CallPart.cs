@@ -94,6 +94,7 @@ internal sealed class CallPart : IAsyncDisposable
             [CallKind.ScanKeys] = many,
             [CallKind.ScanOwnKeys] = many,
             [CallKind.ScanWithTypes] = many,
+            [CallKind.ScanInOrder] = many,
             [CallKind.Steps] = many,
             [CallKind.StepsOfLevel3] = many,
             [CallKind.JoinedReads] = many,

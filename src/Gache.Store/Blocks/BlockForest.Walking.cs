@@ -8,6 +8,9 @@ internal sealed unsafe partial class BlockForest
 {
     public bool IsEmpty(int slot) => roots[slot] == 0;
 
+    /// <summary>Returns the root of a tree. It is none if the tree is empty.</summary>
+    public Block RootOf(int slot) => new((byte*)roots[slot]);
+
     /// <summary>Finds the first record of a tree. Returns false if the tree is empty.</summary>
     public bool TryFirst(int slot, out BlockRecord record)
     {

@@ -38,6 +38,8 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
 
     private const ushort KeyLengthMask = 0x0FFF;
 
+    public byte* Address => at;
+
     public int Length => length;
 
     public ReadOnlySpan<byte> Bytes => new(at, length);

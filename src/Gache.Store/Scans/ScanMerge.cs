@@ -75,7 +75,7 @@ public sealed class ScanMerge(ScanPosition from, int lastSlot, int maxKeys, int 
             if (at.Slot > slot) return Behind(part, slot, at.Slot);
             part.Used++;
             keys.Add(next);
-            Bytes += next.Key.Length + (next.Value?.Length ?? 0);
+            Bytes += next.Bytes;
             return at;
         }
 

@@ -24,14 +24,20 @@ public sealed record ScanQuery(ReadOnlyMemory<byte> Prefix, ScanPosition From, i
     /// <summary>True if the caller must learn the type of each key. A leader of an earlier version is then asked for the values.</summary>
     public bool NeedsTypes { get; init; }
 
+    /// <summary>True to tell <see cref="ScannedKey.ExpiresInMilliseconds"/>. A leader of an earlier version cannot.</summary>
+    public bool WithExpiry { get; init; }
+
     /// <summary>The maximum number of keys in a page.</summary>
     public const int MaxKeysOfPage = 1_000;
 
     /// <summary>A page ends when it has this many bytes.</summary>
     public const int MaxBytesOfPage = 1024 * 1024;
 
-    /// <summary>A page ends after this many slots that have keys. Together with the other limits this is about 2 ms of work.</summary>
+    /// <summary>A page ends after this many slots with matching keys.</summary>
     public const int MaxSlotsOfPage = 1_024;
+
+    /// <summary>A page ends after it has searched this many blocks: about 3 ms. That covers all slots if each has few keys.</summary>
+    public const int MaxBlocksOfPage = 18_000;
 
     /// <summary>A page ends after it has skipped this many expired keys that are not deleted yet.</summary>
     public const int MaxPassedKeys = 2_048;
@@ -45,6 +51,12 @@ public readonly record struct ScannedKey(ReadOnlyMemory<byte> Key, ulong Revisio
 {
     /// <summary>The size of the key's collection, packed or not; null for a string.</summary>
     public CollectionSize? Collection { get; init; }
+
+    /// <summary>The time that the key has left. Null if it does not expire, or if the query did not ask.</summary>
+    public ulong? ExpiresInMilliseconds { get; init; }
+
+    /// <summary>The length of the key and its value, in bytes.</summary>
+    public int Bytes => Key.Length + (Value?.Length ?? 0);
 }
 
 /// <summary>A page of a scan: keys of a shard, as they were at one index.</summary>

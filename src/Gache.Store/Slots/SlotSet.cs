@@ -109,6 +109,16 @@ public sealed class SlotSet : IEquatable<SlotSet>
         Count = bits.Sum(BitOperations.PopCount);
     }
 
+    /// <summary>Returns the slots of this set that another set does not have.</summary>
+    public SlotSet Except(SlotSet other)
+    {
+        ArgumentNullException.ThrowIfNull(other);
+        var rest = new SlotSet();
+        for (int i = 0; i < bits.Length; i++) rest.bits[i] = bits[i] & ~other.bits[i];
+        rest.Count = rest.bits.Sum(BitOperations.PopCount);
+        return rest;
+    }
+
     /// <summary>Returns true if both sets have a slot in common.</summary>
     public bool Overlaps(SlotSet other)
     {

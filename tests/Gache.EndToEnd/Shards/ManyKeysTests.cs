@@ -36,6 +36,11 @@ public sealed class ManyKeysTests
             List<string> told = await ScanAsync(cluster, cluster.Nodes[scans % 3], "scan:");
             Assert.Equal(told.Count, told.Distinct().Count());
             Assert.Empty(Enumerable.Range(0, Stable).Select(i => $"scan:{i}").Except(told));
+
+            string options = scans % 2 == 0 ? "order=key&ttl=true" : "order=key&values=true";
+            List<string> sorted = await ScanAsync(cluster, cluster.Nodes[scans % 3], "scan:", options: options);
+            Assert.Equal(sorted.Distinct().Order(StringComparer.Ordinal), sorted);
+            Assert.Empty(Enumerable.Range(0, Stable).Select(i => $"scan:{i}").Except(sorted));
         }
 
         await stop.CancelAsync();
@@ -320,7 +325,9 @@ public sealed class ManyKeysTests
     /// <summary>
     /// Scans all keys, page by page. If a page is refused for the moment, asks again with the cursor that the refusal names.
     /// </summary>
-    private static async Task<List<string>> ScanAsync(ShardedCluster cluster, Node node, string prefix, Action<JsonElement>? see = null, Action? page = null)
+    private static async Task<List<string>> ScanAsync(
+        ShardedCluster cluster, Node node, string prefix, Action<JsonElement>? see = null, Action? page = null,
+        string options = "values=true")
     {
         var told = new List<string>();
         string cursor = "";
@@ -328,7 +335,7 @@ public sealed class ManyKeysTests
         {
             Answer answer = await Wait.ForAsync("a page is told", async () =>
             {
-                Answer tried = await cluster.Client.SendAsync(HttpMethod.Get, $"{node.Url}/keys?prefix={prefix}&limit=80&values=true{cursor}");
+                Answer tried = await cluster.Client.SendAsync(HttpMethod.Get, $"{node.Url}/keys?prefix={prefix}&limit=80&{options}{cursor}");
                 if (tried.Status == 503 && tried.Json.TryGetProperty("cursor", out JsonElement here)) cursor = $"&cursor={here.GetString()}";
                 return tried.Status == 200 ? tried : null;
             }, LongWait);

@@ -23,6 +23,17 @@ public sealed class MixedLevelsTests
         Assert.Equal(0, await first.StopAsync());
         await first.StartReadyAsync();
 
+        // The other shards' leaders know no key order and no times in listings.
+        foreach (string query in (string[])["order=key", "ttl=true"])
+        {
+            Answer tooOld = await Wait.ForAsync(query, async () =>
+            {
+                Answer tried = await cluster.Client.SendAsync(HttpMethod.Get, $"{first.Url}/keys?{query}");
+                return tried.Status == 503 && tried.Code != "member-too-old" ? null : tried;
+            });
+            Assert.Equal("member-too-old", tooOld.Code);
+        }
+
         // Before the upgrade, the released version can restore what the present one copies.
         const string OnTwoSlots = """{"then":[{"op":"add","key":"b","value":-1},{"op":"add","key":"f","value":1}]}"""; // slots 3300, 3168
         Answer early = await PostAsync(cluster, first, "/txn", OnTwoSlots);

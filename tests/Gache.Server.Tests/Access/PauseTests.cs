@@ -47,6 +47,7 @@ public sealed class PauseTests : IAsyncLifetime
     [InlineData("GET", "/key/a1?wait=5s")]
     [InlineData("GET", "/key/a1?level=stale&min-revision=1")]
     [InlineData("GET", "/keys?prefix=a")]
+    [InlineData("GET", "/keys?prefix=a&order=key")]
     [InlineData("DELETE", "/keys?prefix=a")]
     public async Task A_request_that_waited_is_refused(string method, string target)
     {

@@ -22,6 +22,7 @@ public sealed class HiddenKeysTests
         node.Shard.Fill(["\0z{t}", "\0gache/1/{t}", "\0gache/own"]);
 
         Assert.Equal(matches, (await AskAsync("GET", "")).GetProperty("keys").GetArrayLength());
+        Assert.Equal(matches, (await AskAsync("GET", "&order=key")).GetProperty("keys").GetArrayLength());
         Assert.Equal(matches, (await AskAsync("DELETE", "&dry-run=true")).GetProperty("deleted").GetInt32());
         Assert.Equal(matches, (await AskAsync("DELETE", "")).GetProperty("deleted").GetInt32());
         Assert.Equal(level == FeatureLevels.Third, node.Shard.Stored("\0gache/1/{t}"u8) is not null);

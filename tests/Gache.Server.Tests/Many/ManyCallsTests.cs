@@ -3,6 +3,7 @@ using Gache.Cluster.Slots;
 using Gache.Node.Routing;
 using Gache.Node.Steps;
 using Gache.Primitives;
+using Gache.Replication;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Xunit;
@@ -24,6 +25,18 @@ public sealed class ManyCallsTests
         Assert.NotNull((await new ManyCalls(router, TimeSpan.FromSeconds(1))
             .ScanAsync(new ClusterPeer(new NodeId(1), "api:1", "cluster:1"), query)).Refusal);
         Assert.Equal(asked, calls.Asked);
+    }
+
+    [Fact]
+    public async Task An_earlier_version_is_too_old_for_key_order_and_for_times_to_live()
+    {
+        var calls = new ManyCalls(TestNode.RouterOf(new RefusedCalls(isOverBound: false)), TimeSpan.FromSeconds(1));
+        var peer = new ClusterPeer(new NodeId(1), "api:1", "cluster:1");
+        var timed = new ScanQuery(default, ScanPosition.Start, Slot.Count - 1, 10, 1_000, WithValues: false) { WithExpiry = true };
+        var ordered = new OrderedQuery(default, default, SlotSet.All, 10, 1_000);
+
+        Assert.Equal(RefusalCode.MemberTooOld, (await calls.ScanAsync(peer, timed)).Refusal?.Code);
+        Assert.Equal(RefusalCode.MemberTooOld, (await calls.ScanAsync(peer, 0, ordered)).Refusal?.Code);
     }
 
     private sealed class RefusedCalls(bool isOverBound) : ICalls

@@ -28,7 +28,10 @@ public sealed class LostLeaderTests
 
     public static MatrixTheoryData<Fault, string> Reads => new(
         Enum.GetValues<Fault>(),
-        ["GET /key/k", "HEAD /key/k", "GET /key/k?wait=1m", "GET /keys?values=true", $"POST /batch {Batch}", $"POST /txn {Txn}"]);
+        [
+            "GET /key/k", "HEAD /key/k", "GET /key/k?wait=1m", "GET /keys?values=true", "GET /keys?values=true&order=key",
+            $"POST /batch {Batch}", $"POST /txn {Txn}",
+        ]);
 
     [Theory]
     [MemberData(nameof(Reads))]

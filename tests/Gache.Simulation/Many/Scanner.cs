@@ -7,26 +7,29 @@ using Gache.Simulation.Workload;
 using Gache.Store.Commands;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
+using Gache.Store.Transactions;
 
 namespace Gache.Simulation.Many;
 
 /// <summary>
 /// Writes some keys that stay, and then scans all keys, page by page, again and again. Each scan must report each of these keys exactly
-/// once.
+/// once. Scans take turns: in key order, by slot with merged pages, and by slot with single pages.
 /// </summary>
 internal sealed class Scanner
 {
     private const int Stable = 12;
     private const int KeysOfPage = 3; // small, so that a scan has many pages, and slots move and nodes crash during it
+    private const int KeysOfOrderedPage = 8; // such a page asks every shard
+    private const ulong TtlMilliseconds = 1_000_000_000; // of the first stable key; no world lasts that long
     private static readonly TimeSpan MostThinking = TimeSpan.FromMilliseconds(400);
 
     private readonly World world;
     private readonly SeededRandom random;
     private readonly List<byte[]> stable;
-    private readonly List<byte[]> told = [];
+    private readonly List<ScannedKey> told = [];
     private int written;
     private bool isStopped;
-    private ScanMerge? merge; // used in every second scan, whose pages skip the slots of other shards and are combined
+    private ScanMerge? merge; // used in scans whose pages skip the slots of other shards and are combined
     private ulong pages;
 
     /// <summary>Starts to write the keys.</summary>
@@ -47,13 +50,17 @@ internal sealed class Scanner
     /// <summary>Starts no new scan. The present one is completed.</summary>
     public void Stop() => isStopped = true;
 
+    private bool IsInKeyOrder => Scans % 3 == 0;
+
     private void Write()
     {
         byte[] key = stable[written];
         _ = new Errand(world, random, async machine =>
         {
             // Writing it twice changes nothing for a scan.
-            WriteAnswer answer = await machine.WriteAsync(key, Command.EncodeSet(key, "stays"u8)).ConfigureAwait(false);
+            var expiring = new TxnOperation(TxnOperationKind.Set, key, "stays"u8.ToArray(), TtlMilliseconds: TtlMilliseconds);
+            byte[] command = key == stable[0] ? new TxnCommand([], [expiring], []).Encode() : Command.EncodeSet(key, "stays"u8);
+            WriteAnswer answer = await machine.WriteAsync(key, command).ConfigureAwait(false);
             return (answer.Refusal is null ? Written : null, answer.Refusal);
         });
 
@@ -67,15 +74,35 @@ internal sealed class Scanner
     private void Begin()
     {
         told.Clear();
-        merge = Scans % 2 == 0 ? new ScanMerge(ScanPosition.Start, Slot.Count - 1, int.MaxValue, int.MaxValue) : null;
-        Read(ScanPosition.Start);
+        merge = Scans % 3 == 1 ? new ScanMerge(ScanPosition.Start, Slot.Count - 1, int.MaxValue, int.MaxValue) : null;
+        if (IsInKeyOrder) Read(PageAfter(default));
+        else Read(ScanPosition.Start);
+    }
+
+    private static OrderedMerge PageAfter(ReadOnlyMemory<byte> key) =>
+        new(new OrderedQuery(default, key, SlotSet.All, KeysOfOrderedPage, ScanQuery.MaxBytesOfPage) { WithExpiry = true });
+
+    private void Read(OrderedMerge page) => _ = new Errand(world, random, async machine =>
+    {
+        if (page.IsComplete) return (null, null); // a late attempt; nobody takes its answer
+        Inspected<OrderedPage> answer = await machine.ScanAsync(page.Rest).ConfigureAwait(false);
+        return (answer.Seen is { } part ? () => Told(page, part) : null, answer.Refusal);
+    });
+
+    private void Told(OrderedMerge page, OrderedPage part)
+    {
+        page.Add(part);
+        if (page.IsComplete) told.AddRange(page.Keys);
+        OrderedMerge next = page.IsComplete ? PageAfter(page.Through) : page;
+        if (page.IsComplete && page.Through.IsEmpty) End();
+        else world.Scheduler.After(random.Between(TimeSpan.Zero, MostThinking), () => Read(next));
     }
 
     private void Read(ScanPosition from) => _ = new Errand(world, random, async machine =>
     {
-        Inspected<ScanPage> answer = await machine.ScanAsync(new ScanQuery(
-            default, from, Slot.Count - 1, KeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false, PassesForeign: merge is not null))
-                .ConfigureAwait(false);
+        var query = new ScanQuery(
+            default, from, Slot.Count - 1, KeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false, PassesForeign: merge is not null);
+        Inspected<ScanPage> answer = await machine.ScanAsync(query with { WithExpiry = true }).ConfigureAwait(false);
         return (answer.Seen is { } page ? () => Told(from, page) : null, answer.Refusal);
     });
 
@@ -83,7 +110,7 @@ internal sealed class Scanner
     {
         // Each page counts as that of another node, so that the statements of an old page about later slots are used, too.
         merge?.Add(new NodeId(++pages), from, page);
-        if (merge is null) told.AddRange(page.Keys.Select(key => key.Key.ToArray()));
+        if (merge is null) told.AddRange(page.Keys);
         ScanPosition next = merge?.Position ?? page.Next;
         if (!next.IsEnd)
         {
@@ -91,7 +118,12 @@ internal sealed class Scanner
             return;
         }
 
-        if (merge is not null) told.AddRange(merge.Keys.Select(key => key.Key.ToArray()));
+        if (merge is not null) told.AddRange(merge.Keys);
+        End();
+    }
+
+    private void End()
+    {
         Judge();
         Scans++;
         world.Trace?.Add("scanner", $"scan {Scans} told {told.Count} keys");
@@ -103,18 +135,22 @@ internal sealed class Scanner
     {
         for (int i = 1; i < told.Count; i++)
         {
-            int bySlot = Slot.Of(told[i - 1]).CompareTo(Slot.Of(told[i]));
-            if (bySlot < 0 || (bySlot == 0 && told[i - 1].AsSpan().SequenceCompareTo(told[i]) < 0)) continue;
+            ReadOnlySpan<byte> before = told[i - 1].Key.Span, key = told[i].Key.Span;
+            int bySlot = IsInKeyOrder ? 0 : Slot.Of(before).CompareTo(Slot.Of(key));
+            if (bySlot < 0 || (bySlot == 0 && before.SequenceCompareTo(key) < 0)) continue;
             world.Fail(new(
                 "a scan told a key twice, or out of order",
-                $"{Encoding.ASCII.GetString(told[i - 1])}, then {Encoding.ASCII.GetString(told[i])}"));
+                $"{Encoding.ASCII.GetString(before)}, then {Encoding.ASCII.GetString(key)}"));
             return;
         }
 
         foreach (byte[] key in stable)
         {
-            if (!told.Exists(one => one.AsSpan().SequenceEqual(key)))
-                world.Fail(new("a scan left out a key that was there all along", Encoding.ASCII.GetString(key)));
+            ScannedKey found = told.Find(one => one.Key.Span.SequenceEqual(key));
+            ulong? left = found.ExpiresInMilliseconds;
+            if (found.Key.IsEmpty) world.Fail(new("a scan left out a key that was there all along", Encoding.ASCII.GetString(key)));
+            else if (key == stable[0] ? left is not (> TtlMilliseconds / 2 and <= TtlMilliseconds) : left is not null)
+                world.Fail(new("a scan told a wrong time to live", $"{Encoding.ASCII.GetString(key)}: {left} ms"));
         }
     }
 }

@@ -273,10 +273,21 @@ internal sealed class Machine : IEndpoint
         if (Run?.Replica is not Replica replica) return new Inspected<ScanPage>(null, NotYet);
         if (Elsewhere(slot, isTried: false) is { } away) return new Inspected<ScanPage>(null, away);
         Inspected<ScanPage> answer =
-            await replica.InspectLatestAsync(store => store.Scan(query), continuesInline: true).ConfigureAwait(false);
+            await replica.InspectLatestAsync((store, now) => store.Scan(query, now), continuesInline: true).ConfigureAwait(false);
         bool isOthers = answer.Seen is { } page
             && (page.Passed?.Contains(slot) ?? (page.End == ScanEnd.NotServed && page.Next.Slot == slot && page.Keys.Count == 0));
         return isOthers ? new Inspected<ScanPage>(null, Elsewhere(slot, isTried: true) ?? NotYet) : answer;
+    }
+
+    /// <summary>Reads the least keys of some slots, if this shard serves the first of them. Runs inside the process.</summary>
+    public async Task<Inspected<OrderedPage>> ScanAsync(OrderedQuery query)
+    {
+        int slot = query.Slots.Slots.First();
+        if (Run?.Replica is not Replica replica) return new(null, NotYet);
+        if (Elsewhere(slot, isTried: false) is { } away) return new(null, away);
+        Inspected<OrderedPage> answer =
+            await replica.InspectLatestAsync((store, now) => store.Scan(query, now), continuesInline: true).ConfigureAwait(false);
+        return answer.Seen?.Slots.Contains(slot) is false ? new(null, Elsewhere(slot, isTried: true) ?? NotYet) : answer;
     }
 
     /// <inheritdoc/>

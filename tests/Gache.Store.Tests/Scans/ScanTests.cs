@@ -114,8 +114,7 @@ public sealed class ScanTests : IDisposable
     public void A_page_looks_into_a_bounded_number_of_slots()
     {
         for (int i = 0; i < 5_000; i++) store.Set(Encoding.UTF8.GetBytes($"k{i}"), "v"u8);
-        ScanPage page = store.Scan(new ScanQuery("none"u8.ToArray(), ScanPosition.Start, Slot.Count - 1, 1_000, 1_000, false));
-        Assert.Empty(page.Keys);
+        ScanPage page = store.Scan(new ScanQuery("k"u8.ToArray(), ScanPosition.Start, Slot.Count - 1, 5_000, int.MaxValue, false));
         Assert.Equal(ScanEnd.Bound, page.End);
         Assert.InRange(page.Next.Slot, ScanQuery.MaxSlotsOfPage, Slot.Count - 1);
     }

@@ -249,7 +249,7 @@ internal static class Operations
         .. Read("/keys", Rights.Read, Keys, "List keys, page by page",
             QueryParameters.OfScan,
             [
-                new(200, "a page; it may be short or empty, and only the last one has no cursor", new Content(Json, "slot by slot, in byte order within a slot",
+                new(200, "a page; it may be short or empty, and only the last one has no cursor", new Content(Json, "keys in the order that was asked for",
                     new("keys", "array", "the keys")
                     {
                         IsRequired = true,
@@ -259,6 +259,7 @@ internal static class Operations
                             [
                                 new("key", JsonValue, Base64) { IsRequired = true }, new("revision", "integer", "its revision") { IsRequired = true },
                                 new("value", JsonValue, $"with values=true, unless a GET would answer 409: {Base64}"),
+                                new("expiresInMs", "integer", "with ttl=true: the milliseconds that are left, if the key expires"),
                                 .. CollectionFields.Size,
                             ],
                         },
@@ -266,7 +267,7 @@ internal static class Operations
                     new("cursor", "string", "where the next page begins"),
                     new("watch", "string", "on the first page: from= of a watch that misses no change during the scan"))), Elsewhere,
             ],
-            OfPages, "'ADDRESS/keys?prefix=user:&limit=10&values=true'"),
+            [.. OfPages, MemberTooOld], "'ADDRESS/keys?prefix=user:&limit=10&values=true'"),
         new("DELETE", "/keys", Rights.Write, Keys, "Remove the keys that begin with a prefix")
         {
             Words = "It removes them in parts, so it is not atomic as a whole. If it must stop early, the answer says how many keys are gone.",

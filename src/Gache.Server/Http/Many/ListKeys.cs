@@ -14,10 +14,11 @@ using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
 using Gache.Store.Scans;
+using Gache.Store.Slots;
 
 namespace Gache.Server.Http.Many;
 
-/// <summary><c>GET /keys</c>: returns a page of keys, slot by slot, in byte order within a slot.</summary>
+/// <summary><c>GET /keys</c>: returns a page of keys, slot by slot or in key order.</summary>
 /// <remarks>
 /// The leader of the shard that owns a slot reads it, at a linearizable point of that shard. A key keeps its slot, and its place in the slot, when the slot moves.
 /// So a scan that continues after (slot, last key) returns each key that exists all the time exactly once.
@@ -28,48 +29,86 @@ internal sealed class ListKeys(
     /// <summary>The longest wait for a watch position. A shard that has just gone silent would otherwise hold up every listing until that is noticed.</summary>
     private static readonly TimeSpan LongestWaitForPoint = TimeSpan.FromSeconds(1);
 
+    private static readonly Listed Overloaded =
+        new([], null, new WalkStop(null, new Declined(ProblemTable.Overloaded, "this node is sending too many pages at once")));
+
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Permit permit, IShard shard, ManyQuery query)
     {
-        byte[] prefix = query.Prefix ?? [];
-        SlotSpan span = SlotSpan.Of(prefix);
-
-        // Take the watch position before reading anything. A watch from there misses no change during the scan. The server keeps nothing for it meanwhile.
-        string? watch = query.From is null ? await PointAsync(permit, prefix, context.RequestAborted).ConfigureAwait(false) : null;
-        var pages = new KeyPages(permit, work, places, shard, router.Cluster is not null);
-        ScanPosition from = HiddenKeys.Contains(prefix, permit, shard) ? ScanPosition.End : span.Begin(query.From);
-        var merge = new ScanMerge(from, span.Last, query.Limit, ScanQuery.MaxBytesOfPage);
-        var bounds = new PageBounds(span.Last, query.Limit, ScanQuery.MaxBytesOfPage, query.WithValues);
-        var patience = new Patience(places.Time);
+        // Take the watch position before reading anything. A watch from there misses no change during the scan.
+        CancellationToken gone = context.RequestAborted;
+        string? watch = query.From is null ? await PointAsync(permit, query.Prefix ?? [], gone).ConfigureAwait(false) : null;
         using var share = new BudgetShare(answers);
-        WalkStop? stop;
-        while (true)
+        Listed listed = await (query.IsInKeyOrder
+            ? ReadInKeyOrderAsync(permit, shard, query, share, gone)
+            : ReadBySlotAsync(permit, shard, query, share, gone)).ConfigureAwait(false);
+        if (gone.IsCancellationRequested) return;
+        if (listed.Stop is { } stop)
         {
-            if (!await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, context.RequestAborted).ConfigureAwait(false))
-            {
-                await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is sending too many pages at once").ConfigureAwait(false);
-                return;
-            }
-
-            stop = await pages.ReadAsync(merge, prefix, bounds, context.RequestAborted).ConfigureAwait(false);
-            if (context.RequestAborted.IsCancellationRequested) return;
-            if (stop is null || merge.Keys.Count > 0) break; // return the keys that were found so far
-            share.Become(0);
-            if (!stop.MayPass || !await places.WaitAsync(patience).ConfigureAwait(false))
-            {
-                await RefuseAsync(context, permit, shard, stop, merge.Position, span.Last).ConfigureAwait(false);
-                return;
-            }
+            await RefuseAsync(context, permit, stop, listed).ConfigureAwait(false);
+            return;
         }
 
-        ByteWriter body = Write(permit, shard, merge.Keys, merge.IsComplete ? null : ScanCursor.Encode(merge.Position), watch);
-        if (Page.HasBody(context, Headers.Json, body.Length)) await clients.SendAsync(context, body.WrittenMemory, answers).ConfigureAwait(false);
+        ByteWriter body = Write(permit, shard, listed.Keys, listed.Cursor, watch);
+        if (Page.HasBody(context, Headers.Json, body.Length))
+            await clients.SendAsync(context, body.WrittenMemory, answers).ConfigureAwait(false);
     }
 
-    /// <summary>Refuses a page that has no key because the next slot cannot be read now. The client may continue at the same place.</summary>
-    private Task RefuseAsync(HttpContext context, Permit permit, IShard own, WalkStop stop, ScanPosition position, int last) => stop.Refusal is { Code: RefusalCode.NotLeader, LeaderApi: { } leader }
-        ? router.SendToLeaderAsync(context, permit, leader, ReadOnlyMemory<byte>.Empty)
-        : ProblemAnswer.SendAsync(context, stop.Declined.Problem, stop.Declined.Detail, stop.Declined.RetryAfter, ScanCursor.Encode(position), Behind(own, position.Slot, last));
+    private async Task<Listed> ReadBySlotAsync(Permit permit, IShard shard, ManyQuery query, BudgetShare share, CancellationToken gone)
+    {
+        SlotSpan span = SlotSpan.Of(query.Prefix);
+        var pages = new KeyPages(permit, work, places, shard, router.Cluster is not null);
+        ScanPosition from = HiddenKeys.Contains(query.Prefix, permit, shard) ? ScanPosition.End : span.Begin(query.From);
+        var merge = new ScanMerge(from, span.Last, query.Limit, ScanQuery.MaxBytesOfPage);
+        var bounds = new PageBounds(span.Last, query.Limit, ScanQuery.MaxBytesOfPage, query.WithValues, query.WithExpiry);
+        var patience = new Patience(places.Time);
+        while (await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, gone).ConfigureAwait(false))
+        {
+            WalkStop? stop = await pages.ReadAsync(merge, query.Prefix, bounds, gone).ConfigureAwait(false);
+            if (stop is null || merge.Keys.Count > 0) // return the keys that were found so far
+                return new Listed(merge.Keys, merge.IsComplete ? null : ScanCursor.Encode(merge.Position));
+
+            share.Become(0);
+            if (!stop.MayPass || gone.IsCancellationRequested || !await places.WaitAsync(patience).ConfigureAwait(false))
+                return new Listed([], ScanCursor.Encode(merge.Position), stop, Behind(shard, merge.Position.Slot, span.Last));
+        }
+
+        return Overloaded;
+    }
+
+    /// <summary>Reads a page from all slots. Any of them may have the next key, so there is no page while one cannot be read.</summary>
+    private async Task<Listed> ReadInKeyOrderAsync(Permit permit, IShard shard, ManyQuery query, BudgetShare share, CancellationToken gone)
+    {
+        if (HiddenKeys.Contains(query.Prefix, permit, shard)) return new Listed([], null);
+        SlotSpan span = SlotSpan.Of(query.Prefix);
+        ReadOnlyMemory<byte> after = query.From?.After ?? default;
+        var wanted = new OrderedQuery(query.Prefix, after, SlotSet.Of(span.First, span.Last), query.Limit, ScanQuery.MaxBytesOfPage);
+        var merge = new OrderedMerge(wanted with { WithValues = query.WithValues, WithExpiry = query.WithExpiry });
+        var pages = new OrderedKeyPages(permit, work, places, shard);
+        var patience = new Patience(places.Time);
+        while (await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, gone).ConfigureAwait(false))
+        {
+            int slotsLeft = merge.Rest.Slots.Count;
+            if (await pages.ReadAsync(merge, gone).ConfigureAwait(false) is not { } stop)
+                return new Listed(merge.Keys, merge.Through.IsEmpty ? null : ScanCursor.EncodeInKeyOrder(merge.Through));
+
+            share.Become(merge.Bytes);
+            if (merge.Rest.Slots.Count < slotsLeft) patience.Renew();
+            if (!stop.MayPass || gone.IsCancellationRequested || !await places.WaitAsync(patience).ConfigureAwait(false))
+                return new Listed([], ScanCursor.EncodeInKeyOrder(after), stop);
+        }
+
+        return Overloaded;
+    }
+
+    /// <summary>Refuses a page because a slot cannot be read now. The client may continue at the same place.</summary>
+    private Task RefuseAsync(HttpContext context, Permit permit, WalkStop stop, Listed listed)
+    {
+        if (stop.Refusal is { Code: RefusalCode.NotLeader, LeaderApi: { } leader })
+            return router.SendToLeaderAsync(context, permit, leader, ReadOnlyMemory<byte>.Empty);
+        Declined declined = stop.Declined;
+        return ProblemAnswer.SendAsync(context, declined.Problem, declined.Detail, declined.RetryAfter, listed.Cursor, listed.Skip);
+    }
 
     /// <summary>Returns a cursor behind the slots that the same node would have to read, or nobody. Returns null if there are no others.</summary>
     private string? Behind(IShard own, int slot, int last)
@@ -114,6 +153,7 @@ internal sealed class ListKeys(
                 json.WriteStartObject();
                 JsonBytes.Write(json, "key"u8, key.Key.Span);
                 json.WriteNumber("revision"u8, key.Revision);
+                if (key.ExpiresInMilliseconds is { } left) json.WriteNumber("expiresInMs"u8, left);
                 if (key.Collection is { } size) JsonSize.Write(json, size);
                 if (key.Value is { } value) JsonBytes.Write(json, "value"u8, value.Span);
                 json.WriteEndObject();
@@ -128,4 +168,11 @@ internal sealed class ListKeys(
         body.WriteByte((byte)'\n');
         return body;
     }
+
+    /// <summary>A page, or the reason why there is none.</summary>
+    /// <param name="Keys">The keys.</param>
+    /// <param name="Cursor">Where the client continues; null after the last page.</param>
+    /// <param name="Stop">Why the page could not be read, or null.</param>
+    /// <param name="Skip">After a stop: a cursor behind the slots that cannot be read, or null.</param>
+    private sealed record Listed(IReadOnlyList<ScannedKey> Keys, string? Cursor, WalkStop? Stop = null, string? Skip = null);
 }

@@ -14,21 +14,36 @@ namespace Gache.Server.Http.Many;
 /// <param name="IsDryRun">True if a DELETE only counts the keys.</param>
 internal sealed record ManyQuery(byte[]? Prefix, ScanPosition? From, int Limit, bool WithValues, bool IsDryRun)
 {
+    /// <summary>True if the keys come in byte order over all slots. Only the key of <see cref="From"/> counts then.</summary>
+    public bool IsInKeyOrder { get; init; }
+
+    /// <summary>True if the times to live are wanted.</summary>
+    public bool WithExpiry { get; init; }
+
     /// <summary>Reads the query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
     public static Problem? Parse(ReadOnlySpan<char> raw, bool isDelete, out ManyQuery query, out string detail)
     {
         query = new ManyQuery(null, null, QueryParameters.DefaultLimit, false, false);
         var parameters = new QueryReader(raw, isDelete ? HttpMethods.Delete : HttpMethods.Get, "/keys", isDelete ? QueryParameters.OfDeletion : QueryParameters.OfScan);
+        bool isCursorInKeyOrder = false;
         while (parameters.Read())
         {
             Parameter parameter = parameters.Parameter;
             if (parameter == QueryParameters.Limit) query = query with { Limit = (int)parameters.Number };
             else if (parameter == QueryParameters.Values) query = query with { WithValues = parameters.IsTrue };
             else if (parameter == QueryParameters.DryRun) query = query with { IsDryRun = parameters.IsTrue };
-            else if (parameter == QueryParameters.Cursor) TakeCursor(ref parameters, ref query);
+            else if (parameter == QueryParameters.ListedTtl) query = query with { WithExpiry = parameters.IsTrue };
+            else if (parameter == QueryParameters.Order) query = query with { IsInKeyOrder = parameters.Text is QueryParameters.ByKey };
+            else if (parameter == QueryParameters.Cursor) isCursorInKeyOrder = TakeCursor(ref parameters, ref query);
             else if (parameters.Text.Length <= StoreLimits.MaxKeyBytes) query = query with { Prefix = parameters.Bytes };
             else parameters.Refuse(ProblemTable.ParameterMalformed, $"a prefix has at most {StoreLimits.MaxKeyBytes} bytes");
+        }
+
+        if (parameters.Wrong is null && query.From is not null && isCursorInKeyOrder != query.IsInKeyOrder)
+        {
+            string origin = isCursorInKeyOrder ? "a listing with order=key" : "a request without order=key";
+            parameters.Refuse(ProblemTable.ParameterMalformed, $"this cursor is from {origin}: repeat that request with it");
         }
 
         if (parameters.Wrong is null && isDelete && query.Prefix is null or { Length: 0 })
@@ -37,9 +52,12 @@ internal sealed record ManyQuery(byte[]? Prefix, ScanPosition? From, int Limit, 
         return parameters.Wrong;
     }
 
-    private static void TakeCursor(ref QueryReader parameters, ref ManyQuery query)
+    /// <summary>Reads a cursor. Returns true if it is one of a listing in key order.</summary>
+    private static bool TakeCursor(ref QueryReader parameters, ref ManyQuery query)
     {
-        if (ScanCursor.Parse(parameters.Bytes) is { } from) query = query with { From = from };
+        ScanPosition? inKeyOrder = ScanCursor.Parse(parameters.Bytes, isInKeyOrder: true);
+        if ((inKeyOrder ?? ScanCursor.Parse(parameters.Bytes)) is { } from) query = query with { From = from };
         else parameters.RefuseValue(ScanCursor.Words);
+        return inKeyOrder is not null;
     }
 }

@@ -13,6 +13,9 @@ internal static class QueryParameters
     /// <summary>The value of a boolean that is true.</summary>
     public const string True = "true";
 
+    /// <summary>The value of <see cref="Order"/> for a listing in the byte order of the keys.</summary>
+    public const string ByKey = "key";
+
     /// <summary>The number of keys in a page if the client gives no limit.</summary>
     public const int DefaultLimit = 100;
 
@@ -102,6 +105,15 @@ internal static class QueryParameters
 
     public static readonly Parameter Values = new("values", Place.Query, "boolean", "also lists the values") { Example = True };
 
+    public static readonly Parameter Order = new("order", Place.Query, "string",
+        $"slot (default): slot by slot, which is cheaper; {ByKey}: in byte order over all shards")
+    {
+        Choices = ["slot", ByKey], Example = ByKey,
+    };
+
+    public static readonly Parameter ListedTtl =
+        new("ttl", Place.Query, "boolean", "also lists the time that is left to keys that expire") { Example = True };
+
     public static readonly Parameter DryRun = new("dry-run", Place.Query, "boolean", "true: only counts the keys") { Example = True };
 
     public static readonly Parameter WatchedKey = new("key", Place.Query, "string", "the key to watch; give this or prefix") { Example = "greeting" };
@@ -140,7 +152,7 @@ internal static class QueryParameters
     private static readonly Parameter[] OfKeyDelete = [WaitForTurn];
 
     /// <summary>The parameters of <c>GET /keys</c>.</summary>
-    public static IReadOnlyList<Parameter> OfScan { get; } = [Prefix, Cursor, Limit, Values];
+    public static IReadOnlyList<Parameter> OfScan { get; } = [Prefix, Cursor, Limit, Values, Order, ListedTtl];
 
     /// <summary>The parameters of <c>DELETE /keys</c>.</summary>
     public static IReadOnlyList<Parameter> OfDeletion { get; } = [RequiredPrefix, Cursor, DryRun];

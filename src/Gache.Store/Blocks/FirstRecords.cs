@@ -1,0 +1,145 @@
+using Gache.Store.Slots;
+
+namespace Gache.Store.Blocks;
+
+/// <summary>Finds the first record from one key on, in one slot after another. It is invalid after any change of the forest.</summary>
+/// <remarks>It searches several slots together, probe by probe. The processor then waits for their memory at the same time.</remarks>
+/// <param name="forest">The trees.</param>
+/// <param name="start">The least key to find.</param>
+/// <param name="lastSlot">The last slot that the caller may ask for.</param>
+internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byte> start, int lastSlot)
+{
+    private const int SlotsAtOnce = 32;
+
+    private readonly Search[] searches = new Search[SlotsAtOnce];
+    private readonly nint[] addresses = new nint[2 * SlotsAtOnce];
+    private int firstSlot = Slot.Count; // of the searches
+
+    /// <summary>The number of blocks that were searched. It measures the work.</summary>
+    public int SearchedBlocks { get; private set; }
+
+    /// <summary>A number without meaning. It keeps the compiler from removing the reads that only fetch memory.</summary>
+    public int FetchedSum { get; private set; }
+
+    /// <summary>Finds the first record of a slot from the start on. Returns false if there is none. Ask for slots in their order.</summary>
+    public bool TryFind(int slot, out BlockRecord record)
+    {
+        record = default;
+        if (forest.IsEmpty(slot)) return false;
+        if ((uint)(slot - firstSlot) >= SlotsAtOnce) SearchFrom(slot);
+        ref Search search = ref searches[slot - firstSlot];
+        if (search.Low < search.Block.Count)
+        {
+            record = search.Block[search.Low];
+            return true;
+        }
+
+        return !search.IsInLastLeaf && TryFindInNextLeaf(slot, out record);
+    }
+
+    private bool TryFindInNextLeaf(int slot, out BlockRecord record)
+    {
+        var cursor = default(BlockCursor);
+        cursor.SeekFrom(forest, slot, start.Span);
+        record = cursor.IsAtEnd ? default : cursor.Record;
+        return !cursor.IsAtEnd;
+    }
+
+    private void SearchFrom(int slot)
+    {
+        firstSlot = slot;
+        Span<Search> all = searches.AsSpan(0, Math.Min(SlotsAtOnce, lastSlot - slot + 1));
+        foreach (ref Search search in all) search = new Search { Block = forest.RootOf(slot++), IsInLastLeaf = true };
+        do
+        {
+            EnterBlocks(all);
+            while (FetchProbes(all)) CompareProbes(all);
+        }
+        while (Descend(all));
+    }
+
+    private void EnterBlocks(Span<Search> all)
+    {
+        int count = 0;
+        foreach (ref Search search in all)
+        {
+            if (!search.Block.IsNone) addresses[count++] = (nint)search.Block.Address;
+        }
+
+        Fetch(count);
+        foreach (ref Search search in all)
+        {
+            if (search.Block.IsNone || search.IsDone) continue;
+            search.IsInner = search.Block.Level > 0;
+            search.Low = search.IsInner ? 1 : 0; // the first child takes all keys before the second separator
+            search.High = search.Block.Count;
+            SearchedBlocks++;
+        }
+    }
+
+    /// <summary>Fetches the middle record of each search. Returns false if all ranges are empty.</summary>
+    private bool FetchProbes(Span<Search> all)
+    {
+        int lastCompared = BlockRecord.HeadBytes + start.Length - 1;
+        int count = 0;
+        foreach (ref Search search in all)
+        {
+            if (search.Low >= search.High) continue;
+            search.Probe = search.Block[(search.Low + search.High) >> 1];
+            addresses[count++] = (nint)search.Probe.Address;
+            addresses[count++] = (nint)search.Probe.Address + Math.Min(lastCompared, search.Probe.Length - 1);
+        }
+
+        Fetch(count);
+        return count > 0;
+    }
+
+    /// <summary>Reads the first addresses. The loop must stay this short, so that the processor has many reads under way.</summary>
+    private void Fetch(int count)
+    {
+        int sum = 0;
+        foreach (nint address in addresses.AsSpan(0, count)) sum += *(byte*)address;
+        FetchedSum += sum;
+    }
+
+    private void CompareProbes(Span<Search> all)
+    {
+        ReadOnlySpan<byte> key = start.Span;
+        foreach (ref Search search in all)
+        {
+            if (search.Low >= search.High) continue;
+            int middle = (search.Low + search.High) >> 1;
+            int order = search.Probe.Key.SequenceCompareTo(key);
+            if (order < 0 || (order == 0 && search.IsInner)) search.Low = middle + 1;
+            else search.High = middle;
+        }
+    }
+
+    /// <summary>Moves each search of an inner block to the child that it found. Returns false if all searches are in leaves.</summary>
+    private static bool Descend(Span<Search> all)
+    {
+        bool hasMoved = false;
+        foreach (ref Search search in all)
+        {
+            search.IsDone = !search.IsInner;
+            if (search.IsDone) continue;
+            search.IsInLastLeaf &= search.Low == search.Block.Count;
+            search.Block = new Block(search.Block[search.Low - 1].Child);
+            hasMoved = true;
+        }
+
+        return hasMoved;
+    }
+
+    /// <summary>The binary search of one slot. <see cref="High"/> is behind the last record of its range.</summary>
+    private struct Search
+    {
+        public Block Block;
+        public BlockRecord Probe;
+        public int Low;
+        public int High;
+        public bool IsInner;
+        public bool IsInLastLeaf;
+        public bool IsDone;
+    }
+}

@@ -1,0 +1,96 @@
+using Gache.Store.Blocks;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+using Gache.Store.Time;
+
+namespace Gache.Store;
+
+/// <summary>Pages in key order. They merge the trees of the slots, so that writes need no second index.</summary>
+public sealed partial class KeyValueStore
+{
+    private static readonly Comparer<BlockRecord> LeastKeyFirst =
+        Comparer<BlockRecord>.Create(static (one, other) => one.Key.SequenceCompareTo(other.Key));
+
+    private static readonly Comparer<BlockRecord> GreatestKeyFirst =
+        Comparer<BlockRecord>.Create(static (one, other) => other.Key.SequenceCompareTo(one.Key));
+
+    /// <summary>Reads the least keys of as many wanted slots as <see cref="ScanQuery.MaxBlocksOfPage"/> allows.</summary>
+    /// <param name="query">The keys to read.</param>
+    /// <param name="now">The present, for <see cref="OrderedQuery.WithExpiry"/>.</param>
+    public OrderedPage Scan(OrderedQuery query, Moment now = default)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        var read = new SlotSet();
+        PriorityQueue<int, BlockRecord> next = FindLeastSlots(query, read, out BlockRecord? leftOut);
+        var details = new KeyDetails(query.WithValues, query.MaxPackedBytes, query.WithExpiry ? now : null);
+        var keys = new List<ScannedKey>(next.Count);
+        int bytes = 0;
+        int passedLeft = ScanQuery.MaxPassedKeys;
+        long lastWork = PackingWork + MaxPackingWork;
+        BlockRecord last = default;
+        var cursor = default(BlockCursor);
+        while (next.TryDequeue(out int slot, out BlockRecord record))
+        {
+            bool isFull = keys.Count == query.MaxKeys || (bytes >= query.MaxBytes && keys.Count > 0) || PackingWork >= lastWork;
+            if (isFull || passedLeft == 0 || (leftOut is { } limit && LeastKeyFirst.Compare(record, limit) > 0))
+                return new OrderedPage(keys, read, last.Key.ToArray());
+
+            last = record;
+            if (record.Expires && IsOver(slot, record))
+            {
+                passedLeft--;
+            }
+            else
+            {
+                keys.Add(Describe(slot, record, details));
+                bytes += keys[^1].Bytes;
+            }
+
+            cursor.SeekBehind(table.Blocks, slot, record.Key);
+            if (FindMatch(ref cursor, slot, query.Prefix.Span) && IsWanted(cursor.Record, query)) next.Enqueue(slot, cursor.Record);
+        }
+
+        return new OrderedPage(keys, read, leftOut is null ? default : last.Key.ToArray());
+    }
+
+    /// <summary>Returns the slots whose first wanted keys are the least, one slot for each key of a page.</summary>
+    /// <param name="query">The keys to read.</param>
+    /// <param name="read">Gets the slots that were searched.</param>
+    /// <param name="leftOut">The least wanted record of the other slots, or null. The page must end before it.</param>
+    private PriorityQueue<int, BlockRecord> FindLeastSlots(OrderedQuery query, SlotSet read, out BlockRecord? leftOut)
+    {
+        bool continues = !query.After.IsEmpty && query.After.Span.SequenceCompareTo(query.Prefix.Span) >= 0;
+        ReadOnlyMemory<byte> start = continues ? (byte[])[.. query.After.Span, 0] : query.Prefix;
+        var firsts = new FirstRecords(table.Blocks, start, Slot.Count - 1);
+        var least = new PriorityQueue<int, BlockRecord>(GreatestKeyFirst);
+        int matches = 0; // each is about as much work as a block
+        for (int slot = 0; slot < Slot.Count && firsts.SearchedBlocks + matches < ScanQuery.MaxBlocksOfPage; slot++)
+        {
+            if (!query.Slots.Contains(slot) || !MayScan(slot, query.Without)) continue;
+            read.Add(slot);
+            if (!firsts.TryFind(slot, out BlockRecord first)) continue;
+            if (ReservedKeys.IsReserved(first.Key) && !TryPassReserved(slot, query.Prefix.Span, ref first)) continue;
+            if (!IsWanted(first, query)) continue;
+            matches++;
+            if (least.Count <= query.MaxKeys) least.Enqueue(slot, first);
+            else least.EnqueueDequeue(slot, first);
+        }
+
+        ScanWork += firsts.SearchedBlocks + matches;
+        leftOut = least.Count > query.MaxKeys && least.TryDequeue(out _, out BlockRecord greatest) ? greatest : null;
+        return new PriorityQueue<int, BlockRecord>(least.UnorderedItems, LeastKeyFirst);
+    }
+
+    /// <summary>Moves from a reserved record to the first one that a prefix matches. Returns false if the slot has none.</summary>
+    private bool TryPassReserved(int slot, ReadOnlySpan<byte> prefix, ref BlockRecord record)
+    {
+        var cursor = default(BlockCursor);
+        cursor.SeekFrom(table.Blocks, slot, record.Key);
+        if (!FindMatch(ref cursor, slot, prefix)) return false;
+        record = cursor.Record;
+        return true;
+    }
+
+    private static bool IsWanted(BlockRecord record, OrderedQuery query) =>
+        record.Key.StartsWith(query.Prefix.Span) && (query.Until.IsEmpty || record.Key.SequenceCompareTo(query.Until.Span) <= 0);
+}
