@@ -198,6 +198,10 @@ public sealed class WriteAheadLog : IDisposable
         {
             chain.Prepare();
         }
+        catch (FileFailedException e) when (e.Operation is not (FileOperation.Write or FileOperation.Sync) && FindMissing() is not null)
+        {
+            // Somebody deleted the files. The writer continues in its open file until the owner hears of it from FindMissing.
+        }
         catch (Exception e) when (Fail(e))
         {
             throw LogFailedException.Because(e);

@@ -28,6 +28,20 @@ public class FailureTests
         Assert.Throws<LogFailedException>(test.Log.CloseCleanly);
     }
 
+    /// <summary>The node must stay, because it may have the only copy of the data in its memory.</summary>
+    [Fact]
+    public void A_deleted_segment_is_reported_and_does_not_fail_the_preparation()
+    {
+        TestLog test = TestLog.Opened();
+        LogBatch batch = test.Write(entries: [.. Enumerable.Range(1, 2).Select(i => TestLog.Entry((ulong)i, bytes: 900))]);
+        test.Files.Delete(TestLog.PathOf(1));
+
+        Assert.True(test.Log.NeedsPreparing);
+        test.Log.PrepareAhead();
+        test.Log.Sync(batch);
+        Assert.Equal(TestLog.PathOf(1), test.Log.FindMissing());
+    }
+
     [Fact]
     public void P3_A_failure_on_the_preparing_thread_also_stops_the_writer()
     {
