@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Text;
 using Gache.Primitives;
 using Gache.Replication.Reads;
@@ -109,22 +111,23 @@ public sealed class KeyReadsTests
         using Room room = Room.OfVoters(1);
         Replica replica = room.Leader.Replica;
         room.Answered(replica.WriteAsync(Command.EncodeSet(Bytes("k"), new byte[2_000])).AsTask());
-        Assert.InRange(Enumerable.Range(0, 5).Min(_ => KeptBytes()), long.MinValue, 4 << 20); // the least of five, because other tests of this process use memory, too
+        var reads = new KeyReads();
+        WeakReference first = ReadGroup();
+        WeakReference last = Enumerable.Range(0, 40).Select(_ => ReadGroup()).ToArray()[^1];
 
-        long KeptBytes()
+        GC.Collect();
+        Assert.False(first.IsAlive);
+        Assert.InRange(Assert.IsType<byte[]>(last.Target).Length, 2_000, 64 * 1024);
+        Assert.Equal(2_000, reads[0].Value.Length);
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        WeakReference ReadGroup() // returns the array that holds the group's first value
         {
-            var reads = new KeyReads();
-            long before = GC.GetTotalMemory(forceFullCollection: true);
-            for (int group = 0; group < 40; group++)
-            {
-                reads.Begin();
-                for (int i = 0; i < 512; i++) Add(reads, "k");
-                Read(room, replica, reads, ReadLevel.Linearizable);
-            }
-
-            long kept = GC.GetTotalMemory(forceFullCollection: true) - before;
-            Assert.Equal(2_000, reads[0].Value.Length);
-            return kept;
+            reads.Begin();
+            for (int i = 0; i < 512; i++) Add(reads, "k");
+            Read(room, replica, reads, ReadLevel.Linearizable);
+            Assert.True(MemoryMarshal.TryGetArray(reads[0].Value, out ArraySegment<byte> value));
+            return new WeakReference(value.Array);
         }
     }
 

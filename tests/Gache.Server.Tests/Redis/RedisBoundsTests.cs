@@ -448,7 +448,7 @@ public sealed class RedisBoundsTests
         }
     }
 
-    [Fact]
+    [Fact(DisableParallelization = true)] // it measures the memory of the process
     public async Task Watching_keys_holds_none_of_their_values()
     {
         const int Keys = 24;
@@ -466,7 +466,7 @@ public sealed class RedisBoundsTests
             return null;
         };
         long held = long.MaxValue;
-        for (int i = 0; i < 3; i++) // the least counts, because other tests of this process use memory, too
+        for (int i = 0; i < 3; i++) // the least counts, because the node frees other memory, too
         {
             Assert.Equal("OK", await client.AskAsync(["WATCH", .. keys]));
             held = Math.Min(held, before - GC.GetTotalMemory(forceFullCollection: true));
