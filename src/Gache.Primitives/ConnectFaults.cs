@@ -9,7 +9,12 @@ namespace Gache.Primitives;
 /// moment, for example because the node is killed, a bare <see cref="SocketException"/> is thrown. The documentation does not mention it, so callers do not catch it.
 /// </remarks>
 /// <param name="inner">The handler that sends the requests. It is disposed with this one.</param>
-public sealed class ConnectFaults(HttpMessageHandler inner) : DelegatingHandler(inner)
+#if GACHE_CLIENT
+internal
+#else
+public
+#endif
+sealed class ConnectFaults(HttpMessageHandler inner) : DelegatingHandler(inner)
 {
     /// <summary>The message for a connection that was accepted but gave no HTTP answer. If that stays so, it is another port of the node.</summary>
     public const string NoHttpAnswer = "it accepted the connection but gave no HTTP answer: the node has just ended, or this is not its API port (-p)";

@@ -27,6 +27,7 @@ public sealed class RoomsTests
             "Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Commands", "Gache.Replication", "Gache.Cluster",
             "Gache.Node",
         ],
+        ["Gache.Client"] = [], // a NuGet package
         ["Gache.Cli"] = ["Gache.Server", "Gache.Client"],
         ["Gache.Bench"] = ["Gache.Primitives", "Gache.Store"], // uses the store's rule of slots to remember their owners
     };

@@ -3,9 +3,6 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Security.Authentication;
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using Gache.Primitives.Files;
 
 namespace Gache.Primitives.Keys;
@@ -20,13 +17,12 @@ public sealed class Login
     private const int MaxAuthoritiesBytes = 4 << 20;
 
     private readonly ClusterKey? key;
-    private readonly string? user;
-    private readonly X509Certificate2Collection authorities = [];
+    private readonly UserLogin? user;
 
     /// <summary>Logs in as an owner of the cluster's key.</summary>
     public Login(ClusterKey key) => this.key = key;
 
-    private Login(string user, X509Certificate2Collection authorities) => (this.user, this.authorities) = (user, authorities);
+    private Login(UserLogin user) => this.user = user;
 
     /// <summary>Reads the file.</summary>
     /// <param name="path">A key file (<c>cluster.key</c>), or a file for <c>curl -K</c> with the lines <c>user</c> and <c>cacert</c>.</param>
@@ -46,7 +42,19 @@ public sealed class Login
             return false;
         }
 
-        if (!text.Contains("-----BEGIN", StringComparison.Ordinal)) return TryReadCurl(path, text, out login, out fault);
+        if (!text.Contains("-----BEGIN", StringComparison.Ordinal))
+        {
+            string folder = UserFile.IsPlain(path) ? Path.GetDirectoryName(Path.GetFullPath(path))! : ".";
+            if (!UserLogin.TryParse(text, folder, file => UserFile.ReadText(file, MaxAuthoritiesBytes), out UserLogin? user, out fault))
+            {
+                fault = $"{path} {fault ?? $"is neither the cluster's key nor {UserLogin.FileForm}"}";
+                return false;
+            }
+
+            login = new Login(user);
+            return true;
+        }
+
         if (!ClusterKey.TryParse(text, out ClusterKey? key, out fault))
         {
             fault = $"the cluster's key cannot be read from {path}: {fault}";
@@ -58,7 +66,7 @@ public sealed class Login
     }
 
     /// <summary>The value of the header <c>Authorization</c>; null for an owner of the key, who shows a certificate instead.</summary>
-    public string? Authorization => user is null ? null : $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(user))}";
+    public string? Authorization => user?.Authorization;
 
     /// <summary>Speaks TLS on a connection with a node's API port.</summary>
     /// <param name="connection">The connection. It is closed with the result.</param>
@@ -73,8 +81,8 @@ public sealed class Login
         SslClientAuthenticationOptions options = handshake?.ForDialler() ?? new SslClientAuthenticationOptions
         {
             TargetHost = host,
-            CertificateChainPolicy = PolicyOfClient(),
-            RemoteCertificateValidationCallback = (_, _, chain, errors) => (refusal = FindFault(host, chain, errors)) is null,
+            CertificateChainPolicy = user!.CreatePolicy(),
+            RemoteCertificateValidationCallback = (_, _, chain, errors) => (refusal = user.FindFault(host, chain, errors)) is null,
         };
         try
         {
@@ -107,77 +115,6 @@ public sealed class Login
             return await SecureAsync(clear, context.DnsEndPoint.Host.Trim('[', ']'), cancel).ConfigureAwait(false);
         };
         return new Sender(handler, Authorization is { } header ? AuthenticationHeaderValue.Parse(header) : null);
-    }
-
-    /// <summary>Returns why a user does not accept a node's certificate, or null.</summary>
-    private string? FindFault(string host, X509Chain? chain, SslPolicyErrors errors)
-    {
-        if (errors == SslPolicyErrors.None) return null;
-        if (chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable)) return "it showed none";
-        if (errors == SslPolicyErrors.RemoteCertificateNameMismatch)
-        {
-            // A node cannot know the IP address of a published port. It signs any name that a client asks for, so the name proves nothing.
-            bool isOfCluster = authorities.Count > 0
-                && chain.ChainElements[^1].Certificate.Subject.StartsWith("CN=gache cluster ", StringComparison.Ordinal);
-            return isOfCluster ? null : $"it is not made for {host}; use a name that it has";
-        }
-
-        if (chain.ChainStatus.All(status => status.Status == X509ChainStatusFlags.NotTimeValid))
-            return "it has expired, or is not valid yet; check the clocks of both machines";
-        return authorities.Count > 0
-            ? "the file that the login names as cacert did not sign it; get the present one (cluster.ca)"
-            : "no authority that this machine trusts has signed it; add a line cacert = \"cluster.ca\" to the login";
-    }
-
-    /// <summary>Returns the rules for the certificates that a user's file names; null for those of the system.</summary>
-    private X509ChainPolicy? PolicyOfClient()
-    {
-        if (authorities.Count == 0) return null;
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-        };
-        policy.CustomTrustStore.AddRange(authorities);
-        return policy;
-    }
-
-    private static bool TryReadCurl(string path, string text, out Login? login, out string? fault)
-    {
-        login = null;
-        string? user = null;
-        X509Certificate2Collection authorities = [];
-        foreach (string line in text.Split('\n', StringSplitOptions.TrimEntries))
-        {
-            int end = line.IndexOfAny([' ', '=', ':', '\t']);
-            if (end < 0 || line.StartsWith('#')) continue;
-            string value = line[end..].Trim(' ', '=', ':', '\t').Trim('"');
-            switch (line[..end].TrimStart('-'))
-            {
-                case "user" or "u":
-                    user = value;
-                    break;
-                case "cacert":
-                    string folder = UserFile.IsPlain(path) ? Path.GetDirectoryName(Path.GetFullPath(path))! : ".";
-                    string file = File.Exists(value) ? value : Path.Combine(folder, Path.GetFileName(value));
-                    try
-                    {
-                        authorities.ImportFromPem(UserFile.ReadText(file, MaxAuthoritiesBytes));
-                    }
-                    catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
-                    {
-                        fault = $"{path} names the certificates {value}, which cannot be read: {e.Message}";
-                        return false;
-                    }
-
-                    break;
-            }
-        }
-
-        fault = user is null || !user.Contains(':', StringComparison.Ordinal) ? $"{path} is neither the cluster's key nor a file for curl with a line user = \"NAME:TOKEN\"" : null;
-        if (fault is null) login = new Login(user!, authorities);
-        return fault is null;
     }
 
     private sealed class Sender(HttpMessageHandler inner, AuthenticationHeaderValue? authorization) : DelegatingHandler(inner)

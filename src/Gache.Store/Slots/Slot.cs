@@ -1,7 +1,12 @@
 namespace Gache.Store.Slots;
 
 /// <summary>The slots: the parts of the key space. The rule is that of Redis Cluster, so that habits and tools of its users work here too.</summary>
-public static class Slot
+#if GACHE_CLIENT
+internal
+#else
+public
+#endif
+static class Slot
 {
     /// <summary>The number of slots, with or without a cluster.</summary>
     public const int Count = 16_384;

@@ -99,9 +99,11 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
     /// longer says which page asks (<c>Origin: null</c>), and the next node would refuse it. A forwarded request is forwarded again.
     /// </remarks>
     public bool MustPassOn(HttpContext context) =>
-        settings.Routing == RoutingMode.Proxy || ForwardedHop.CountOf(context) > 0 || Redirect.IsStreamed(context.Request)
-        || IsOfPage(context.Request.Headers)
-        || string.Equals(context.Request.Headers[NodeHttp.RoutingHeader], NodeHttp.Proxy, StringComparison.OrdinalIgnoreCase);
+        (settings.Routing == RoutingMode.Proxy && !AsksFor(context, "redirect")) || AsksFor(context, NodeHttp.Proxy)
+        || ForwardedHop.CountOf(context) > 0 || Redirect.IsStreamed(context.Request) || IsOfPage(context.Request.Headers);
+
+    private static bool AsksFor(HttpContext context, string routing) =>
+        string.Equals(context.Request.Headers[NodeHttp.RoutingHeader], routing, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns true if the script of a web page sent the request. A browser that follows a link may be redirected.</summary>
     private static bool IsOfPage(IHeaderDictionary headers) =>

@@ -1,0 +1,26 @@
+namespace Gache.Client;
+
+/// <summary>A key and what is known about it.</summary>
+/// <param name="key">The key.</param>
+/// <param name="value">The value.</param>
+/// <param name="revision">The revision of its last write.</param>
+public sealed class GacheEntry(GacheBytes key, GacheBytes value, ulong revision)
+{
+    /// <summary>The key.</summary>
+    public GacheBytes Key { get; } = key;
+
+    /// <summary>The value. It is empty if values were not asked for, if the key is deleted, and for most collections.</summary>
+    public GacheBytes Value { get; } = value;
+
+    /// <summary>The revision of the last write. It rises with every change of the key.</summary>
+    public ulong Revision { get; } = revision;
+
+    /// <summary>The time that is left; null for a permanent key, and in listings and events that do not have it.</summary>
+    public TimeSpan? ExpiresIn { get; init; }
+
+    /// <summary>The type of a collection in a listing or an event: hash, list, set, zset or stream. Null for a plain value.</summary>
+    public string? CollectionType { get; init; }
+
+    /// <summary>The number of items of that collection.</summary>
+    public long ItemCount { get; init; }
+}

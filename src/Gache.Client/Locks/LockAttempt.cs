@@ -1,0 +1,100 @@
+using Gache.Client.Transport;
+using Gache.Client.Wire;
+
+namespace Gache.Client.Locks;
+
+/// <summary>Waits for a lock. If it gives up, it leaves no lock behind that a lost answer has hidden.</summary>
+internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
+{
+    private static readonly TimeSpan ToSettle = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Least = TimeSpan.FromMilliseconds(1);
+
+    private readonly TimeSpan began = requests.Now;
+    private string id = LockRequests.NewId();
+    private TimeSpan firstSent = requests.Now; // of all tries with this id
+    private bool mayHold; // a try with this id may have taken the lock
+
+    private TimeSpan WaitLeft => TimeMath.Max(wait - (requests.Now - began), TimeSpan.Zero);
+
+    /// <summary>Returns the lock, or null if somebody else holds it at the end of the wait.</summary>
+    public async Task<IGacheLock?> RunAsync(CancellationToken cancel)
+    {
+        cancel.ThrowIfCancellationRequested();
+        try
+        {
+            return await TakeAsync(cancel).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (mayHold && failure is GacheException or OperationCanceledException)
+        {
+            await SettleAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private async Task<IGacheLock?> TakeAsync(CancellationToken cancel)
+    {
+        // A short wait still survives a failover.
+        TimeSpan timeout = TimeMath.Max(wait, requests.Sender.Timeout);
+        var budget = new RetryBudget(requests.Sender, timeout);
+        while (true)
+        {
+            bool mightHold = mayHold;
+            mayHold = true; // if the caller cancels the try
+            ApiReply reply = await requests.TakeAsync(id, WaitLeft, cancel).ConfigureAwait(false);
+            if (reply.Error is { Code: not ProblemJson.PreconditionFailed } error)
+            {
+                mayHold = mightHold || error.Outcome == GacheOutcome.Unknown;
+                if (ProblemJson.IsTemporary(error) && await budget.PauseAsync(error, cancel).ConfigureAwait(false)) continue;
+                throw error;
+            }
+
+            if (reply.Error is null && await ConfirmAsync(reply.Revision!.Value, cancel).ConfigureAwait(false) is { } held) return held;
+
+            // The node has stored this answer, so the next round needs a new id.
+            (id, firstSent, mayHold) = (LockRequests.NewId(), requests.Now, false);
+            if (reply.Error is not null && WaitLeft <= Least) return null;
+            budget = new RetryBudget(requests.Sender, timeout - (requests.Now - began) is var left && left > Least ? left : Least);
+        }
+    }
+
+    /// <summary>
+    /// Returns the lock, or null if it has expired meanwhile. After a wait nobody here knows when its time to live began. One renewal
+    /// starts it again at a known moment.
+    /// </summary>
+    private async Task<HeldLock?> ConfirmAsync(ulong token, CancellationToken cancel)
+    {
+        TimeSpan sent = firstSent;
+        var budget = new RetryBudget(requests.Sender, requests.Ttl);
+        while (requests.Now - sent >= requests.RenewEvery)
+        {
+            TimeSpan now = requests.Now;
+            GacheException? error = await requests.RenewAsync(token, requests.Ttl, cancel).ConfigureAwait(false);
+            if (error is null) sent = now;
+            else if (ProblemJson.IsDeclined(error)) return null;
+            else if (!ProblemJson.IsTemporary(error)) throw error;
+            else if (!await budget.PauseAsync(error, cancel).ConfigureAwait(false)) return null;
+        }
+
+        cancel.ThrowIfCancellationRequested();
+        return new HeldLock(requests, token, sent);
+    }
+
+    /// <summary>Repeats a try whose answer was lost. If it took the lock, releases the lock, so that it does not block others.</summary>
+    private async Task SettleAsync()
+    {
+        using var limit = new CancellationTokenSource(ToSettle, requests.Sender.Clock);
+        var budget = new RetryBudget(requests.Sender, ToSettle);
+        try
+        {
+            ApiReply reply;
+            do reply = await requests.TakeAsync(id, TimeSpan.Zero, limit.Token).ConfigureAwait(false);
+            while (reply.Error is { } error && ProblemJson.IsTemporary(error)
+                && await budget.PauseAsync(error, limit.Token).ConfigureAwait(false));
+            if (reply.Error is null) await requests.ReleaseAsync(reply.Revision!.Value).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is OperationCanceledException or ObjectDisposedException)
+        {
+            // If the lock was taken, it expires by itself.
+        }
+    }
+}

@@ -1,0 +1,90 @@
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Gache.Primitives;
+
+namespace Gache.Client.Transport;
+
+/// <summary>Sends one HTTP message to one node, with the login.</summary>
+internal sealed class NodeConnections : IDisposable
+{
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(10); // so that a changed name in DNS is noticed
+
+    private readonly HttpMessageInvoker http;
+    private readonly string? authorization;
+
+    public NodeConnections(ClientLogin login, Func<SocketsHttpHandler, HttpMessageHandler>? wrap)
+    {
+        var handler = new SocketsHttpHandler
+        {
+            UseProxy = false,
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            ConnectTimeout = ConnectTimeout,
+            PooledConnectionLifetime = ConnectionLifetime,
+            ResponseDrainTimeout = TimeSpan.Zero, // a watch never ends, so close its connection at once
+            ConnectCallback = ConnectAsync,
+            SslOptions = login.CreateTlsOptions(),
+        };
+        http = new HttpMessageInvoker(new ConnectFaults(wrap?.Invoke(handler) ?? handler));
+        authorization = login.Authorization;
+    }
+
+    /// <summary>Returns true if the failure happened before any byte of the request left.</summary>
+    public static bool IsBeforeSending(Exception? failure) => failure is HttpRequestException
+    {
+        HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
+            or HttpRequestError.SecureConnectionError,
+    };
+
+    /// <summary>Returns the error for a request that got no answer.</summary>
+    public static GacheException Describe(Exception failure, string address, bool isWrite)
+    {
+        bool isRefused = failure.InnerException is AuthenticationException tls
+            && tls.Message.StartsWith(ConnectFaults.RefusedCertificate, StringComparison.Ordinal);
+        string reason = failure switch
+        {
+            OperationCanceledException => "no answer in time",
+            HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } when !isRefused =>
+                "it does not speak TLS, or has just ended; for a node without --cluster-key write http:// before its address",
+            HttpRequestException known => ConnectFaults.Describe(known),
+            _ => "the connection broke",
+        };
+        GacheOutcome outcome = isWrite && !IsBeforeSending(failure) ? GacheOutcome.Unknown : GacheOutcome.NotApplied;
+        string code = isRefused ? GacheException.CertificateRefused : GacheException.Unreachable;
+        return new GacheException(code, $"{address}: {reason}", outcome, isRetryable: !isRefused, failure) { Address = address };
+    }
+
+    /// <summary>Sends a message, and returns when the headers of the answer are there.</summary>
+    public Task<HttpResponseMessage> SendAsync(HttpRequestMessage message, CancellationToken cancel)
+    {
+        if (authorization is not null && !message.Headers.NonValidated.Contains("Authorization"))
+            message.Headers.TryAddWithoutValidation("Authorization", authorization);
+
+        // The handler silently repeats a message without content if its connection ends. "Not applied" could then be a lie.
+        if (message.Method != HttpMethod.Get && message.Method != HttpMethod.Head) message.Content ??= new ByteArrayContent([]);
+        return http.SendAsync(message, cancel);
+    }
+
+    public void Dispose() => http.Dispose();
+
+    /// <summary>Connects with TCP keep-alive. A waiting request is silent for minutes, and only the probes notice a lost machine.</summary>
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancel)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 5);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 2);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
+            await socket.ConnectAsync(context.DnsEndPoint, cancel).ConfigureAwait(false);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

@@ -1,0 +1,243 @@
+using System.Diagnostics;
+using System.Net;
+using Gache.Client.Wire;
+
+namespace Gache.Client.Transport;
+
+/// <summary>Brings a request to a node that can serve it, and repeats it while that is safe.</summary>
+internal sealed class RequestSender : IDisposable
+{
+    private const string RoutingHeader = "Gache-Routing";
+    private const int MaxRedirects = 5;
+
+    /// <summary>The nodes keep the answer to an Idempotency-Key for ten minutes. All tries must fall well into that time.</summary>
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(5);
+
+    /// <summary>A last try that is cut off at once would only turn a known outcome into an unknown one.</summary>
+    private static readonly TimeSpan ShortestTry = TimeSpan.FromSeconds(1);
+
+    private readonly NodeConnections connections;
+    private readonly NodeTable nodes;
+    private readonly CancellationTokenSource disposal = new();
+    private readonly Action<GacheException>? onRetry;
+    private readonly TimeSpan tryTimeout;
+    private readonly bool failsFast;
+    private readonly bool usesOnlyGivenAddresses;
+    private readonly bool usesIdempotencyKeys;
+
+    /// <exception cref="ArgumentException">An option is not valid.</exception>
+    public RequestSender(GacheClientOptions options)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Timeout, MaxTimeout);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.TryTimeout, TimeSpan.Zero);
+        (Timeout, tryTimeout, onRetry) = (options.Timeout, options.TryTimeout, options.OnRetry);
+        failsFast = options.FailsFastWhenUnreachable;
+        usesOnlyGivenAddresses = options.UsesOnlyGivenAddresses;
+        usesIdempotencyKeys = options.UsesIdempotencyKeys;
+        Clock = options.TimeProvider ?? LeaseClock.Instance;
+        var login = new ClientLogin(options);
+        Uri[] addresses = AddressList.Parse(options.Addresses, login.PrefersTls);
+        connections = new NodeConnections(login, options.WrapHandler);
+        var check = new MembershipCheck(connections, Clock);
+        nodes = new NodeTable(addresses, Clock, node => check.BelongsAsync(node, nodes!.Choose(null).Node));
+        Disposed = disposal.Token;
+    }
+
+    public TimeProvider Clock { get; }
+
+    /// <summary>How long a request is repeated.</summary>
+    public TimeSpan Timeout { get; }
+
+    /// <summary>Fires when the client is disposed.</summary>
+    public CancellationToken Disposed { get; }
+
+    /// <summary>Returns the Idempotency-Key for all tries of one write; null if the user wants none.</summary>
+    public string? NewIdempotencyKey() => usesIdempotencyKeys ? Guid.NewGuid().ToString("N") : null;
+
+    /// <summary>Sends a request until it has a lasting answer, or until the timeout. A failure is in the reply.</summary>
+    public Task<ApiReply> SendAsync(ApiRequest request, CancellationToken cancel) =>
+        SendAsync(request, new RetryBudget(this, Timeout), cancel);
+
+    /// <summary>Sends a request until it has a lasting answer, or until the budget is used up. A failure is in the reply.</summary>
+    public Task<ApiReply> SendAsync(ApiRequest request, RetryBudget budget, CancellationToken cancel) =>
+        MeasureAsync(request, () => RepeatAsync(request, budget, cancel));
+
+    /// <summary>Makes one try. After a failure the next one goes to another node.</summary>
+    public Task<ApiReply> SendOnceAsync(ApiRequest request, CancellationToken cancel) =>
+        MeasureAsync(request, () => TryAsync(request, request.TryTimeout ?? tryTimeout, cancel));
+
+    /// <summary>Implements <see cref="GacheClient.SendAsync"/>.</summary>
+    public async Task<HttpResponseMessage> SendRawAsync(HttpRequestMessage message, CancellationToken cancel)
+    {
+        Uri target = message.RequestUri ?? throw new ArgumentException("The request has no URI.", nameof(message));
+        bool isRelative = !target.IsAbsoluteUri || target.IsFile; // on Unix "/cluster" may have been read as the name of a file
+        if (!message.Headers.Contains(RoutingHeader)) message.Headers.Add(RoutingHeader, "proxy");
+        for (int tries = 1; ; tries++)
+        {
+            KnownNode? node = isRelative ? nodes.Choose(null).Node : null;
+            Uri uri = node is null ? target : new Uri($"{node.Origin}/{target.OriginalString.TrimStart('/')}");
+            try
+            {
+                for (int redirects = 0; ; redirects++)
+                {
+                    message.RequestUri = uri;
+                    HttpResponseMessage response = await connections.SendAsync(message, cancel).ConfigureAwait(false);
+                    if (redirects == MaxRedirects || LocationOf(response, uri) is not { } location) return response;
+                    response.Dispose();
+                    uri = location;
+                }
+            }
+            catch (Exception failure) when (IsOfNetwork(failure) && !cancel.IsCancellationRequested)
+            {
+                if (node is not null) nodes.Failed(node, null, hasAnswered: false);
+                if (node is not null && tries < nodes.GivenCount && NodeConnections.IsBeforeSending(failure)) continue;
+                GacheException error = NodeConnections.Describe(failure, AddressList.NameOf(uri), message.Method != HttpMethod.Get);
+                throw error.Outcome == GacheOutcome.Unknown ? ProblemJson.WithUnknownOutcome(error) : error;
+            }
+        }
+    }
+
+    /// <summary>Makes the next request go to another node than the one whose stream has ended.</summary>
+    public void LeaveNode(string address)
+    {
+        if (nodes.Choose(null).Node is var node && node.Name == address) nodes.Failed(node, null, hasAnswered: true);
+    }
+
+    /// <summary>Counts a failure after which the client tries again, and tells the user.</summary>
+    public void ReportRetry(GacheException error)
+    {
+        ClientTelemetry.Retries.Add(1, new KeyValuePair<string, object?>("error.type", error.Code));
+        onRetry?.Invoke(error);
+    }
+
+    public void Dispose()
+    {
+        _ = disposal.CancelAsync(); // the source has no timer, so it needs no disposal
+        connections.Dispose();
+    }
+
+    /// <summary>Returns true for the ways in which a connection fails or times out.</summary>
+    public static bool IsOfNetwork(Exception failure) => failure is HttpRequestException or IOException or OperationCanceledException;
+
+    /// <summary>Returns where a redirect leads, or null. The scheme stays, so that a token never goes from TLS to clear text.</summary>
+    private static Uri? LocationOf(HttpResponseMessage response, Uri asked) =>
+        response is { StatusCode: HttpStatusCode.TemporaryRedirect, Headers.Location: { IsAbsoluteUri: true, IsFile: false } location }
+            ? new Uri($"{asked.Scheme}://{AddressList.NameOf(location)}{asked.PathAndQuery}")
+            : null;
+
+    private async Task<ApiReply> MeasureAsync(ApiRequest request, Func<Task<ApiReply>> send)
+    {
+        using Activity? activity = ClientTelemetry.Start(request.Name);
+        long began = Clock.GetTimestamp();
+        ApiReply? reply = null;
+        try
+        {
+            return reply = await send().ConfigureAwait(false);
+        }
+        finally
+        {
+            ClientTelemetry.End(activity, request.Name, reply, Clock.GetElapsedTime(began));
+        }
+    }
+
+    private async Task<ApiReply> RepeatAsync(ApiRequest request, RetryBudget budget, CancellationToken cancel)
+    {
+        bool mayBeApplied = false;
+        int refusedConnections = 0;
+        while (true)
+        {
+            TimeSpan within = TimeMath.Min(request.TryTimeout ?? tryTimeout, TimeMath.Max(budget.Left, ShortestTry));
+            ApiReply reply = await TryAsync(request, within, cancel).ConfigureAwait(false);
+            if (reply.Error is not { } error || ProblemJson.IsFinal(error))
+                return mayBeApplied ? reply with { FollowsUnknownTry = true } : reply;
+
+            mayBeApplied |= error.Outcome == GacheOutcome.Unknown;
+            refusedConnections = NodeConnections.IsBeforeSending(error.InnerException) ? refusedConnections + 1 : 0;
+            bool hasAskedAll = refusedConnections >= nodes.GivenCount;
+            bool mayRepeat = error.Code == GacheException.CertificateRefused
+                ? !hasAskedAll
+                : ProblemJson.IsTemporary(error) && !(failsFast && hasAskedAll);
+            bool isSafe = request.IsRepeatable || !mayBeApplied;
+            if (mayRepeat && isSafe && await budget.PauseAsync(error, cancel).ConfigureAwait(false)) continue;
+            return mayBeApplied ? reply with { Error = ProblemJson.WithUnknownOutcome(error) } : reply;
+        }
+    }
+
+    private async Task<ApiReply> TryAsync(ApiRequest request, TimeSpan within, CancellationToken cancel)
+    {
+        ObjectDisposedException.ThrowIf(Disposed.IsCancellationRequested, typeof(GacheClient));
+        using var timeout = new CancellationTokenSource(within, Clock);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token, Disposed);
+        int? slot = usesOnlyGivenAddresses ? null : request.Slot;
+        (KnownNode node, bool mustForward) = nodes.Choose(slot);
+        KnownNode first = node;
+        ApiReply reply;
+        try
+        {
+            for (int redirects = 0; ; redirects++)
+            {
+                using HttpRequestMessage message = CreateMessage(request, node, mustForward);
+                Uri asked = message.RequestUri!;
+                HttpResponseMessage response = await connections.SendAsync(message, end.Token).ConfigureAwait(false);
+                if (request.IsStreamed && response.Content.Headers.ContentType?.MediaType == "text/event-stream")
+                    return new ApiReply(request, node.Name) { Status = (int)response.StatusCode, Stream = response };
+
+                using (response)
+                {
+                    Uri? location = LocationOf(response, asked);
+                    if (location is null || redirects == MaxRedirects)
+                    {
+                        reply = location is null
+                            ? await ApiReply.ReadAsync(request, node.Name, response, end.Token).ConfigureAwait(false)
+                            : RedirectLoop(request, node);
+                        break;
+                    }
+
+                    // A node that redirects although it should forward cannot forward, so there is no other way.
+                    if (mustForward) node = new KnownNode(location, isGiven: false);
+                    else if (nodes.Learn(slot!.Value, location) is { } owner) node = owner;
+                    else mustForward = true;
+                }
+            }
+        }
+        catch (Exception failure) when (IsOfNetwork(failure))
+        {
+            cancel.ThrowIfCancellationRequested();
+            ObjectDisposedException.ThrowIf(Disposed.IsCancellationRequested, typeof(GacheClient));
+            reply = new ApiReply(request, node.Name) { Error = NodeConnections.Describe(failure, node.Name, request.IsWrite) };
+        }
+
+        if (reply.Status is not (0 or 307 or >= 500))
+        {
+            nodes.Served(node);
+            return reply;
+        }
+
+        nodes.Failed(node, slot, hasAnswered: reply.Status != 0);
+        if (first != node) nodes.Failed(first, null, hasAnswered: true); // it may be cut off, and name an old leader
+        return reply;
+    }
+
+    private static ApiReply RedirectLoop(ApiRequest request, KnownNode node) => new(request, node.Name)
+    {
+        Status = 307,
+        Error = new GacheException("routing-loop", "the nodes do not agree yet who owns the key's slot", isRetryable: true)
+        {
+            Status = 307,
+            Address = node.Name,
+        },
+    };
+
+    private static HttpRequestMessage CreateMessage(ApiRequest request, KnownNode node, bool mustForward)
+    {
+        var message = new HttpRequestMessage(request.Method, node.Origin + request.Target);
+        if (!request.Body.IsEmpty) message.Content = new ReadOnlyMemoryContent(request.Body);
+
+        // No node forwards a watch. One without a cluster port must be free to redirect it.
+        if (!request.IsStreamed) message.Headers.TryAddWithoutValidation(RoutingHeader, mustForward ? "proxy" : "redirect");
+        if (request.IdempotencyKey is { } id) message.Headers.TryAddWithoutValidation("Idempotency-Key", id);
+        if (request.Header is var (name, value)) message.Headers.TryAddWithoutValidation(name, value);
+        return message;
+    }
+}

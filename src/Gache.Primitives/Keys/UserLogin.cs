@@ -1,0 +1,100 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+
+namespace Gache.Primitives.Keys;
+
+/// <summary>A user's token, and the certificates that identify the cluster. The NuGet client compiles this file, too.</summary>
+/// <param name="Secret">A token, or <c>NAME:TOKEN</c>; null for no login.</param>
+/// <param name="Authorities">The certificates; empty for those of the system.</param>
+internal sealed record UserLogin(string? Secret, X509Certificate2Collection Authorities)
+{
+    /// <summary>Describes the file of a user, for messages.</summary>
+    public const string FileForm = "a file for curl with a line user = \"NAME:TOKEN\"";
+
+    /// <summary>The value of the header <c>Authorization</c>; null for no login.</summary>
+    public string? Authorization => Secret is null ? null
+        : Secret.Contains(':', StringComparison.Ordinal) ? $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(Secret))}"
+        : $"Bearer {Secret}";
+
+    /// <summary>Reads a file for <c>curl -K</c> with the lines <c>user</c> and <c>cacert</c>.</summary>
+    /// <param name="text">The content of the file.</param>
+    /// <param name="folder">Where to look for the certificates if they are not at the path that the file names.</param>
+    /// <param name="readText">Reads a file of certificates.</param>
+    /// <param name="login">The login, or null.</param>
+    /// <param name="fault">What is wrong with the certificates, to follow the file's name; null if the file has no user.</param>
+    public static bool TryParse(
+        string text, string folder, Func<string, string> readText, [NotNullWhen(true)] out UserLogin? login, out string? fault)
+    {
+        (login, fault) = (null, null);
+        string? user = null;
+        X509Certificate2Collection authorities = [];
+        foreach (string line in text.Split('\n', StringSplitOptions.TrimEntries))
+        {
+            int end = line.IndexOfAny([' ', '=', ':', '\t']);
+            if (end < 0 || line.StartsWith('#')) continue;
+            string value = line[end..].Trim(' ', '=', ':', '\t').Trim('"');
+            switch (line[..end].TrimStart('-'))
+            {
+                case "user" or "u":
+                    user = value;
+                    break;
+                case "cacert":
+                    try
+                    {
+                        authorities.ImportFromPem(readText(File.Exists(value) ? value : Path.Combine(folder, Path.GetFileName(value))));
+                    }
+                    catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+                    {
+                        fault = $"names the certificates {value}, which cannot be read: {e.Message}";
+                        return false;
+                    }
+
+                    break;
+            }
+        }
+
+        if (user is null || !user.Contains(':', StringComparison.Ordinal)) return false;
+        login = new UserLogin(user, authorities);
+        return true;
+    }
+
+    /// <summary>Returns the rules for a node's certificate; null for those of the system.</summary>
+    public X509ChainPolicy? CreatePolicy()
+    {
+        if (Authorities.Count == 0) return null;
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
+        policy.CustomTrustStore.AddRange(Authorities);
+        return policy;
+    }
+
+    /// <summary>Returns why the user does not accept a node's certificate, or null.</summary>
+    public string? FindFault(string host, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (errors == SslPolicyErrors.None) return null;
+        if (chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable)) return "it showed none";
+        if (errors == SslPolicyErrors.RemoteCertificateNameMismatch)
+        {
+            // A node cannot know the IP address of a published port. It signs any name that a client asks for, so the name proves nothing.
+            bool isOfCluster = Authorities.Count > 0
+                && chain.ChainElements[^1].Certificate.Subject.StartsWith("CN=gache cluster ", StringComparison.Ordinal);
+            return isOfCluster ? null : $"it is not made for {host}; use a name that it has";
+        }
+
+        if (chain.ChainStatus.All(status => status.Status == X509ChainStatusFlags.NotTimeValid))
+            return "it has expired, or is not valid yet; check the clocks of both machines";
+        return Authorities.Count > 0
+            ? "the file that the login names as cacert did not sign it; get the present one (cluster.ca)"
+            : "no authority that this machine trusts has signed it; add a line cacert = \"cluster.ca\" to the login";
+    }
+
+    /// <summary>Leaves the secret out.</summary>
+    public override string ToString() => nameof(UserLogin);
+}
