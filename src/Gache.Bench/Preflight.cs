@@ -31,7 +31,8 @@ internal sealed class Preflight(BenchOptions options, string at) : IDisposable
                 from member in shard.GetProperty("members").EnumerateArray()
                 where member.GetProperty("reachable").ValueKind != JsonValueKind.False
                 select NodeHttp.ReachesAsync(
-                    http, member.GetProperty("apiAddr").GetString()!, shard.GetProperty("cluster").GetString()!, CancellationToken.None);
+                    http.GetByteArrayAsync, member.GetProperty("apiAddr").GetString()!,
+                    shard.GetProperty("cluster").GetString()!, CancellationToken.None);
             return (await Task.WhenAll(probes).ConfigureAwait(false)).All(isReached => isReached);
         }
         catch (Exception failure) when (!ConnectFaults.IsOfTls(failure) && failure is HttpRequestException or OperationCanceledException

@@ -9,6 +9,9 @@ internal static class ToolExitCode
     /// <summary>The cluster or the user refused, or the command failed on the way.</summary>
     public const int Failed = 1;
 
+    /// <summary>For <c>get</c>: there is no such key. For <c>set</c> and <c>del</c>: the condition does not hold.</summary>
+    public const int NoMatch = 2;
+
     /// <summary>The command line is invalid, or needs <c>--yes</c>.</summary>
     public const int Usage = 64;
 

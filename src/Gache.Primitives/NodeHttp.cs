@@ -16,7 +16,7 @@ public static class NodeHttp
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Creates a client without a timeout for requests. It follows the redirects of nodes that do not know the header.</summary>
+    /// <summary>Creates the load tool's client, without a timeout. It follows the redirects of nodes that do not know the header.</summary>
     /// <param name="login">The login of the caller; null for a cluster without a key.</param>
     /// <param name="adjust">Changes the handler.</param>
     public static HttpClient CreateClient(Login? login, Action<SocketsHttpHandler>? adjust = null)
@@ -34,18 +34,19 @@ public static class NodeHttp
     /// <summary>
     /// Returns true if a member answers at the address that it advertises. Behind a tunnel that address leads nowhere, or to another node.
     /// </summary>
-    /// <param name="http">The client.</param>
+    /// <param name="get">Returns the body at a URL. It throws <see cref="HttpRequestException"/> if there is none.</param>
     /// <param name="address">The member's API address, as <c>/cluster</c> lists it.</param>
     /// <param name="cluster">The id of its cluster.</param>
     /// <param name="cancel">Ends the attempt with an exception.</param>
-    public static async Task<bool> ReachesAsync(HttpClient http, string address, string cluster, CancellationToken cancel)
+    public static async Task<bool> ReachesAsync(
+        Func<Uri, CancellationToken, Task<byte[]>> get, string address, string cluster, CancellationToken cancel)
     {
-        ArgumentNullException.ThrowIfNull(http);
+        ArgumentNullException.ThrowIfNull(get);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(ConnectTimeout);
         try
         {
-            byte[] body = await http.GetByteArrayAsync(new Uri($"http://{address}/cluster"), limit.Token).ConfigureAwait(false);
+            byte[] body = await get(new Uri($"http://{address}/cluster"), limit.Token).ConfigureAwait(false);
             using JsonDocument page = JsonDocument.Parse(body);
             JsonElement[] shards = [.. page.RootElement.EnumerateArray()];
 

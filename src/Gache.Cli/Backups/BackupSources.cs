@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
+using Gache.Cli.CommandLine;
+using Gache.Client;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Server.Hosting;
@@ -33,7 +35,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// <summary>Stands in <c>/cluster</c> for the cluster of a shard whose nodes are unknown.</summary>
     private static readonly string UnknownCluster = default(ClusterId).ToString();
 
-    private readonly HttpClient http = NodeHttp.CreateClient(login);
+    private readonly GacheClient client = new ClusterTarget([at], login).Connect();
     private readonly List<string> known = [at]; // first the node that the user named, then all that it has named
     private readonly ConcurrentDictionary<string, bool> answersDirectly = []; // for each member whose last request succeeded
 
@@ -50,7 +52,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     public bool IsTooOld { get; private set; }
 
     /// <inheritdoc/>
-    public void Dispose() => http.Dispose();
+    public void Dispose() => client.Dispose();
 
     /// <summary>Returns the shards, as the first node that answers knows them.</summary>
     public async Task<IReadOnlyList<BackupSource>> FindAsync(CancellationToken stop)
@@ -166,7 +168,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     private async Task<HttpResponseMessage> AskAsync(HttpMethod method, string member, string query, CancellationToken cancel)
     {
         if (!answersDirectly.TryRemove(member, out bool isDirect))
-            isDirect = await NodeHttp.ReachesAsync(http, member, Cluster, cancel).ConfigureAwait(false);
+            isDirect = await NodeHttp.ReachesAsync(GetAsync, member, Cluster, cancel).ConfigureAwait(false);
         try
         {
             if (!isDirect)
@@ -186,12 +188,31 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
 
         async Task<HttpResponseMessage> SendAsync(string target)
         {
-            using var request = new HttpRequestMessage(method, new Uri($"http://{target}"));
-            HttpResponseMessage reply = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel)
-                .ConfigureAwait(false);
+            HttpResponseMessage reply = await SendOnceAsync(method, new Uri($"http://{target}"), cancel).ConfigureAwait(false);
             if (reply.IsSuccessStatusCode) answersDirectly[member] = isDirect;
             return reply;
         }
+    }
+
+    /// <summary>Returns when the head of the answer is there. It fails with the same exception as the reading of the body.</summary>
+    /// <exception cref="HttpRequestException">The node does not answer.</exception>
+    private async Task<HttpResponseMessage> SendOnceAsync(HttpMethod method, Uri uri, CancellationToken cancel)
+    {
+        using var request = new HttpRequestMessage(method, uri);
+        try
+        {
+            return await client.SendAsync(request, cancel).ConfigureAwait(false);
+        }
+        catch (GacheException failure)
+        {
+            throw failure.InnerException as HttpRequestException ?? new HttpRequestException(failure.Message, failure);
+        }
+    }
+
+    private async Task<byte[]> GetAsync(Uri uri, CancellationToken cancel)
+    {
+        using HttpResponseMessage answer = await SendOnceAsync(HttpMethod.Get, uri, cancel).ConfigureAwait(false);
+        return await answer.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false);
     }
 
     private async Task<List<BackupSource>> GetClusterAsync(string node, CancellationToken stop)
@@ -201,7 +222,8 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         var shards = new List<BackupSource>();
         try
         {
-            using HttpResponseMessage answer = await http.GetAsync(new Uri($"http://{node}/cluster"), limit.Token).ConfigureAwait(false);
+            using HttpResponseMessage answer =
+                await SendOnceAsync(HttpMethod.Get, new Uri($"http://{node}/cluster"), limit.Token).ConfigureAwait(false);
             if (answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
             {
                 Trouble = $"{node} refuses: {DetailOf(await answer.Content.ReadAsByteArrayAsync(limit.Token).ConfigureAwait(false)) ?? $"HTTP {(int)answer.StatusCode}"}";

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Gache.Client;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 
@@ -8,7 +9,17 @@ namespace Gache.Cli.CommandLine;
 /// <param name="Addresses">API addresses of nodes, as <c>HOST:PORT</c>; at least one.</param>
 /// <param name="Login">The login of the caller; null for a cluster without a key.</param>
 /// <param name="IsJson">True if the user typed <c>--json</c>.</param>
-internal sealed record ClusterTarget(IReadOnlyList<string> Addresses, Login? Login, bool IsJson);
+internal sealed record ClusterTarget(IReadOnlyList<string> Addresses, Login? Login, bool IsJson = false)
+{
+    /// <summary>Creates a client. It uses only the given addresses, so it also works through a tunnel.</summary>
+    public GacheClient Connect() => new(new GacheClientOptions
+    {
+        Addresses = string.Join(',', Addresses),
+        WrapHandler = Login is null ? null : Login.Over,
+        UsesOnlyGivenAddresses = true,
+        FailsFastWhenUnreachable = true,
+    });
+}
 
 /// <summary>The options of every command that asks a cluster: <c>--at</c> and <c>--as</c>, or their variables.</summary>
 /// <param name="defaultAddress">The address if neither the option nor the variable names one.</param>

@@ -6,6 +6,7 @@ using Gache.Cli.Keys;
 using Gache.Cli.Operate.Commands;
 using Gache.Cli.Recovery;
 using Gache.Cli.Terminals;
+using Gache.Cli.Values;
 using Gache.Primitives;
 
 namespace Gache.Cli.CommandLine;
@@ -56,6 +57,11 @@ internal static class GacheCommand
         {
             new Option<bool>(JsonOption) { Description = "Prints JSON, one object a line", Recursive = true, Arity = ArgumentArity.Zero },
             new HelpOption("--help", "-h", "-?") { Description = "Shows this help", Recursive = true, Action = new CommandHelp() },
+            GetCommand.Create(terminal),
+            WriteCommands.CreateSet(terminal),
+            WriteCommands.CreateDelete(terminal),
+            ListingCommands.CreateList(terminal),
+            ListingCommands.CreateWatch(terminal),
             LockCommand.Create(terminal),
             BackupCommand.CreateBackup(terminal),
             BackupCommand.CreateRestore(terminal),

@@ -23,10 +23,20 @@ internal static class TypedLine
     /// <summary>Returns the mistake in an invalid line, and the option that was probably meant.</summary>
     public static string Wrong(ParseResult parse, string command)
     {
-        string? unknown = parse.UnmatchedTokens.FirstOrDefault(token => token.StartsWith('-'));
+        // A command that takes several arguments takes a misspelt option as one of them.
+        IEnumerable<string> taken = parse.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens)
+            .Select(token => token.Value)
+            .Where(token => token.StartsWith("--", StringComparison.Ordinal) && parse.UnmatchedTokens.Count > 0);
+        string? unknown = parse.UnmatchedTokens.Concat(taken).FirstOrDefault(token => token.StartsWith('-'));
         if (unknown is null) return $"{parse.Errors[0].Message.TrimEnd('.')}; see {command} --help";
-        string? near = OptionSpelling.Nearest(unknown, OptionsOf(parse).Where(option => !option.Hidden).Select(option => option.Name));
-        return $"{unknown.Split('=', ' ')[0]} is not an option here{(near is null ? "" : $", but {near} is")}; see {command} --help";
+        return $"{Unknown(parse, unknown)}; see {command} --help";
+    }
+
+    /// <summary>Says that a text is no option of the command, and which option was probably meant.</summary>
+    public static string Unknown(ParseResult parse, string typed)
+    {
+        string? near = OptionSpelling.Nearest(typed, OptionsOf(parse).Where(option => !option.Hidden).Select(option => option.Name));
+        return $"{typed.Split('=', ' ')[0]} is not an option here{(near is null ? "" : $", but {near} is")}";
     }
 
     private static IEnumerable<Option> OptionsOf(ParseResult parse)

@@ -31,7 +31,6 @@ internal sealed class PlaygroundLoop : IDisposable
     private readonly IReadOnlyList<NodePlan> nodes;
     private readonly LinePrinter printer;
     private readonly NodeProcess?[] processes;
-    private readonly ReadyProbe probe = new();
     private readonly Stopwatch clock = Stopwatch.StartNew();
     private readonly Channel<Action> steps = Channel.CreateBounded<Action>(MaxWaitingSteps);
     private volatile bool isServed; // also read by the threads that print the nodes' output
@@ -80,7 +79,6 @@ internal sealed class PlaygroundLoop : IDisposable
     public void Dispose()
     {
         foreach (NodeProcess? process in processes) process?.Dispose();
-        probe.Dispose();
     }
 
     private void Start(NodePlan node)
@@ -150,7 +148,7 @@ internal sealed class PlaygroundLoop : IDisposable
             TimeSpan tell = Patience;
             while (true)
             {
-                string?[] reasons = await Task.WhenAll(nodes.Select(node => probe.WhyNotReadyAsync(node, over))).ConfigureAwait(false);
+                string?[] reasons = await Task.WhenAll(nodes.Select(node => ReadyProbe.WhyNotReadyAsync(node, over))).ConfigureAwait(false);
                 if (Array.TrueForAll(reasons, reason => reason is null)) break;
                 if (clock.Elapsed >= tell)
                 {

@@ -19,7 +19,7 @@ internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter 
     /// <summary>The bytes of the input. A command reads either these or <see cref="Input"/>.</summary>
     public Stream InputBytes { get; init; } = Stream.Null;
 
-    /// <summary>The output for bytes that must stay as they are. It has no buffer.</summary>
+    /// <summary>The output for bytes that must stay as they are. It has no buffer, and throws when nobody reads it.</summary>
     public Stream OutputBytes { get; init; } = Stream.Null;
 
     /// <summary>True if the user wants JSON: one object a line.</summary>
@@ -29,10 +29,10 @@ internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter 
     public static Terminal OfProcess()
     {
         bool isScreen = !Console.IsOutputRedirected;
-        Stream input = OpenInput(), output = Console.OpenStandardOutput();
+        Stream input = OpenInput();
         return new Terminal(
             new StreamReader(input, Utf8),
-            new StreamWriter(output, Utf8) { AutoFlush = true },
+            new StreamWriter(Console.OpenStandardOutput(), Utf8) { AutoFlush = true },
             new StreamWriter(Console.OpenStandardError(), Utf8) { AutoFlush = true },
             isScreen,
             CanAsk: isScreen && !Console.IsInputRedirected,
@@ -40,7 +40,7 @@ internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter 
                 && Environment.GetEnvironmentVariable("TERM") != "dumb")
         {
             InputBytes = input,
-            OutputBytes = output,
+            OutputBytes = OpenOutput(),
         };
     }
 
@@ -84,6 +84,14 @@ internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter 
         }
 
         return exitCode;
+    }
+
+    /// <summary>Opens stdout. The console class hides a broken pipe; a file stream does not move a shared file's position.</summary>
+    private static Stream OpenOutput()
+    {
+        if (OperatingSystem.IsWindows()) return Console.OpenStandardOutput();
+        var stream = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        return stream.CanSeek ? Console.OpenStandardOutput() : stream;
     }
 
     /// <summary>Opens stdin without the console class. That class turns the kernel's line editing off, and a killed process would leave the terminal that way.</summary>

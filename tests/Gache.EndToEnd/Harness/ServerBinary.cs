@@ -23,7 +23,7 @@ internal static class ServerBinary
     public static AsyncLocal<string?> Instead { get; } = new();
 
     /// <summary>The program for commands. It is of the present version, also while a test starts <see cref="Instead"/>.</summary>
-    public static string Tool => Environment.GetEnvironmentVariable("GACHE_TEST_SERVER") ?? System.IO.Path.Combine(Published.Value, "gache");
+    public static string Cli => Environment.GetEnvironmentVariable("GACHE_TEST_SERVER") ?? System.IO.Path.Combine(Published.Value, "gache");
 
     public static string Bench { get; } = BuiltWithThis("src/Gache.Bench", "gache-bench");
 

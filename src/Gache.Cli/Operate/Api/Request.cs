@@ -4,7 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 namespace Gache.Cli.Operate.Api;
 
 /// <summary>A request that can be sent, or shown by <c>--dry-run</c>.</summary>
-/// <param name="Method">POST or DELETE.</param>
+/// <param name="Method">The HTTP method.</param>
 /// <param name="Path">The path after the address.</param>
 /// <param name="Body">The body as JSON.</param>
 internal sealed record Request(HttpMethod Method, string Path, byte[] Body)

@@ -1,0 +1,94 @@
+using System.CommandLine;
+using System.Globalization;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
+using Gache.Client;
+
+namespace Gache.Cli.Values;
+
+/// <summary>The commands <c>gache ls</c> and <c>gache watch</c>. They print one line for each key, with tabs between its columns.</summary>
+internal static class ListingCommands
+{
+    /// <summary>Creates <c>gache ls</c>.</summary>
+    public static Command CreateList(Terminal terminal)
+    {
+        Argument<string> prefix = ValueCommand.PrefixArgument();
+        Option<bool> values = Switch("--values", "Also prints the values");
+        Option<bool> details = Switch("--long", "Also prints the revision, and the seconds that are left", "-l");
+        Option<bool> unsorted = Switch("--unsorted", "Lists slot by slot, which is faster for many keys and works with earlier versions");
+        return new Command("ls", "Lists the keys that have a prefix, in byte order.") { prefix, values, details, unsorted }
+            .WithExamples("gache ls app/ --values", "gache ls session: --long")
+            .Runs(terminal, async (parse, client) =>
+            {
+                var options = new GacheListOptions
+                {
+                    WithValues = parse.GetValue(values),
+                    WithTtl = parse.GetValue(details) || (terminal.IsJson && !parse.GetValue(unsorted)),
+                    IsSorted = !parse.GetValue(unsorted),
+                };
+                await foreach (GacheEntry entry in client.ListAsync(parse.GetRequiredValue(prefix), options).ConfigureAwait(false))
+                {
+                    if (terminal.IsJson) EntryText.WriteJson(terminal, json => EntryText.WriteFields(json, entry, options.WithValues));
+                    else EntryText.WriteLine(terminal, Line(entry, options.WithTtl, options.WithValues));
+                }
+
+                return ToolExitCode.Done;
+            });
+    }
+
+    /// <summary>Creates <c>gache watch</c>.</summary>
+    public static Command CreateWatch(Terminal terminal)
+    {
+        Argument<string> prefix = ValueCommand.PrefixArgument();
+        var from = new Option<string?>("--from") { HelpName = "ID", Description = "Continues after an event whose id --json printed" };
+        Option<int?> count = NumberOption.Create("--count", "N", "Ends after N changes [never]", 1, int.MaxValue);
+        string description = "Prints each change of the keys that have a prefix.\nIt continues through a failover, and misses no change.";
+        return new Command("watch", description) { prefix, from, count }
+            .WithExamples("gache watch app/", "gache watch app/ --count 1 --json")
+            .Runs(terminal, async (parse, client) =>
+            {
+                long left = parse.GetValue(count) ?? long.MaxValue;
+                var options = new GacheWatchOptions { From = parse.GetValue(from) };
+                await foreach (GacheEvent change in client.WatchAsync(parse.GetRequiredValue(prefix), options).ConfigureAwait(false))
+                {
+                    Write(terminal, change);
+                    if (change.Entry is not null && --left == 0) break;
+                }
+
+                return ToolExitCode.Done;
+            });
+    }
+
+    private static void Write(Terminal terminal, GacheEvent change)
+    {
+        string kind = change.Kind.ToString().ToLowerInvariant();
+        bool hasValue = change.Kind == GacheEventKind.Put;
+        if (terminal.IsJson)
+        {
+            EntryText.WriteJson(terminal, json =>
+            {
+                json.WriteString("event", kind);
+                if (change.Entry is { } entry) EntryText.WriteFields(json, entry, hasValue);
+                json.WriteString("id", change.Id);
+            });
+        }
+        else if (change.Entry is { } entry)
+        {
+            EntryText.WriteLine(terminal, $"{kind}\t{Line(entry, withDetails: false, hasValue)}");
+        }
+        else if (terminal.IsScreen)
+        {
+            terminal.Errors.WriteLine("watching; Ctrl-C ends it");
+        }
+    }
+
+    private static string Line(GacheEntry entry, bool withDetails, bool withValue)
+    {
+        string left = entry.ExpiresIn is { } time ? FormattableString.Invariant($"{Math.Ceiling(time.TotalSeconds)}s") : "-";
+        string details = withDetails ? string.Create(CultureInfo.InvariantCulture, $"\t{entry.Revision}\t{left}") : "";
+        return EntryText.Escape(entry.Key.Span) + details + (withValue ? $"\t{EntryText.ValueOf(entry)}" : "");
+    }
+
+    private static Option<bool> Switch(string name, string description, params string[] aliases) =>
+        new(name, aliases) { Description = description, Arity = ArgumentArity.Zero };
+}

@@ -1,0 +1,80 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
+using Gache.Client;
+
+namespace Gache.Cli.Values;
+
+/// <summary>What the commands on keys share: their client, their errors, and the checks of their arguments.</summary>
+internal static class ValueCommand
+{
+    private const int BrokenPipe = 32;
+
+    /// <summary>Adds the options for the cluster to a command, and gives it its action. Returns the command.</summary>
+    public static Command Runs(this Command command, Terminal terminal, Func<ParseResult, GacheClient, Task<int>> act)
+    {
+        var cluster = new ClusterOptions();
+        cluster.AddTo(command).SetAction(async (parse, _) =>
+        {
+            ClusterTarget? target = null;
+            if ((WhyNotMeant(parse) ?? cluster.Read(parse, out target)) is { } fault) return terminal.Refuse(ToolExitCode.Usage, fault);
+            using GacheClient client = target!.Connect();
+            try
+            {
+                return await act(parse, client).ConfigureAwait(false);
+            }
+            catch (GacheException failure)
+            {
+                return Refuse(terminal, failure);
+            }
+            catch (Exception failure) when (failure is IOException or HttpRequestException)
+            {
+                // A reader such as head has all that it wants.
+                return failure.HResult == BrokenPipe ? ToolExitCode.Done : terminal.Refuse(ToolExitCode.Failed, failure.Message);
+            }
+        });
+        return command;
+    }
+
+    /// <summary>Creates the argument for a key.</summary>
+    public static Argument<string> KeyArgument() => new("KEY") { Description = "The key: 1 to 2,048 bytes" };
+
+    /// <summary>Creates the argument for a prefix, which is empty if it is left out.</summary>
+    public static Argument<string> PrefixArgument() =>
+        new("PREFIX") { Description = "The beginning of the keys [all keys]", DefaultValueFactory = _ => "" };
+
+    /// <summary>Reports a failed call, and returns the exit code.</summary>
+    public static int Refuse(Terminal terminal, GacheException failure)
+    {
+        int code = failure.Code switch
+        {
+            "precondition-failed" => ToolExitCode.NoMatch,
+            GacheException.Unreachable or GacheException.CertificateRefused => ToolExitCode.Unreachable,
+            _ => ToolExitCode.Failed,
+        };
+        string advice = failure.Code switch
+        {
+            GacheException.Unreachable => "; name a node with --at HOST:PORT or in GACHE_AT (a playground's first is 127.0.0.1:8001)",
+            "login-required" or "clear-text" => "; name the cluster's key or the file of a user with --as FILE, or in GACHE_LOGIN",
+            "member-too-old" => "; until then, ls needs --unsorted, without --long",
+            _ => "",
+        };
+        string doubt = failure.Outcome == GacheOutcome.Unknown ? "; the write may still have happened" : "";
+        return terminal.Refuse(code, failure.Message.TrimEnd('.') + doubt + advice);
+    }
+
+    /// <summary>Returns why an argument would be stored as something that the user hardly meant, or null.</summary>
+    private static string? WhyNotMeant(ParseResult parse)
+    {
+        // The runtime replaces bytes of an argument that are not UTF-8.
+        if (parse.Tokens.Any(token => token.Value.Contains('\uFFFD', StringComparison.Ordinal)))
+            return "an argument is not UTF-8: set your terminal to UTF-8, or give a value on stdin";
+
+        // The parser takes a misspelt option for an argument.
+        Token[] typed = [.. parse.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens)];
+        Token? option = parse.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
+            .FirstOrDefault(token => token.Value.StartsWith("--", StringComparison.Ordinal) && typed.Contains(token));
+        return option is null ? null : $"{TypedLine.Unknown(parse, option.Value)}. If you mean it as text, put -- before the arguments";
+    }
+}

@@ -1,0 +1,123 @@
+using System.CommandLine;
+using System.Globalization;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
+using Gache.Client;
+using Gache.Primitives;
+using Gache.Store;
+
+namespace Gache.Cli.Values;
+
+/// <summary>The commands <c>gache set</c> and <c>gache del</c>. They print nothing when they succeed.</summary>
+internal static class WriteCommands
+{
+    private const string ExitCodes =
+        "Exit codes: 0 done; 2 the condition does not hold; 1 refused; 64 the command line is not valid; 69 no node answers.";
+
+    private static readonly TimeSpan LongestTtl = TimeSpan.FromDays(3650);
+
+    /// <summary>Creates <c>gache set</c>.</summary>
+    public static Command CreateSet(Terminal terminal)
+    {
+        Argument<string> key = ValueCommand.KeyArgument();
+        var value = new Argument<string?>("VALUE") { Description = "The value [the bytes of stdin]", Arity = ArgumentArity.ZeroOrOne };
+        Option<TimeSpan?> ttl = TimeOption.Create(
+            "--ttl", "The time after which the key expires, as in 30s or 7d [never]", TimeSpan.FromMilliseconds(1), LongestTtl);
+        var ifMissing = new Option<bool>("--if-missing") { Description = "Only if the key does not exist", Arity = ArgumentArity.Zero };
+        Option<ulong?> ifRevision = RevisionOption();
+        return new Command("set", $"Sets the value of a key.\n{ExitCodes}") { key, value, ttl, ifMissing, ifRevision }
+            .WithExamples("gache set app/color blue --ttl 1h", "gache set app/logo < logo.png", "gache set app/color red --if-revision 7")
+            .Runs(terminal, async (parse, client) =>
+            {
+                if (parse.GetValue(ifMissing) && parse.GetValue(ifRevision) is not null)
+                    return terminal.Refuse(ToolExitCode.Usage, "give either --if-missing or --if-revision");
+                string? typed = parse.GetValue(value);
+                if (typed is null && terminal.CanAsk)
+                    return terminal.Refuse(ToolExitCode.Usage, "the value is missing: type it after the key, or give a file with < FILE");
+                GacheBytes bytes = typed is null ? await ReadInputAsync(terminal).ConfigureAwait(false) : (GacheBytes)typed;
+                if (bytes.Length > StoreLimits.MaxValueBytes)
+                {
+                    string most = ByteSize.Format(StoreLimits.MaxValueBytes);
+                    return terminal.Refuse(ToolExitCode.Failed, $"the input has more than {most}, and no node takes a larger value");
+                }
+
+                GacheCondition condition = parse.GetValue(ifMissing) ? GacheCondition.IfMissing : ConditionOf(parse, ifRevision);
+                string name = parse.GetRequiredValue(key);
+                return Report(terminal, name, await client.SetAsync(name, bytes, parse.GetValue(ttl), condition).ConfigureAwait(false));
+            });
+    }
+
+    /// <summary>Creates <c>gache del</c>.</summary>
+    public static Command CreateDelete(Terminal terminal)
+    {
+        var keys = new Argument<string[]>("KEY") { Description = "The keys. A missing one is no error", Arity = ArgumentArity.ZeroOrMore };
+        var prefix = new Option<string?>("--prefix") { HelpName = "PREFIX", Description = "Deletes all keys that begin with PREFIX" };
+        var dryRun = new Option<bool>("--dry-run") { Description = "With --prefix: only counts the keys", Arity = ArgumentArity.Zero };
+        Option<ulong?> ifRevision = RevisionOption();
+        return new Command("del", $"Deletes keys.\n{ExitCodes}") { keys, prefix, dryRun, ifRevision }
+            .WithExamples("gache del app/color", "gache del --prefix tmp/ --dry-run")
+            .Runs(terminal, async (parse, client) =>
+            {
+                (string[] names, string? begin) = (parse.GetValue(keys) ?? [], parse.GetValue(prefix));
+                if ((names.Length == 0) == (begin is null)) return terminal.Refuse(ToolExitCode.Usage, "give either keys or --prefix");
+                if (begin is "") return terminal.Refuse(ToolExitCode.Usage, "--prefix is empty, which would delete all keys");
+                if (parse.GetValue(dryRun) && begin is null) return terminal.Refuse(ToolExitCode.Usage, "--dry-run needs --prefix");
+                if (parse.GetValue(ifRevision) is not null && names.Length != 1)
+                    return terminal.Refuse(ToolExitCode.Usage, "--if-revision needs exactly one key");
+                if (begin is not null)
+                    return await DeletePrefixAsync(terminal, client, begin, parse.GetValue(dryRun)).ConfigureAwait(false);
+                foreach (string name in names)
+                {
+                    int code = Report(terminal, name, await client.DeleteAsync(name, ConditionOf(parse, ifRevision)).ConfigureAwait(false));
+                    if (code != ToolExitCode.Done) return code;
+                }
+
+                return ToolExitCode.Done;
+            });
+    }
+
+    private static async Task<int> DeletePrefixAsync(Terminal terminal, GacheClient client, string prefix, bool isDryRun)
+    {
+        long count = await client.DeletePrefixAsync(prefix, isDryRun).ConfigureAwait(false);
+        string keys = string.Create(CultureInfo.InvariantCulture, $"{count} {(count == 1 ? "key" : "keys")}");
+        if (terminal.IsJson) EntryText.WriteJson(terminal, json => json.WriteNumber(isDryRun ? "wouldDelete" : "deleted", count));
+        else EntryText.WriteLine(terminal, isDryRun ? $"would delete {keys}" : $"deleted {keys}");
+        return ToolExitCode.Done;
+    }
+
+    private static int Report(Terminal terminal, string key, GacheResult result)
+    {
+        if (result.Error is { } failure) return ValueCommand.Refuse(terminal, failure);
+        if (!terminal.IsJson) return ToolExitCode.Done;
+        EntryText.WriteJson(terminal, json =>
+        {
+            json.WriteString("key", key);
+            json.WriteNumber("revision", result.Revision);
+        });
+        return ToolExitCode.Done;
+    }
+
+    /// <summary>Reads stdin, but stops one byte after the largest value.</summary>
+    private static async Task<GacheBytes> ReadInputAsync(Terminal terminal)
+    {
+        byte[] bytes = GC.AllocateUninitializedArray<byte>(StoreLimits.MaxValueBytes + 1);
+        int length = await terminal.InputBytes.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false).ConfigureAwait(false);
+        return new GacheBytes(bytes.AsMemory(0, length));
+    }
+
+    private static GacheCondition ConditionOf(ParseResult parse, Option<ulong?> ifRevision) =>
+        parse.GetValue(ifRevision) is { } revision ? GacheCondition.IfRevision(revision) : default;
+
+    private static Option<ulong?> RevisionOption() => new("--if-revision")
+    {
+        HelpName = "N",
+        Description = "Only if the key has this revision, which get --json shows",
+        CustomParser = result =>
+        {
+            string text = result.Tokens[0].Value;
+            if (ulong.TryParse(TypedText.Clean(text), NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)) return number;
+            result.AddError($"--if-revision '{text}' is not valid: give a whole number");
+            return null;
+        },
+    };
+}
