@@ -33,6 +33,9 @@ internal sealed record ShardView
     /// <summary>The feature level of the shard, which says which commands it may use; null if this node does not know it.</summary>
     public uint? FeatureLevel { get; init; }
 
+    /// <summary>True if the shard bootstrapped the cluster, or is the only one there can be. New shards need its consent.</summary>
+    public required bool IsFounding { get; init; }
+
     /// <summary>The slots of the shard.</summary>
     public required IReadOnlyList<SlotRange> Slots { get; init; }
 
@@ -67,6 +70,7 @@ internal sealed record ShardView
             LeaderApi = status.LeaderApi ?? "",
             Term = status.Term,
             FeatureLevel = status.FeatureLevel,
+            IsFounding = cluster?.View.Founders.Contains(status.Shard) ?? true,
             Slots = map?.SlotsOf(status.Shard) ?? [new SlotRange(0, Slot.Count - 1, status.SlotEpoch)],
             Members = [.. status.Members.Select(member => MemberView.Of(
                 member, cluster?.View.Find(member.Node), member.Node == status.Node ? NodeFill.Of(status, settings.Version) : null))],
@@ -94,6 +98,7 @@ internal sealed record ShardView
             RaftAddress = shown?.Record.RaftAddress ?? "",
             LeaderApi = leader?.ApiAddress ?? "",
             Term = nodes.Select(node => node.Record.Term).DefaultIfEmpty().Max(),
+            IsFounding = view.Founders.Contains(shard),
             Slots = map.SlotsOf(shard),
             Members = [.. nodes.Select(node => MemberView.Of(node, leader, committed))],
         };

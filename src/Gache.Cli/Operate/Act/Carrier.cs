@@ -86,6 +86,8 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
 
     private async Task<int> FollowAsync(ClusterClient client, Intention intention, Reply? last, CancellationToken end)
     {
+        if (intention.Retirement is { } retirement)
+            return await new RetireProgress(client, terminal, clock, retirement).FollowAsync(intention.Goal, end).ConfigureAwait(false);
         if (intention.Goal.Count > 0) return await new MoveProgress(client, terminal, clock, intention.Goal).FollowAsync(end).ConfigureAwait(false);
         if (intention.Replacement is { } replacement) return await new ReplaceProgress(client, terminal, clock, replacement).FollowAsync(end).ConfigureAwait(false);
         if (intention.Removal is { } removal) return await new RemoveProgress(client, terminal, clock, removal).FollowAsync(end).ConfigureAwait(false);

@@ -38,6 +38,9 @@ internal sealed record Intention
     /// <summary>The member to remove. The request is repeated until the shard has removed it.</summary>
     public Removal? Removal { get; init; }
 
+    /// <summary>The shard that is retired. After the moves, the command waits until that shard has finished its part of them.</summary>
+    public Retirement? Retirement { get; init; }
+
     /// <summary>The shards to upgrade. Each is asked by itself.</summary>
     public IReadOnlyList<ShardUpgrade> Upgrades { get; init; } = [];
 

@@ -21,6 +21,9 @@ internal sealed record ShardJson
     /// <summary>The shard's feature level. Only its own members report it, and not in older versions.</summary>
     public uint? FeatureLevel { get; init; }
 
+    /// <summary>True if it is the cluster's first shard, which admits new shards. Older versions do not report it.</summary>
+    public bool? Founding { get; init; }
+
     /// <summary>The shard's slots, as pairs of first and last slot.</summary>
     [JsonRequired]
     public int[][] Slots { get; init; } = [];
@@ -161,6 +164,11 @@ internal sealed record ReplaceJson(string State, string? Member, ulong? Lag, boo
 /// <param name="Waits">The reason why the member may not be removed at the moment, or null.</param>
 internal sealed record RemoveJson(string State, string Member, string? Waits);
 
+/// <summary>The progress of a shard that is retired, after its slots began to leave.</summary>
+/// <param name="Shard">The id of the shard.</param>
+/// <param name="Unfinished">The number of moves that its log still has.</param>
+internal sealed record RetireJson(string Shard, int Unfinished);
+
 /// <summary>The answer to <c>GET /access</c>.</summary>
 /// <param name="Revision">The revision of the list of users.</param>
 /// <param name="Users">The users.</param>
@@ -206,4 +214,5 @@ internal sealed record TokenRequest(string Ttl);
 [JsonSerializable(typeof(ProgressJson))]
 [JsonSerializable(typeof(ReplaceJson))]
 [JsonSerializable(typeof(RemoveJson))]
+[JsonSerializable(typeof(RetireJson))]
 internal sealed partial class Wire : JsonSerializerContext;

@@ -37,6 +37,7 @@ internal sealed class ClusterCommand
             ShowSubcommand.Create(common),
             MoveSubcommand.Create(common).WithExamples("gache cluster move 0-99 --to 127.0.0.1:8004", "gache cluster move 0-99 --abort"),
             RebalanceSubcommand.Create(common).WithExamples("gache cluster rebalance --dry-run"),
+            RetireSubcommand.Create(common).WithExamples("gache cluster retire 127.0.0.1:8004 --dry-run"),
             TransferSubcommand.Create(common).WithExamples("gache cluster transfer 127.0.0.1:8001"),
             MemberSubcommands.Add(common).WithExamples("gache cluster add 127.0.0.1:7004"),
             MemberSubcommands.Remove(common).WithExamples("gache cluster remove 127.0.0.1:8003"),

@@ -16,7 +16,7 @@ internal static class RebalanceSubcommand
 
     public static Command Create(ClusterCommand common)
     {
-        var drain = new Option<string[]>("--drain") { HelpName = "SHARD", Description = "Moves all slots away from this shard, so that you can remove it. You can repeat this option" };
+        var drain = new Option<string[]>("--drain") { HelpName = "SHARD", Description = "Moves all slots away from this shard. To remove it, see gache cluster retire. You can repeat this option" };
         var weight = new Option<string[]>("--weight")
         {
             HelpName = "SHARD=N",

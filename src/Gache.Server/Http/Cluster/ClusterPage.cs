@@ -76,6 +76,7 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         json.WriteString("cluster", shard.Cluster.ToString());
         json.WriteNumber("epoch", shard.Slots.Count > 0 ? shard.Slots.Max(range => range.Epoch) : 0);
         json.WriteNumber("term", shard.Term);
+        json.WriteBoolean("founding", shard.IsFounding);
         if (shard.FeatureLevel is { } level) json.WriteNumber("featureLevel", level);
         json.WritePropertyName("slots");
         WriteSlots(json, shard.Slots.Select(range => (range.First, range.Last)));

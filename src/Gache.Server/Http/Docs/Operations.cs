@@ -341,6 +341,7 @@ internal static class Operations
                 new("leader", "string", "the leader's API address, or empty") { IsRequired = true }, new("shard", "string", "the shard's id") { IsRequired = true },
                 new("cluster", "string", "the cluster's id") { IsRequired = true }, new("epoch", "integer", "the highest epoch of its slots") { IsRequired = true },
                 new("term", "integer", "its term") { IsRequired = true },
+                new("founding", "boolean", "true if it is the cluster's first shard, which admits new shards"),
                 new("featureLevel", "integer", "the level of the commands that it may use, given only for the shard of the node that you ask; POST /cluster/upgrade raises it"), OperatorForms.SlotsOf("its slots") with { IsRequired = true },
                 new("members", "array", "its members") { IsRequired = true, Item = new("", "object", "a member") { Fields = Members } })
             {

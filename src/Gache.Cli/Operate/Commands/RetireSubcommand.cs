@@ -1,0 +1,138 @@
+using System.CommandLine;
+using Gache.Cli.Operate.Act;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.Balance;
+using Gache.Cli.Operate.View;
+
+namespace Gache.Cli.Operate.Commands;
+
+/// <summary>The subcommand <c>gache cluster retire SHARD</c>. It keeps no state: each run takes its stage from the cluster.</summary>
+/// <remarks>
+/// While the shard runs, its slots move away. After its nodes have stopped, another shard adopts it. To forget its nodes is not enough: the
+/// first shard's log names the shard for ever, and a later adoption would wait for its answer.
+/// </remarks>
+internal static class RetireSubcommand
+{
+    public static Command Create(ClusterCommand common)
+    {
+        var shard = new Argument<string>("SHARD") { Description = "The shard to retire. Give its whole id if it is not listed any more" };
+        return common.Acting(
+            "retire",
+            "Takes a shard out of the cluster.\nIt moves all slots to the other shards. Then stop the shard's nodes, and type it again.",
+            (parse, client, view) => PlanAsync(client, view, parse.GetRequiredValue(shard)),
+            shard);
+    }
+
+    private static async Task<Plan> PlanAsync(ClusterClient client, ClusterView view, string name)
+    {
+        if (view.Find(name, out ShardJson shard) is { } unknown)
+        {
+            if (!ClusterView.IsId(name)) return Plan.Refused(unknown);
+            shard = new ShardJson { Shard = name, Founding = false }; // gossip drops stopped nodes after a while
+        }
+
+        ShardJson[] others = [.. view.Shards.Where(other => other.Shard != shard.Shard)];
+        ShardJson[] takers = [.. others.Where(other => other.Leader.Length > 0).OrderByDescending(other => other.Founding)];
+        if (WhyNever(shard, others) is { } reason) return Plan.Refused(reason);
+        if (takers.Length == 0) return Plan.Refused("no other shard has a leader now: start their nodes, and type the command again");
+
+        MovesJson? all = await ClusterCommand.MovesAsync(client).ConfigureAwait(false);
+        if (all?.Moves.FirstOrDefault(move => move.To == shard.Shard && move.State != "cleaning") is { } arriving)
+        {
+            return Plan.Refused($"slots such as {arriving.Slot} are moving to shard {ClusterView.Short(shard.Shard)}: "
+                + "wait until they have arrived, or stop them with gache cluster move SLOTS --abort");
+        }
+
+        var retirement = new Retirement(shard.Shard, NextSteps(shard, takers[0]));
+        if (shard.Leader.Length > 0) return await EmptyAsync(client, view, shard, takers, retirement).ConfigureAwait(false);
+        if (shard.Slots.Length > 0)
+        {
+            return Plan.Refused($"shard {ClusterView.Name(shard)} has no leader now, so its slots cannot leave it: start its nodes. "
+                + "If all their folders are lost, see gache cluster adopt --help");
+        }
+
+        return shard.Members.Any(member => member.Reachable is not false) ? StillRunning(retirement) : Remove(view, shard, takers[0]);
+    }
+
+    private static string? WhyNever(ShardJson shard, ShardJson[] others)
+    {
+        string name = ClusterView.Short(shard.Shard);
+        if (others.Length == 0) return $"shard {name} is the last one, and its keys would have no place. Add another shard first";
+        return shard.Founding switch
+        {
+            true => $"shard {name} is the cluster's first shard, and no new shard can join without it. Retire another shard. "
+                + "To free this one's machines, replace its members: see gache cluster replace --help",
+            null => "the node that you asked runs an earlier version, which does not say if the cluster needs this shard. Upgrade it first",
+            false => null,
+        };
+    }
+
+    /// <summary>Returns the plan for a shard that has a leader: its slots leave, or it waits for those that are leaving.</summary>
+    private static async Task<Plan> EmptyAsync(
+        ClusterClient client, ClusterView view, ShardJson shard, ShardJson[] takers, Retirement retirement)
+    {
+        string name = ClusterView.Short(shard.Shard);
+        (MovesJson? moves, Reply reply) = await RetireProgress.MovesOfAsync(client, shard.Shard, default).ConfigureAwait(false);
+        if (moves is null)
+            return Plan.Refused($"shard {name} does not tell its moves: {reply.Words}. If you have just stopped it, wait ten seconds");
+        if (moves.Left > 0)
+        {
+            return new Intention
+            {
+                Does = [$"waits for {moves.Left} slots that are already leaving shard {name}"],
+                Needs = ["a leader in this shard, and in the shards that get its slots"],
+                Requests = [],
+                Retirement = retirement,
+            };
+        }
+
+        if (shard.Slots.Length == 0) return StillRunning(retirement);
+        ShardLoad[] loads =
+        [
+            new(shard.Shard, 0, ClusterView.SlotsOf(shard)),
+            .. takers.Select(taker => new ShardLoad(taker.Shard, 1, ClusterView.SlotsOf(taker))),
+        ];
+        PlannedMove[] transfers = [.. RebalancePlanner.Plan(loads).Where(transfer => transfer.From == shard.Shard)];
+        string summary = $"empties shard {name}; users and stored scripts move with their slots. Its nodes must run until that is done";
+        Intention intention = MoveSubcommand.Carry(view, transfers, [summary]) with { Retirement = retirement };
+        return await MoveSubcommand.WarnAsync(client, view, intention).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the plan for a shard without slots whose nodes have stopped.</summary>
+    private static Plan Remove(ClusterView view, ShardJson shard, ShardJson successor)
+    {
+        // An adoption would let such slots begin empty.
+        int[] holes = [.. view.Owners().Index().Where(slot => slot.Item is null).Select(slot => slot.Index)];
+        string name = ClusterView.Short(shard.Shard);
+        if (holes.Length > 0)
+        {
+            return Plan.Refused($"slots {SlotRanges.Text(holes, 8)} have no known owner, and shard {name} may have their keys. "
+                + "Start its nodes, or the shard that owns these slots");
+        }
+
+        return new Intention
+        {
+            Does =
+            [
+                $"removes shard {name}, which has no slots, from the cluster; shard {ClusterView.Short(successor.Shard)} notes that",
+                .. shard.Members.Select(member => $"tells every node to forget node {ClusterView.Name(member)}"),
+            ],
+            Needs = ["a leader in every other shard"],
+            Requests =
+            [
+                Request.Post("/cluster/adopt", new AdoptRequest(shard.Shard, successor.Shard), Wire.Default.AdoptRequest),
+                .. shard.Members.Select(
+                    member => Request.Post("/cluster/forget", new ForgetRequest(member.Id), Wire.Default.ForgetRequest)),
+            ],
+            Afterwards = _ => $"done: shard {name} is retired. Delete the data folders of its nodes",
+        };
+    }
+
+    private static Plan StillRunning(Retirement retirement) => Plan.Refused(
+        $"shard {ClusterView.Short(retirement.Shard)} has no slots, but its nodes were running seconds ago. {retirement.NextSteps}");
+
+    private static string NextSteps(ShardJson shard, ShardJson staying) =>
+        "Take its addresses out of your clients and of --cluster-members. Stop its nodes: "
+        + $"{string.Join(", ", shard.Members.Select(ClusterView.Name))}. "
+        + $"Ten seconds later, type: gache cluster retire {shard.Shard} --at {staying.Leader}";
+}
