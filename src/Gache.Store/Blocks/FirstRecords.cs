@@ -14,6 +14,7 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
     private readonly Search[] searches = new Search[SlotsAtOnce];
     private readonly nint[] addresses = new nint[2 * SlotsAtOnce];
     private int firstSlot = Slot.Count; // of the searches
+    private float likelyPlace = 0.5f; // in a block, from 0 to 1
 
     /// <summary>The number of blocks that were searched. It measures the work.</summary>
     public int SearchedBlocks { get; private set; }
@@ -56,6 +57,19 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
             while (FetchProbes(all)) CompareProbes(all);
         }
         while (Descend(all));
+        LearnPlace(all);
+    }
+
+    /// <summary>Notes where the searches ended. Slots are alike, so a key before or after all others then needs one probe.</summary>
+    private void LearnPlace(Span<Search> all)
+    {
+        (int before, int records) = (0, 0);
+        foreach (ref Search search in all)
+        {
+            if (!search.Block.IsNone) (before, records) = (before + search.Low, records + search.Block.Count);
+        }
+
+        likelyPlace = (float)before / records;
     }
 
     private void EnterBlocks(Span<Search> all)
@@ -73,11 +87,12 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
             search.IsInner = search.Block.Level > 0;
             search.Low = search.IsInner ? 1 : 0; // the first child takes all keys before the second separator
             search.High = search.Block.Count;
+            search.Next = Math.Min(search.Low + (int)(likelyPlace * (search.High - search.Low)), search.High - 1);
             SearchedBlocks++;
         }
     }
 
-    /// <summary>Fetches the middle record of each search. Returns false if all ranges are empty.</summary>
+    /// <summary>Fetches the next probe of each search. Returns false if all ranges are empty.</summary>
     private bool FetchProbes(Span<Search> all)
     {
         int lastCompared = BlockRecord.HeadBytes + start.Length - 1;
@@ -85,7 +100,7 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
         foreach (ref Search search in all)
         {
             if (search.Low >= search.High) continue;
-            search.Probe = search.Block[(search.Low + search.High) >> 1];
+            search.Probe = search.Block[search.Next];
             addresses[count++] = (nint)search.Probe.Address;
             addresses[count++] = (nint)search.Probe.Address + Math.Min(lastCompared, search.Probe.Length - 1);
         }
@@ -108,10 +123,10 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
         foreach (ref Search search in all)
         {
             if (search.Low >= search.High) continue;
-            int middle = (search.Low + search.High) >> 1;
             int order = search.Probe.Key.SequenceCompareTo(key);
-            if (order < 0 || (order == 0 && search.IsInner)) search.Low = middle + 1;
-            else search.High = middle;
+            if (order < 0 || (order == 0 && search.IsInner)) search.Low = search.Next + 1;
+            else search.High = search.Next;
+            search.Next = (search.Low + search.High) >> 1;
         }
     }
 
@@ -138,6 +153,7 @@ internal sealed unsafe class FirstRecords(BlockForest forest, ReadOnlyMemory<byt
         public BlockRecord Probe;
         public int Low;
         public int High;
+        public int Next;
         public bool IsInner;
         public bool IsInLastLeaf;
         public bool IsDone;
