@@ -358,7 +358,7 @@ public sealed class Replica : ITransportEvents
     /// <summary>Runs code on a state that holds every write that was acknowledged before this call, as a linearizable read does (P6). Only a leader
     /// that a quorum confirms answers.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <param name="look">Runs in the step, for half a millisecond at most. It must keep no reference to the store.</param>
+    /// <param name="look">Runs in the step, for a few milliseconds at most. It must keep no reference to the store.</param>
     /// <param name="continuesInline">True if code that awaits the answer may continue on the thread that ran the step. Then it must not block.</param>
     /// <returns>The result of that code, or the refusal that a read would get.</returns>
     public Task<Inspected<T>> InspectLatestAsync<T>(Func<KeyValueStore, T> look, bool continuesInline = false) =>

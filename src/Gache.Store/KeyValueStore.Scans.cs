@@ -19,7 +19,7 @@ public sealed partial class KeyValueStore
     public long ScanWork { get; private set; }
 
     /// <summary>
-    /// Reads the next page of keys, in about 3 ms, beside packing (<see cref="MaxPackingWork"/>).
+    /// Reads the next page of keys, in up to 5 ms, beside packing (<see cref="MaxPackingWork"/>).
     /// At a slot that this shard does not serve, the page ends or skips the slot, as the query says.
     /// </summary>
     /// <param name="query">The keys to read.</param>

@@ -36,7 +36,7 @@ public sealed record ScanQuery(ReadOnlyMemory<byte> Prefix, ScanPosition From, i
     /// <summary>A page ends after this many slots with matching keys.</summary>
     public const int MaxSlotsOfPage = 1_024;
 
-    /// <summary>A page ends after it has searched this many blocks: about 3 ms. That covers all slots if each has few keys.</summary>
+    /// <summary>A page ends after it has searched this many blocks: 1 to 5 ms. That covers all slots if each has few keys.</summary>
     public const int MaxBlocksOfPage = 18_000;
 
     /// <summary>A page ends after it has skipped this many expired keys that are not deleted yet.</summary>
