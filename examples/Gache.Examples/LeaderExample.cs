@@ -1,3 +1,5 @@
+using Gache.Client;
+
 namespace Gache.Examples;
 
 /// <summary>
@@ -6,25 +8,16 @@ namespace Gache.Examples;
 /// </summary>
 internal static class LeaderExample
 {
-    public static async Task<int> RunAsync(GacheClient gache, string name, string myself, CancellationToken stop)
+    public static async Task<int> RunAsync(IGacheClient gache, string name, string myself, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
         {
-            Lease? term;
-            try
-            {
-                term = await Lease.TakeAsync(gache, name, myself, Settings.Ttl, TimeSpan.FromMinutes(1), stop).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException)
-            {
-                break; // when the connection closes, the server removes us from the queue
-            }
-
-            if (term is null) continue;
+            // Disposing resigns, so that the next one leads at once.
+            await using IGacheLock term = await gache.LockAsync(name, new() { Ttl = Settings.Ttl, Holder = myself }, stop);
+            using var end = CancellationTokenSource.CreateLinkedTokenSource(term.Lost, stop);
             Console.WriteLine($"leads {term.Token}");
-            await term.KeepAsync(stop).ConfigureAwait(false); // run the leader's work in parallel, and end it when this returns
+            await Task.Delay(Timeout.Infinite, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // the leader's work
             Console.WriteLine("follows");
-            await term.GiveBackAsync().ConfigureAwait(false); // resigns, so that the next one leads at once
         }
 
         return 0;

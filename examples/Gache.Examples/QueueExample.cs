@@ -1,13 +1,16 @@
 using System.Globalization;
+using Gache.Client;
 
 namespace Gache.Examples;
 
 /// <summary>
-/// <c>queue add NAME JOB</c> and <c>queue work NAME</c>: each job is done at least once, and none is lost. <c>shell/work-queue.sh</c> lists the keys.
+/// <c>queue add NAME JOB</c> and <c>queue work NAME</c>: each job is done at least once, and none is lost. <c>shell/work-queue.sh</c>
+/// lists the keys.
 /// </summary>
-internal sealed class QueueExample(GacheClient gache, string name, CancellationToken stop)
+internal sealed class QueueExample(IGacheClient gache, string name, CancellationToken stop)
 {
     private static readonly TimeSpan DeadProducer = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan KeepDone = TimeSpan.FromHours(1);
 
     private readonly Dictionary<long, long> missing = []; // number -> when it was first missed
 
@@ -16,17 +19,13 @@ internal sealed class QueueExample(GacheClient gache, string name, CancellationT
     {
         while (true)
         {
-            GacheAnswer tail = await gache.AskAsync(HttpMethod.Post, Key("tail"), "?add=1", "", cancel: stop).ConfigureAwait(false);
-            if (tail.Status != 200) return 2;
-            GacheAnswer put = await gache.AskAsync(HttpMethod.Put, Key($"job-{tail.Body}"), body: job, condition: "If-None-Match: *", cancel: stop).ConfigureAwait(false);
-            if (put.Status == 412) continue; // a worker thought that this producer was dead and filled its place: take the next number
-            if (put.Status != 201) return 2;
+            long number = (await gache.AddAsync(Key("tail"), cancel: stop)).Sum;
+            GacheResult put = await gache.SetAsync(Key($"job-{number}"), job, condition: GacheCondition.IfMissing, cancel: stop);
+            if (!put.Succeeded) continue; // a worker thought that this producer was dead and filled its place: take the next number
 
-            // After a long pause the workers may have passed the producer's place. No worker would do a job behind the head, so add it again.
-            if (await NumberAsync("head").ConfigureAwait(false) is not { } head) return 2;
-            if (head < long.Parse(tail.Body, CultureInfo.InvariantCulture)) return 0;
-            GacheAnswer stored = await gache.AskAsync(HttpMethod.Get, Key($"job-{tail.Body}"), cancel: stop).ConfigureAwait(false);
-            if (stored is not { Status: 200, Body.Length: > 0 }) return 0;
+            // After a long pause the workers may have passed this place. No worker would do a job behind the head, so add it again.
+            if (await NumberAsync("head") < number) return 0;
+            if (await gache.GetAsync(Key($"job-{number}"), stop) is not { Value.Length: > 0 }) return 0;
         }
     }
 
@@ -35,37 +34,31 @@ internal sealed class QueueExample(GacheClient gache, string name, CancellationT
     {
         for (long since = Environment.TickCount64; Environment.TickCount64 - since < idle.TotalMilliseconds;)
         {
-            if (await NumberAsync("head").ConfigureAwait(false) is not { } head || await NumberAsync("tail").ConfigureAwait(false) is not { } tail) return 2;
+            (long head, long tail) = (await NumberAsync("head"), await NumberAsync("tail"));
             for (long number = head + 1; number <= tail; number++)
             {
-                GacheAnswer job = await gache.AskAsync(HttpMethod.Get, Key($"job-{number}"), cancel: stop).ConfigureAwait(false);
-                if (job.Status == 404) await FillAsync(number).ConfigureAwait(false);
-                if (job.Status == 200 && job.Body.Length == 0 && number == head + 1)
-                {
-                    if (!await MoveHeadAsync(number).ConfigureAwait(false)) break;
-                    head = number;
-                }
-
-                if (job.Status == 200 && job.Body.Length > 0 && await DoAsync(number, job).ConfigureAwait(false)) since = Environment.TickCount64;
-                if (job.Status is not (200 or 404)) break; // no node answers
+                GacheEntry? job = await gache.GetAsync(Key($"job-{number}"), stop);
+                if (job is null) await FillAsync(number);
+                else if (job.Value.Length > 0 && await DoAsync(number, job)) since = Environment.TickCount64;
+                else if (job.Value.Length == 0 && number == head + 1 && await MoveHeadAsync(number)) head = number;
             }
 
-            await Task.Delay(200, stop).ConfigureAwait(false); // there is no job: look again
+            await Task.Delay(200, stop); // there is no job: look again
         }
 
         return 0;
     }
 
     /// <summary>Does a job if no other worker does it. Returns false if another one does.</summary>
-    private async Task<bool> DoAsync(long number, GacheAnswer job)
+    private async Task<bool> DoAsync(long number, GacheEntry job)
     {
         // The claim expires, so that another worker can take over the job of a dead one.
-        GacheAnswer claim = await gache.AskAsync(
-            HttpMethod.Put, Key($"claim-{number}"), $"?ttl={Settings.Claim.TotalMilliseconds:0}ms", Environment.MachineName, "If-None-Match: *", cancel: stop).ConfigureAwait(false);
-        if (claim.Status != 201) return false;
-        Console.WriteLine(job.Body); // the work
-        await gache.AskAsync(HttpMethod.Put, Key($"job-{number}"), "?ttl=1h", "", $"If-Match: {job.Revision}", cancel: stop).ConfigureAwait(false);
-        await gache.AskAsync(HttpMethod.Delete, Key($"claim-{number}"), condition: $"If-Match: {claim.Revision}", cancel: stop).ConfigureAwait(false);
+        GacheResult claim = await gache.SetAsync(
+            Key($"claim-{number}"), Environment.MachineName, Settings.Claim, GacheCondition.IfMissing, stop);
+        if (!claim.Succeeded) return false;
+        Console.WriteLine(job.Value); // the work
+        await gache.SetAsync(job.Key, "", KeepDone, GacheCondition.IfRevision(job.Revision), stop);
+        await gache.DeleteAsync(Key($"claim-{number}"), GacheCondition.IfRevision(claim.Revision), stop);
         return true;
     }
 
@@ -74,19 +67,14 @@ internal sealed class QueueExample(GacheClient gache, string name, CancellationT
     {
         missing.TryAdd(number, Environment.TickCount64);
         if (Environment.TickCount64 - missing[number] < DeadProducer.TotalMilliseconds) return;
-        await gache.AskAsync(HttpMethod.Put, Key($"job-{number}"), "?ttl=1h", "", "If-None-Match: *", cancel: stop).ConfigureAwait(false);
+        await gache.SetAsync(Key($"job-{number}"), "", KeepDone, GacheCondition.IfMissing, stop);
     }
 
     /// <summary>Moves the head only from the previous number, so that a worker with old data cannot move it back or too far.</summary>
-    private async Task<bool> MoveHeadAsync(long number) =>
-        (await gache.AskAsync(HttpMethod.Post, Key("head"), $"?add=1&max={number}", "", cancel: stop).ConfigureAwait(false)) is { Status: 200 } moved
-        && moved.Body == number.ToString(CultureInfo.InvariantCulture);
+    private async Task<bool> MoveHeadAsync(long number) => (await gache.AddAsync(Key("head"), max: number, cancel: stop)).Sum == number;
 
-    private async Task<long?> NumberAsync(string counter)
-    {
-        GacheAnswer answer = await gache.AskAsync(HttpMethod.Get, Key(counter), cancel: stop).ConfigureAwait(false);
-        return answer.Status switch { 200 => long.Parse(answer.Body, CultureInfo.InvariantCulture), 404 => 0, _ => null };
-    }
+    private async Task<long> NumberAsync(string counter) =>
+        await gache.GetAsync(Key(counter), stop) is { } entry ? long.Parse(entry.Value.Span, CultureInfo.InvariantCulture) : 0;
 
     /// <summary>All keys of a queue have its name as tag, so they are in one slot.</summary>
     private string Key(string rest) => $"{{{name}}}{rest}";

@@ -49,9 +49,7 @@ public sealed class RetryTests : IDisposable
         int tries = 0;
         nodes.Intercept = request => tries++ > 0 ? request.Refuse(503, "no-leader")
             : isLost ? request.LoseAnswer() : request.RefuseConnection();
-        Task<GacheResult> call = gache.SetAsync("k", "v", cancel: Cancel);
-        await nodes.RunUntilAsync(() => Volatile.Read(ref tries) > 1);
-        GacheException error = await nodes.FailureOfAsync(call);
+        GacheException error = await nodes.FailureOfAsync(gache.SetAsync("k", "v", cancel: Cancel));
         Assert.Equal(("no-leader", outcome, isRetryable), (error.Code, error.Outcome, error.IsRetryable));
     }
 

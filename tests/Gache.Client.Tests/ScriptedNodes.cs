@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Net;
 using System.Text;
@@ -10,15 +11,14 @@ namespace Gache.Client.Tests;
 /// <summary>Plays the nodes for a client. The test takes each request and answers it. Time passes only when the test says so.</summary>
 internal sealed class ScriptedNodes : HttpMessageHandler
 {
-    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
     private readonly Channel<ScriptedRequest> requests = Channel.CreateUnbounded<ScriptedRequest>();
-    private int open;
+    private readonly PauseClock clock = new();
 
     public static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    public FakeTimeProvider Clock { get; } = new();
+    public FakeTimeProvider Clock => clock;
 
     /// <summary>Answers a request at once if it returns true.</summary>
     public Func<ScriptedRequest, bool>? Intercept { get; set; }
@@ -45,37 +45,43 @@ internal sealed class ScriptedNodes : HttpMessageHandler
         return await NextAsync();
     }
 
-    /// <summary>Lets time pass until a condition holds. It stands still while a request waits for its answer.</summary>
-    public async Task RunUntilAsync(Func<bool> condition, TimeSpan? step = null)
+    /// <summary>Waits for a condition. Time passes only by the pauses that the client makes, so a slow machine causes no timeout.</summary>
+    public async Task RunUntilAsync(Func<bool> condition)
     {
         using var deadline = new CancellationTokenSource(Deadline);
         while (!condition())
         {
-            if (Volatile.Read(ref open) == 0) Clock.Advance(step ?? Step);
-            await Task.Delay(1, deadline.Token);
+            deadline.Token.ThrowIfCancellationRequested();
+            if (clock.Pauses.TryDequeue(out TimeSpan pause)) Clock.Advance(pause);
+            else await Task.Delay(1, Cancel);
         }
     }
 
-    /// <summary>Lets time pass in large steps until a call fails.</summary>
+    /// <summary>Lets time pass until a call fails.</summary>
     public async Task<GacheException> FailureOfAsync(Task call)
     {
-        await RunUntilAsync(() => call.IsCompleted, TimeSpan.FromSeconds(1));
+        await RunUntilAsync(() => call.IsCompleted);
         return await Assert.ThrowsAsync<GacheException>(() => call);
     }
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        Interlocked.Increment(ref open);
-        try
+        string body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(CancellationToken.None);
+        var scripted = new ScriptedRequest(request, body);
+        if (Intercept?.Invoke(scripted) != true) requests.Writer.TryWrite(scripted);
+        return await scripted.Answered.WaitAsync(cancellationToken);
+    }
+
+    /// <summary>Notes each <c>Task.Delay</c>. The timers of timeouts have another state than a task.</summary>
+    private sealed class PauseClock : FakeTimeProvider
+    {
+        public ConcurrentQueue<TimeSpan> Pauses { get; } = new();
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
-            string body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(CancellationToken.None);
-            var scripted = new ScriptedRequest(request, body);
-            if (Intercept?.Invoke(scripted) != true) requests.Writer.TryWrite(scripted);
-            return await (scripted.Answered.IsCompleted ? scripted.Answered : scripted.Answered.WaitAsync(cancellationToken));
-        }
-        finally
-        {
-            Interlocked.Decrement(ref open);
+            ITimer timer = base.CreateTimer(callback, state, dueTime, period);
+            if (state is Task) Pauses.Enqueue(dueTime);
+            return timer;
         }
     }
 }

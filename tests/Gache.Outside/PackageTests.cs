@@ -58,11 +58,26 @@ public sealed class PackageTests : IClassFixture<PackageTests.Made>
     public Task Each_package_has_the_manual_and_the_licences() => RunAsync("""
         tar -tzf /packages/*x64.tar.gz >/tmp/archive
         dpkg-deb -c /packages/*.deb >/tmp/debian
-        python3 -m zipfile -l /packages/*.nupkg >/tmp/tool
+        python3 -m zipfile -l /packages/gache.*.nupkg >/tmp/tool
         for package in archive debian tool; do
             for file in LICENSE THIRD-PARTY-NOTICES.txt docs/ui.png deploy/systemd/README.md; do grep -F $file /tmp/$package; done
         done
         """);
+
+    [Theory]
+    [InlineData("Gache.Client", false)]
+    [InlineData("Gache.Extensions", true)]
+    public async Task A_library_has_its_own_assembly_and_needs_no_part_of_the_server(string name, bool needsClient)
+    {
+        string package = Directory.GetFiles(made.Folder, $"{name}.*.nupkg").Single();
+        using ZipArchive zip = await ZipFile.OpenReadAsync(package, TestContext.Current.CancellationToken);
+        using var spec = new StreamReader(await zip.GetEntry($"{name}.nuspec")!.OpenAsync(TestContext.Current.CancellationToken));
+        string text = await spec.ReadToEndAsync(TestContext.Current.CancellationToken);
+
+        string[] files = [.. zip.Entries.Select(entry => entry.FullName).Where(file => file.StartsWith("lib/", StringComparison.Ordinal))];
+        Assert.Equal([$"lib/net10.0/{name}.dll", $"lib/net10.0/{name}.xml"], files.Order(StringComparer.Ordinal));
+        Assert.Equal(needsClient ? 1 : 0, text.Split("<dependency id=\"Gache.").Length - 1);
+    }
 
     /// <summary>Real packages get all checks. The programs of the other tests are not built as those of a package are.</summary>
     [Fact]
@@ -89,7 +104,7 @@ public sealed class PackageTests : IClassFixture<PackageTests.Made>
     public async Task The_dotnet_tool_says_how_to_install_gache_where_it_has_no_program()
     {
         using var folder = new TestFolder();
-        string package = Directory.GetFiles(made.Folder, "*.nupkg").Single();
+        string package = Directory.GetFiles(made.Folder, "gache.*.nupkg").Single();
         string other = Path.Combine(Directory.CreateDirectory(folder["other"]).FullName, Path.GetFileName(package));
         File.Copy(package, other);
         using (ZipArchive zip = await ZipFile.OpenAsync(other, ZipArchiveMode.Update, TestContext.Current.CancellationToken))

@@ -28,6 +28,7 @@ public sealed class RoomsTests
             "Gache.Node",
         ],
         ["Gache.Client"] = [], // a NuGet package
+        ["Gache.Extensions"] = ["Gache.Client"],
         ["Gache.Cli"] = ["Gache.Server", "Gache.Client"],
         ["Gache.Bench"] = ["Gache.Primitives", "Gache.Store"], // uses the store's rule of slots to remember their owners
     };

@@ -203,6 +203,8 @@ internal sealed class RequestSender : IDisposable
         }
         catch (Exception failure) when (IsOfNetwork(failure))
         {
+            // Callers that never wait as long as a try would otherwise stay with a silent node for ever.
+            if (cancel.IsCancellationRequested) nodes.Failed(node, slot, hasAnswered: true);
             cancel.ThrowIfCancellationRequested();
             ObjectDisposedException.ThrowIf(Disposed.IsCancellationRequested, typeof(GacheClient));
             reply = new ApiReply(request, node.Name) { Error = NodeConnections.Describe(failure, node.Name, request.IsWrite) };

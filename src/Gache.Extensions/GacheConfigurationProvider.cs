@@ -1,0 +1,141 @@
+using System.Text;
+using Gache.Client;
+using Microsoft.Extensions.Configuration;
+
+namespace Gache.Extensions;
+
+/// <summary>Keeps the keys with a prefix as settings. It starts a watch, then lists the keys, so it misses no change.</summary>
+internal sealed class GacheConfigurationProvider(GacheClientOptions options, string prefix, bool isOptional)
+    : ConfigurationProvider, IDisposable
+{
+    private static readonly TimeSpan OptionalWait = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(2);
+
+    /// <summary>Changes within this time make one reload, for example those of a transaction.</summary>
+    private static readonly TimeSpan ReloadDelay = TimeSpan.FromMilliseconds(100);
+
+    private readonly GacheClient client = new(options);
+    private readonly TimeProvider clock = options.TimeProvider ?? TimeProvider.System;
+    private readonly CancellationTokenSource stop = new();
+    private readonly TaskCompletionSource firstListing = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock gate = new();
+    private Dictionary<GacheBytes, GacheEntry> entries = [];
+    private bool isReloadDue;
+    private volatile bool isLoaded;
+
+    /// <summary>Waits for the first listing. Later calls return at once, because the settings are up to date.</summary>
+    public override void Load()
+    {
+        if (isLoaded) return;
+        using var limit = new CancellationTokenSource(isOptional ? OptionalWait : Timeout.InfiniteTimeSpan, clock);
+        _ = Task.Run(FollowAsync);
+        try
+        {
+            firstListing.Task.WaitAsync(limit.Token).GetAwaiter().GetResult();
+        }
+        catch (Exception failure) when (isOptional && failure is GacheException or OperationCanceledException)
+        {
+            // The settings come with a reload, as soon as a node answers.
+        }
+        catch
+        {
+            Dispose(); // nobody else has this provider
+            throw;
+        }
+
+        isLoaded = true;
+    }
+
+    public void Dispose()
+    {
+        stop.Cancel(); // the source has no timer, and the loop still reads it
+        client.Dispose();
+    }
+
+    public override string ToString() => $"gache, keys with the prefix '{prefix}'";
+
+    /// <summary>Returns a value as text, without the byte order mark and the last line end that files and <c>echo</c> add.</summary>
+    private static string TextOf(GacheBytes value)
+    {
+        using var reader = new StreamReader(new MemoryStream(value.Span.ToArray()), Encoding.UTF8, detectEncodingFromByteOrderMarks: true);
+        string text = reader.ReadToEnd();
+        return text.EndsWith("\r\n", StringComparison.Ordinal) ? text[..^2] : text.EndsWith('\n') ? text[..^1] : text;
+    }
+
+    private async Task FollowAsync()
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                // The watch resumes by itself. It ends only if its history is gone, or if the login is refused.
+                await foreach (GacheEvent change in client.WatchAsync(prefix, cancel: stop.Token).ConfigureAwait(false))
+                {
+                    if (change.Entry is { } entry) Apply(change.Kind, entry);
+                    else await ListAsync().ConfigureAwait(false);
+                }
+            }
+            catch (Exception failure) // whatever it is, the settings must not stop following
+            {
+                firstListing.TrySetException(failure);
+                if (failure is GacheException error) options.OnRetry?.Invoke(error);
+                await Task.Delay(RestartPause, clock, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    private async Task ListAsync()
+    {
+        var listed = new Dictionary<GacheBytes, GacheEntry>();
+        var withValues = new GacheListOptions { WithValues = true };
+        await foreach (GacheEntry entry in client.ListAsync(prefix, withValues, stop.Token).ConfigureAwait(false))
+            listed[entry.Key] = entry;
+        lock (gate) entries = listed;
+        bool needsReload = Publish() && isLoaded;
+        firstListing.TrySetResult();
+        if (needsReload) _ = Task.Run(OnReload); // the application's callbacks may block or throw
+    }
+
+    private void Apply(GacheEventKind kind, GacheEntry entry)
+    {
+        lock (gate)
+        {
+            // The listing ran after the watch began, so it may have this change or a later one.
+            if (entries.TryGetValue(entry.Key, out GacheEntry? known) && known.Revision > entry.Revision) return;
+            if (kind == GacheEventKind.Put) entries[entry.Key] = entry;
+            else entries.Remove(entry.Key);
+            if (isReloadDue) return;
+            isReloadDue = true;
+        }
+
+        _ = ReloadSoonAsync();
+    }
+
+    private async Task ReloadSoonAsync()
+    {
+        await Task.Delay(ReloadDelay, clock, stop.Token).ConfigureAwait(false);
+        if (Publish()) OnReload();
+    }
+
+    /// <summary>Replaces the settings as a whole, because readers take no lock. Returns false if they are the same as before.</summary>
+    private bool Publish()
+    {
+        lock (gate)
+        {
+            isReloadDue = false;
+            var settings = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+
+            // Settings ignore letter case, and keys do not. The order makes every process choose the same one of two such keys.
+            foreach (GacheEntry entry in entries.Values.OrderBy(entry => entry.Key.ToString(), StringComparer.Ordinal))
+            {
+                string name = entry.Key.ToString()[prefix.Length..].Replace('/', ':');
+                if (name.Length > 0 && entry.CollectionType is null) settings[name] = TextOf(entry.Value);
+            }
+
+            if (settings.Count == Data.Count && settings.All(one => Data.TryGetValue(one.Key, out string? old) && old == one.Value))
+                return false;
+            Data = settings;
+            return true;
+        }
+    }
+}

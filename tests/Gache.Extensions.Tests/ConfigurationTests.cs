@@ -1,0 +1,110 @@
+using Gache.Client;
+using Gache.Client.Tests;
+using Microsoft.Extensions.Configuration;
+using Xunit;
+using static Gache.Client.Tests.ScriptedNodes;
+
+namespace Gache.Extensions.Tests;
+
+/// <summary>Checks the configuration that follows the keys with a prefix.</summary>
+public sealed class ConfigurationTests : IDisposable
+{
+    private readonly ScriptedNodes nodes = new();
+    private readonly ConfigurationManager settings = new();
+
+    [Fact]
+    public async Task Settings_reload_on_changed_new_and_deleted_keys()
+    {
+        ScriptedStream watch = await StartAsync("""{"key":"app/Mail/Host","value":"old","revision":1}""");
+        Assert.Equal("old", settings["mail:host"]);
+        await watch.PutAsync("1", "app/Mail/Host", "new", 2);
+        await nodes.RunUntilAsync(() => settings["Mail:Host"] == "new");
+
+        string? seenAtReload = null;
+        using IDisposable listening = Microsoft.Extensions.Primitives.ChangeToken.OnChange(
+            ((IConfiguration)settings).GetReloadToken, () => Volatile.Write(ref seenAtReload, settings["Color"]));
+        await watch.PutAsync("2", "app/Color", "blue", 3);
+        await nodes.RunUntilAsync(() => Volatile.Read(ref seenAtReload) == "blue");
+        await watch.SendAsync("3", "delete", """{"key":"app/Mail/Host","revision":4}""");
+        await nodes.RunUntilAsync(() => !settings.GetSection("Mail").Exists());
+    }
+
+    [Fact]
+    public async Task A_change_from_before_the_listing_does_not_bring_an_old_value_back()
+    {
+        ScriptedStream watch = await StartAsync("""{"key":"app/a","value":"listed","revision":5}""");
+        await watch.PutAsync("1", "app/a", "earlier", 4);
+        await watch.PutAsync("2", "app/b", "later", 6);
+        await nodes.RunUntilAsync(() => settings["b"] == "later");
+        Assert.Equal("listed", settings["a"]);
+    }
+
+    [Fact]
+    public async Task The_last_values_stay_while_nobody_answers_and_a_lost_history_is_listed_again()
+    {
+        ScriptedStream watch = await StartAsync("""{"key":"app/a","value":"1","revision":1}""");
+        int refused = 0;
+        nodes.Intercept = request => Interlocked.Increment(ref refused) > 0 && request.RefuseConnection();
+        watch.Break();
+        await nodes.RunUntilAsync(() => Volatile.Read(ref refused) > 100);
+        Assert.Equal("1", settings["a"]);
+
+        nodes.Intercept = null;
+        (await nodes.AfterPauseAsync()).Refuse(410, "watch-compacted");
+        await ServeAsync(await nodes.AfterPauseAsync(), """{"key":"app/b","value":"2","revision":9}""");
+        await nodes.RunUntilAsync(() => settings["b"] == "2");
+        Assert.Null(settings["a"]);
+    }
+
+    [Theory]
+    [InlineData("\"blue\\n\"")]
+    [InlineData("\"\\uFEFFblue\\r\\n\"")]
+    [InlineData("{\"base64\":\"//5iAGwAdQBlAA==\"}")] // UTF-16
+    public async Task A_value_from_a_file_or_from_echo_is_the_same_setting(string json)
+    {
+        await StartAsync($$"""{"key":"app/Color","value":{{json}},"revision":1}""");
+        Assert.Equal("blue", settings["Color"]);
+    }
+
+    [Fact]
+    public void A_refused_login_stops_the_start()
+    {
+        nodes.Intercept = request => request.Refuse(401, "login-unknown");
+        Assert.Equal("login-unknown", Assert.Throws<GacheException>(() => settings.AddGache("a:1", "app/", nodes.Configure)).Code);
+    }
+
+    [Fact]
+    public async Task Optional_settings_come_after_the_start()
+    {
+        nodes.Intercept = request => request.RefuseConnection();
+        Task start = Task.Run(() => settings.AddGache("a:1", "app/", nodes.Configure, optional: true), Cancel);
+        await nodes.RunUntilAsync(() => start.IsCompleted);
+        await start;
+        nodes.Intercept = null;
+        await ServeAsync(await nodes.AfterPauseAsync(), """{"key":"app/a","value":"1","revision":1}""");
+        await nodes.RunUntilAsync(() => settings["a"] == "1");
+    }
+
+    public void Dispose()
+    {
+        settings.Dispose();
+        nodes.Dispose();
+    }
+
+    private async Task<ScriptedStream> StartAsync(string keys)
+    {
+        Task start = Task.Run(() => settings.AddGache("a:1", "app", nodes.Configure), Cancel);
+        ScriptedStream watch = await ServeAsync(await nodes.NextAsync(), keys);
+        await start;
+        return watch;
+    }
+
+    private async Task<ScriptedStream> ServeAsync(ScriptedRequest request, string keys)
+    {
+        Assert.Equal(("GET /watch?prefix=app%2F", null), (request.Line, request["Last-Event-ID"]));
+        ScriptedStream watch = request.BeginStream();
+        await watch.SendAsync("0", "ready");
+        (await nodes.NextAsync()).Answer(200, $$"""{"keys":[{{keys}}]}""");
+        return watch;
+    }
+}
