@@ -53,7 +53,7 @@ public sealed class CallsTests : IDisposable
         last.Answer(200, """{"keys":[{"key":{"base64":"/w=="},"revision":7,"expiresInMs":1500}]}""");
         GacheEntry entry = Assert.Single(await call);
         Assert.Equal("GET /keys?prefix=a%20%2B&limit=2&ttl=true&order=key&cursor=c1", last.Line);
-        Assert.Equal(((GacheBytes)new byte[] { 0xFF }, 7UL, TimeSpan.FromSeconds(1.5)), (entry.Key, entry.Revision, entry.ExpiresIn!.Value));
+        Assert.Equal(("FF", 7UL, 1.5), (Convert.ToHexString(entry.Key.Span), entry.Revision, entry.ExpiresIn!.Value.TotalSeconds));
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Gache.Cli.Terminals;
 
@@ -25,7 +26,7 @@ internal sealed class LeftRunning(LockOptions options, Job job, PassedSignals si
         if (!job.Ended.IsCompleted) return false;
         IReadOnlyList<ProcessEntry> left = job.Running();
         if (left.Count == 0) return true;
-        TimeSpan now = LeaseClock.Now;
+        TimeSpan now = Stopwatch.GetElapsedTime(0);
         since ??= now;
         Pause = TimeSpan.FromTicks(Math.Clamp((now - since.Value).Ticks / 4, FirstLook.Ticks, LastLook.Ticks));
         if (signals.Which != 0) End(now, left);

@@ -27,9 +27,6 @@ internal sealed record LockOptions
     /// <summary>The nodes to ask, each as <c>HOST:PORT</c>.</summary>
     public required IReadOnlyList<string> Servers { get; init; }
 
-    /// <summary>The time between two renewals.</summary>
-    public TimeSpan RenewEvery => Ttl / 3;
-
     /// <summary>How long before its end the lease counts as over, because clocks and kernels are not exact.</summary>
     public TimeSpan Margin => TimeSpan.FromTicks(Math.Max(TimeSpan.FromMilliseconds(200).Ticks, (Ttl / 1_000).Ticks));
 

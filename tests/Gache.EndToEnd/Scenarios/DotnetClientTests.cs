@@ -132,7 +132,7 @@ public sealed class DotnetClientTests
 
     private static async Task RunToolAsync(TestFolder folder, params string[] arguments)
     {
-        await using var tool = new ChildProcess(arguments[0], ServerBinary.Tool, arguments, folder.Path);
+        await using var tool = new ChildProcess(arguments[0], ServerBinary.Cli, arguments, folder.Path);
         Assert.True(await tool.ExitAsync(Long) == 0, tool.Log.ToString());
     }
 
