@@ -65,7 +65,7 @@ public sealed class GacheClient : IGacheClient, IDisposable
         if (!KeyRequests.FitsInPath(operation.Key))
         {
             GacheResult result = (await BatchAsync([operation], cancel).ConfigureAwait(false))[0];
-            return result.Error is { } error && !ProblemJson.IsDeclined(error) ? throw error : result;
+            return result.Error is { } error && !ApiErrors.IsDeclined(error) ? throw error : result;
         }
 
         string? id = operation.Kind == GacheOperationKind.Get ? null : sender.NewIdempotencyKey();

@@ -19,7 +19,7 @@ internal sealed class BatchCall(RequestSender sender, GacheOperation[] operation
         {
             if (await SendAsync(part, cancel).ConfigureAwait(false) is not { } failure) continue;
             if (!hasAnswer) throw failure;
-            var unsent = new GacheResult { Error = ProblemJson.WithoutEffect(failure) };
+            var unsent = new GacheResult { Error = ApiErrors.WithoutEffect(failure) };
             for (int i = 0; i < results.Length; i++) results[i] ??= unsent;
             break;
         }
@@ -101,11 +101,11 @@ internal sealed class BatchCall(RequestSender sender, GacheOperation[] operation
     private void Record(Item item, GacheResult result)
     {
         item.RetryReason = null;
-        if (result.Error is { } error && !ProblemJson.IsFinal(error))
+        if (result.Error is { } error && !ApiErrors.IsFinal(error))
         {
             item.MayBeApplied |= error.Outcome == GacheOutcome.Unknown;
-            if (ProblemJson.IsTemporary(error) && (item.IsRepeatable || !item.MayBeApplied)) item.RetryReason = error;
-            if (item.MayBeApplied) error = item.IsWrite ? ProblemJson.WithUnknownOutcome(error) : ProblemJson.WithoutEffect(error);
+            if (ApiErrors.IsTemporary(error) && (item.IsRepeatable || !item.MayBeApplied)) item.RetryReason = error;
+            if (item.MayBeApplied) error = item.IsWrite ? ApiErrors.WithUnknownOutcome(error) : ApiErrors.WithoutEffect(error);
             result = new GacheResult { Error = error, Revision = result.Revision };
         }
 

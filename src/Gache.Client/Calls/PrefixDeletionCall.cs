@@ -27,18 +27,18 @@ internal static class PrefixDeletionCall
             (long deleted, string? next, GacheException? error) = reply.ReadJson(json => (
                 json.GetProperty("deleted"u8).GetInt64(),
                 json.TryGetProperty("cursor"u8, out JsonElement position) ? position.GetString() : null,
-                json.TryGetProperty("error"u8, out JsonElement problem) ? ProblemJson.Read(problem, reply.Address) : null));
+                json.TryGetProperty("error"u8, out JsonElement problem) ? ApiErrors.Read(problem, reply.Address) : null));
             total += deleted;
             mayBeApplied |= deleted > 0 || reply.FollowsUnknownTry || error?.Outcome == GacheOutcome.Unknown;
             if (error is null && next is null) return total;
             if (error is null || deleted > 0) budget = new RetryBudget(sender, sender.Timeout);
             cursor = next ?? cursor;
-            if (error is not null && !(ProblemJson.IsTemporary(error) && await budget.PauseAsync(error, cancel).ConfigureAwait(false)))
+            if (error is not null && !(ApiErrors.IsTemporary(error) && await budget.PauseAsync(error, cancel).ConfigureAwait(false)))
                 throw Stopped(error);
         }
 
         GacheException Stopped(GacheException error) => !isDryRun && (mayBeApplied || error.Outcome == GacheOutcome.Unknown)
-            ? ProblemJson.WithUnknownOutcome(error, isRetryable: true)
+            ? ApiErrors.WithUnknownOutcome(error, isRetryable: true)
             : error;
     }
 }

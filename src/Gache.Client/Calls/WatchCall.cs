@@ -59,7 +59,7 @@ internal static class WatchCall
                 sender.LeaveNode(reply.Address);
             }
 
-            bool mayResume = ProblemJson.IsTemporary(end!) && (isReady || reply.Error is null);
+            bool mayResume = ApiErrors.IsTemporary(end!) && (isReady || reply.Error is null);
             if (!mayResume || !await budget.PauseAsync(end!, cancel).ConfigureAwait(false)) throw end!;
         }
     }

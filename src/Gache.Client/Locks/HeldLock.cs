@@ -113,7 +113,7 @@ internal sealed class HeldLock : IGacheLock
             lock (gate) leaseEnd = TimeMath.Min(leaseEnd, sent + ttl); // it may shorten the lease even if its answer is lost
             GacheException? error = await requests.RenewAsync(Token, ttl, lost.Token).ConfigureAwait(false);
             isSettled = error is not { Outcome: GacheOutcome.Unknown };
-            if (error is not null && ProblemJson.IsDeclined(error)) End("it has expired, or was deleted or replaced", isGone: true);
+            if (error is not null && ApiErrors.IsDeclined(error)) End("it has expired, or was deleted or replaced", isGone: true);
             else if (error is { Status: 401 or 403 }) End(error.Message, isGone: false);
             else if (error is not null) requests.Sender.ReportRetry(error);
 

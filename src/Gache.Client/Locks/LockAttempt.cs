@@ -41,10 +41,10 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
             bool mightHold = mayHold;
             mayHold = true; // if the caller cancels the try
             ApiReply reply = await requests.TakeAsync(id, WaitLeft, cancel).ConfigureAwait(false);
-            if (reply.Error is { Code: not ProblemJson.PreconditionFailed } error)
+            if (reply.Error is { Code: not ApiErrors.PreconditionFailed } error)
             {
                 mayHold = mightHold || error.Outcome == GacheOutcome.Unknown;
-                if (ProblemJson.IsTemporary(error) && await budget.PauseAsync(error, cancel).ConfigureAwait(false)) continue;
+                if (ApiErrors.IsTemporary(error) && await budget.PauseAsync(error, cancel).ConfigureAwait(false)) continue;
                 throw error;
             }
 
@@ -70,8 +70,8 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
             TimeSpan now = requests.Now;
             GacheException? error = await requests.RenewAsync(token, requests.Ttl, cancel).ConfigureAwait(false);
             if (error is null) sent = now;
-            else if (ProblemJson.IsDeclined(error)) return null;
-            else if (!ProblemJson.IsTemporary(error)) throw error;
+            else if (ApiErrors.IsDeclined(error)) return null;
+            else if (!ApiErrors.IsTemporary(error)) throw error;
             else if (!await budget.PauseAsync(error, cancel).ConfigureAwait(false)) return null;
         }
 
@@ -88,7 +88,7 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
         {
             ApiReply reply;
             do reply = await requests.TakeAsync(id, TimeSpan.Zero, limit.Token).ConfigureAwait(false);
-            while (reply.Error is { } error && ProblemJson.IsTemporary(error)
+            while (reply.Error is { } error && ApiErrors.IsTemporary(error)
                 && await budget.PauseAsync(error, limit.Token).ConfigureAwait(false));
             if (reply.Error is null) await requests.ReleaseAsync(reply.Revision!.Value).ConfigureAwait(false);
         }

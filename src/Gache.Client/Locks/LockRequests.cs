@@ -73,7 +73,7 @@ internal sealed class LockRequests
         {
             var budget = new RetryBudget(Sender, ToRelease);
             ApiReply reply = await Sender.SendAsync(request, budget, CancellationToken.None).ConfigureAwait(false);
-            return reply.Error is null || ProblemJson.IsDeclined(reply.Error);
+            return reply.Error is null || ApiErrors.IsDeclined(reply.Error);
         }
         catch (ObjectDisposedException)
         {

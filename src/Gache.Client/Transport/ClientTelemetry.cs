@@ -25,7 +25,7 @@ internal static class ClientTelemetry
     public static void End(Activity? activity, string name, ApiReply? reply, TimeSpan time)
     {
         if (activity is null && !Duration.Enabled) return;
-        string? error = reply is null ? "cancelled" : reply.Error is { } failure && !ProblemJson.IsDeclined(failure) ? failure.Code : null;
+        string? error = reply is null ? "cancelled" : reply.Error is { } failure && !ApiErrors.IsDeclined(failure) ? failure.Code : null;
         var tags = new TagList { { "db.system.name", "gache" }, { "db.operation.name", name } };
         if (error is not null) tags.Add("error.type", error);
         Duration.Record(time.TotalSeconds, tags);

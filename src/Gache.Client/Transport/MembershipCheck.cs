@@ -9,7 +9,7 @@ internal sealed class MembershipCheck(NodeConnections connections, TimeProvider 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns true if the node answers and is in the same cluster as the member.</summary>
-    public async Task<bool> BelongsAsync(KnownNode node, KnownNode member)
+    public async Task<bool> BelongsAsync(ApiNode node, ApiNode member)
     {
         using var limit = new CancellationTokenSource(Timeout, clock);
         try
@@ -28,14 +28,14 @@ internal sealed class MembershipCheck(NodeConnections connections, TimeProvider 
         }
     }
 
-    private async Task<string?> ClusterOfAsync(KnownNode node, CancellationToken cancel)
+    private async Task<string?> ClusterOfAsync(ApiNode node, CancellationToken cancel)
     {
         if (await GetAsync(node, "/cluster", cancel).ConfigureAwait(false) is not { } page) return null;
         using var shards = JsonDocument.Parse(page);
         return shards.RootElement.EnumerateArray().First().GetProperty("cluster"u8).GetString();
     }
 
-    private async Task<byte[]?> GetAsync(KnownNode node, string path, CancellationToken cancel)
+    private async Task<byte[]?> GetAsync(ApiNode node, string path, CancellationToken cancel)
     {
         using var message = new HttpRequestMessage(HttpMethod.Get, node.Origin + path);
         using HttpResponseMessage response = await connections.SendAsync(message, cancel).ConfigureAwait(false);

@@ -17,7 +17,7 @@ internal sealed class RequestSender : IDisposable
     private static readonly TimeSpan ShortestTry = TimeSpan.FromSeconds(1);
 
     private readonly NodeConnections connections;
-    private readonly NodeTable nodes;
+    private readonly RouteTable nodes;
     private readonly CancellationTokenSource disposal = new();
     private readonly Action<GacheException>? onRetry;
     private readonly TimeSpan tryTimeout;
@@ -40,7 +40,7 @@ internal sealed class RequestSender : IDisposable
         Uri[] addresses = AddressList.Parse(options.Addresses, login.PrefersTls);
         connections = new NodeConnections(login, options.WrapHandler);
         var check = new MembershipCheck(connections, Clock);
-        nodes = new NodeTable(addresses, Clock, node => check.BelongsAsync(node, nodes!.Choose(null).Node));
+        nodes = new RouteTable(addresses, Clock, node => check.BelongsAsync(node, nodes!.Choose(null).Node));
         Disposed = disposal.Token;
     }
 
@@ -75,7 +75,7 @@ internal sealed class RequestSender : IDisposable
         if (!message.Headers.Contains(RoutingHeader)) message.Headers.Add(RoutingHeader, "proxy");
         for (int tries = 1; ; tries++)
         {
-            KnownNode? node = isRelative ? nodes.Choose(null).Node : null;
+            ApiNode? node = isRelative ? nodes.Choose(null).Node : null;
             Uri uri = node is null ? target : new Uri($"{node.Origin}/{target.OriginalString.TrimStart('/')}");
             try
             {
@@ -93,7 +93,7 @@ internal sealed class RequestSender : IDisposable
                 if (node is not null) nodes.Failed(node, null, hasAnswered: false);
                 if (node is not null && tries < nodes.GivenCount && NodeConnections.IsBeforeSending(failure)) continue;
                 GacheException error = NodeConnections.Describe(failure, AddressList.NameOf(uri), message.Method != HttpMethod.Get);
-                throw error.Outcome == GacheOutcome.Unknown ? ProblemJson.WithUnknownOutcome(error) : error;
+                throw error.Outcome == GacheOutcome.Unknown ? ApiErrors.WithUnknownOutcome(error) : error;
             }
         }
     }
@@ -149,7 +149,7 @@ internal sealed class RequestSender : IDisposable
         {
             TimeSpan within = TimeMath.Min(request.TryTimeout ?? tryTimeout, TimeMath.Max(budget.Left, ShortestTry));
             ApiReply reply = await TryAsync(request, within, cancel).ConfigureAwait(false);
-            if (reply.Error is not { } error || ProblemJson.IsFinal(error))
+            if (reply.Error is not { } error || ApiErrors.IsFinal(error))
                 return mayBeApplied ? reply with { FollowsUnknownTry = true } : reply;
 
             mayBeApplied |= error.Outcome == GacheOutcome.Unknown;
@@ -157,10 +157,10 @@ internal sealed class RequestSender : IDisposable
             bool hasAskedAll = refusedConnections >= nodes.GivenCount;
             bool mayRepeat = error.Code == GacheException.CertificateRefused
                 ? !hasAskedAll
-                : ProblemJson.IsTemporary(error) && !(failsFast && hasAskedAll);
+                : ApiErrors.IsTemporary(error) && !(failsFast && hasAskedAll);
             bool isSafe = request.IsRepeatable || !mayBeApplied;
             if (mayRepeat && isSafe && await budget.PauseAsync(error, cancel).ConfigureAwait(false)) continue;
-            return mayBeApplied ? reply with { Error = ProblemJson.WithUnknownOutcome(error) } : reply;
+            return mayBeApplied ? reply with { Error = ApiErrors.WithUnknownOutcome(error) } : reply;
         }
     }
 
@@ -170,8 +170,8 @@ internal sealed class RequestSender : IDisposable
         using var timeout = new CancellationTokenSource(within, Clock);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token, Disposed);
         int? slot = usesOnlyGivenAddresses ? null : request.Slot;
-        (KnownNode node, bool mustForward) = nodes.Choose(slot);
-        KnownNode first = node;
+        (ApiNode node, bool mustForward) = nodes.Choose(slot);
+        ApiNode first = node;
         ApiReply reply;
         try
         {
@@ -195,7 +195,7 @@ internal sealed class RequestSender : IDisposable
                     }
 
                     // A node that redirects although it should forward cannot forward, so there is no other way.
-                    if (mustForward) node = new KnownNode(location, isGiven: false);
+                    if (mustForward) node = new ApiNode(location, isGiven: false);
                     else if (nodes.Learn(slot!.Value, location) is { } owner) node = owner;
                     else mustForward = true;
                 }
@@ -221,7 +221,7 @@ internal sealed class RequestSender : IDisposable
         return reply;
     }
 
-    private static ApiReply RedirectLoop(ApiRequest request, KnownNode node) => new(request, node.Name)
+    private static ApiReply RedirectLoop(ApiRequest request, ApiNode node) => new(request, node.Name)
     {
         Status = 307,
         Error = new GacheException("routing-loop", "the nodes do not agree yet who owns the key's slot", isRetryable: true)
@@ -231,7 +231,7 @@ internal sealed class RequestSender : IDisposable
         },
     };
 
-    private static HttpRequestMessage CreateMessage(ApiRequest request, KnownNode node, bool mustForward)
+    private static HttpRequestMessage CreateMessage(ApiRequest request, ApiNode node, bool mustForward)
     {
         var message = new HttpRequestMessage(request.Method, node.Origin + request.Target);
         if (!request.Body.IsEmpty) message.Content = new ReadOnlyMemoryContent(request.Body);

@@ -38,7 +38,7 @@ internal sealed record ApiReply(ApiRequest Request, string Address)
             ExpiresIn = TimeOf(response.Headers, "Gache-Expires-In"),
         };
         if (response.IsSuccessStatusCode && !request.IsStreamed) return reply;
-        return reply with { Error = ProblemJson.Read(reply, TimeOf(response.Headers, "Gache-Retry-After-Ms")) };
+        return reply with { Error = ApiErrors.Read(reply, TimeOf(response.Headers, "Gache-Retry-After-Ms")) };
     }
 
     /// <summary>Reads the body of a success.</summary>

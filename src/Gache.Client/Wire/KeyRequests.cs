@@ -67,7 +67,7 @@ internal static class KeyRequests
     public static GacheResult Read(GacheOperation operation, ApiReply reply)
     {
         if (reply.Error is { } error)
-            return ProblemJson.IsDeclined(error) ? new GacheResult { Error = error, Revision = reply.Revision ?? 0 } : throw error;
+            return ApiErrors.IsDeclined(error) ? new GacheResult { Error = error, Revision = reply.Revision ?? 0 } : throw error;
         if (operation.Kind == GacheOperationKind.Delete && reply.Status == 204) return new GacheResult();
 
         // Without this check the page of any web server would count as a value, or as a stored write.

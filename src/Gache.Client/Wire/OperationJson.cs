@@ -79,11 +79,11 @@ internal static class OperationJson
         int status = json.GetProperty("status"u8).GetInt32();
         ulong revision = EntryJson.RevisionOf(json);
         if (json.TryGetProperty("error"u8, out JsonElement problem))
-            return new GacheResult { Error = ProblemJson.Read(problem, address), Revision = revision };
+            return new GacheResult { Error = ApiErrors.Read(problem, address), Revision = revision };
         if (status == 404)
         {
             const string Missing = "nothing is stored under this key";
-            return new GacheResult { Error = new GacheException(ProblemJson.KeyNotFound, Missing) { Status = 404, Address = address } };
+            return new GacheResult { Error = new GacheException(ApiErrors.KeyNotFound, Missing) { Status = 404, Address = address } };
         }
 
         bool isAddition = operation.Kind == GacheOperationKind.Add;

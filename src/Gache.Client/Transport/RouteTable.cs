@@ -2,8 +2,8 @@ using Gache.Store.Slots;
 
 namespace Gache.Client.Transport;
 
-/// <summary>A node that the user or a redirect has named. The <see cref="NodeTable"/> guards its state.</summary>
-internal sealed class KnownNode(Uri root, bool isGiven)
+/// <summary>A node that the user or a redirect has named. The <see cref="RouteTable"/> guards its state.</summary>
+internal sealed class ApiNode(Uri root, bool isGiven)
 {
     /// <summary>The scheme, host and port, without a slash at the end.</summary>
     public string Origin { get; } = root.GetLeftPart(UriPartial.Authority);
@@ -24,7 +24,7 @@ internal sealed class KnownNode(Uri root, bool isGiven)
 /// <param name="given">The addresses from the user.</param>
 /// <param name="clock">The clock.</param>
 /// <param name="belongsAsync">Checks that a node answers at its address and belongs to this cluster. It does not throw.</param>
-internal sealed class NodeTable(IReadOnlyList<Uri> given, TimeProvider clock, Func<KnownNode, Task<bool>> belongsAsync)
+internal sealed class RouteTable(IReadOnlyList<Uri> given, TimeProvider clock, Func<ApiNode, Task<bool>> belongsAsync)
 {
     private const int MaxNodes = 4_096;
     private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(3);
@@ -32,8 +32,8 @@ internal sealed class NodeTable(IReadOnlyList<Uri> given, TimeProvider clock, Fu
 
     private readonly Lock gate = new();
     private readonly long began = clock.GetTimestamp();
-    private readonly List<KnownNode> nodes = [.. given.Select(root => new KnownNode(root, isGiven: true))];
-    private KnownNode?[]? owners;
+    private readonly List<ApiNode> nodes = [.. given.Select(root => new ApiNode(root, isGiven: true))];
+    private ApiNode?[]? owners;
     private int current;
 
     /// <summary>The number of addresses from the user.</summary>
@@ -42,26 +42,26 @@ internal sealed class NodeTable(IReadOnlyList<Uri> given, TimeProvider clock, Fu
     private TimeSpan Now => clock.GetElapsedTime(began);
 
     /// <summary>Returns the node for a request, and whether that node should forward it instead of naming the owner.</summary>
-    public (KnownNode Node, bool MustForward) Choose(int? slot)
+    public (ApiNode Node, bool MustForward) Choose(int? slot)
     {
         lock (gate)
         {
-            KnownNode? owner = slot is { } known ? owners?[known] : null;
+            ApiNode? owner = slot is { } known ? owners?[known] : null;
             return owner is { IsUp: true } ? (owner, false) : (nodes[current], slot is null || owner?.AvoidedUntil > Now);
         }
     }
 
     /// <summary>Notes that a redirect named the owner of a slot. Returns the owner if requests may go there now.</summary>
-    public KnownNode? Learn(int slot, Uri location)
+    public ApiNode? Learn(int slot, Uri location)
     {
         string name = AddressList.NameOf(location);
-        KnownNode? owner;
+        ApiNode? owner;
         lock (gate)
         {
             owner = nodes.Find(node => node.Name == name);
             if (owner is null && nodes.Count == MaxNodes) return null;
-            if (owner is null) nodes.Add(owner = new KnownNode(location, isGiven: false));
-            (owners ??= new KnownNode?[Slot.Count])[slot] = owner;
+            if (owner is null) nodes.Add(owner = new ApiNode(location, isGiven: false));
+            (owners ??= new ApiNode?[Slot.Count])[slot] = owner;
             if (owner.IsUp) return owner;
             if (owner.AvoidedUntil > Now) return null;
             if (owner.IsGiven) return owner;
@@ -73,7 +73,7 @@ internal sealed class NodeTable(IReadOnlyList<Uri> given, TimeProvider clock, Fu
     }
 
     /// <summary>Notes that a node has served a request.</summary>
-    public void Served(KnownNode node)
+    public void Served(ApiNode node)
     {
         if (node.IsUp || !node.IsGiven) return;
         lock (gate) node.IsUp = true;
@@ -83,7 +83,7 @@ internal sealed class NodeTable(IReadOnlyList<Uri> given, TimeProvider clock, Fu
     /// <param name="node">The node.</param>
     /// <param name="slot">The slot of the request, or null.</param>
     /// <param name="hasAnswered">False if the node is silent, so that requests for its other slots avoid it too.</param>
-    public void Failed(KnownNode node, int? slot, bool hasAnswered)
+    public void Failed(ApiNode node, int? slot, bool hasAnswered)
     {
         lock (gate)
         {
@@ -94,7 +94,7 @@ internal sealed class NodeTable(IReadOnlyList<Uri> given, TimeProvider clock, Fu
         }
     }
 
-    private int? Next(Predicate<KnownNode> fits)
+    private int? Next(Predicate<ApiNode> fits)
     {
         for (int step = 1; step <= nodes.Count; step++)
         {
@@ -104,7 +104,7 @@ internal sealed class NodeTable(IReadOnlyList<Uri> given, TimeProvider clock, Fu
         return null;
     }
 
-    private async Task CheckAsync(KnownNode node)
+    private async Task CheckAsync(ApiNode node)
     {
         if (!await belongsAsync(node).ConfigureAwait(false)) return;
         lock (gate) node.IsUp = true;

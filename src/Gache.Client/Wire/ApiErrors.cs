@@ -4,7 +4,7 @@ using System.Text.Json;
 namespace Gache.Client.Wire;
 
 /// <summary>Reads the errors of the API, and says what the client does about each.</summary>
-internal static class ProblemJson
+internal static class ApiErrors
 {
     public const string KeyNotFound = "key-not-found";
     public const string PreconditionFailed = "precondition-failed";
