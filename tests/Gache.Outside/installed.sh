@@ -29,6 +29,25 @@ test "$("$gache" lock nightly --server "127.0.0.1:$port" -- sh -c 'echo "$GACHE_
 "$gache" bench "127.0.0.1:$port" --only Set --seconds 1 --warm-up 0 --plot plots
 test -s plots/latency.svg && test -s plots/latency.png
 "$gache" cluster recover --help
+"$gache" help --man | grep '^.TH GACHE'
+"$gache" completion zsh | grep '^#compdef gache'
+"$gache" version --json | grep '"version"'
+
+export GACHE_AT="127.0.0.1:$port"
+"$gache" watch app/ --count 1 --json >watched &
+watch=$!
+until grep -q ready watched; do
+    kill -0 $watch
+    sleep 0.1
+done
+"$gache" set app/color blue --ttl 1h
+wait $watch
+grep '"value":"blue"' watched
+test "$("$gache" ls app/)" = app/color
+"$gache" del app/color
+test -z "$("$gache" ls app/)"
+test "$("$gache" get a)" = value
+"$gache" cluster retire "$GACHE_AT" --dry-run 2>&1 | grep -i shard
 kill $node
 wait $node
 
