@@ -77,6 +77,8 @@ public sealed partial class ManualTests
 
         Assert.True(killed.Success);
         Assert.Contains($"writes stop for {killed.Groups[2]} ms (median of {killed.Groups[1]} kills)", Repository.Read("README.md"), StringComparison.Ordinal);
+        Match paused = Regex.Match(Repository.Read("docs/performance.md"), @"(?m)^\| the leader is paused [^|]*\| \d+ \| (\d+) \[");
+        Assert.Contains($"silent, they stop for {paused.Groups[1]} ms", Repository.Read("README.md"), StringComparison.Ordinal);
     }
 
     private static int LinesOf(string page) => Repository.Read(page).TrimEnd('\n').Split('\n').Length;
