@@ -16,7 +16,7 @@ internal static class ClientCommand
     public static RedisCommand Row => new(
         "CLIENT", CommandGroup.Connection,
         "SETNAME name \\| GETNAME \\| SETINFO attribute value \\| ID \\| INFO \\| LIST [TYPE type] [ID id…] \\| KILL filter… "
-            + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF)",
+            + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF) \\| STANDALONE",
         -2, "names the connection, or describes or ends connections of this node; LIST needs `--observe`, "
             + "KILL and UNBLOCK need `--operate`")
     {
@@ -40,6 +40,7 @@ internal static class ClientCommand
         else if (args.Is(1, "KILL"u8) && args.Count > 2) Kill(session, args, reply);
         else if (args.Is(1, "UNBLOCK"u8) && args.Count is 3 or 4) Unblock(session, args, reply);
         else if ((args.Is(1, "NO-EVICT"u8) || args.Is(1, "NO-TOUCH"u8)) && args.Count == 3) OkOr(ErrorOfSwitch(args), reply);
+        else if (args.Is(1, "STANDALONE"u8) && args.Count == 2) BecomeStandalone(session, reply);
         else if (args.Is(1, "TRACKING"u8)) reply.Error(NoTracking);
         else reply.Error(RedisCommands.UnknownSubcommand(args));
     }
@@ -48,6 +49,12 @@ internal static class ClientCommand
     {
         if (error is null) reply.Ok();
         else reply.Error(error);
+    }
+
+    private static void BecomeStandalone(RedisSession session, RespWriter reply)
+    {
+        session.IsStandalone = true;
+        reply.Ok();
     }
 
     private static bool IsPrintable(ReadOnlySpan<byte> text) => !text.ContainsAnyExceptInRange((byte)'!', (byte)'~');

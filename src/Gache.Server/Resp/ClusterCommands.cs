@@ -72,7 +72,7 @@ internal static class ClusterCommands
         RedisServer server = session.Server;
         bool showsSlots = server.Settings.RedisMode != RedisMode.Standalone;
         if (showsSlots && args.Is(1, "KEYSLOT"u8) && args.Count == 3) reply.Number(Slot.Of(args.Span(2)));
-        else if (!server.Settings.ShowsRedisCluster) reply.Error("ERR This instance has cluster support disabled");
+        else if (!server.Settings.ShowsRedisCluster || session.IsStandalone) reply.Error("ERR This instance has cluster support disabled");
         else if (args.Is(1, "SLOTS"u8) && args.Count == 2) WriteSlots(server, reply);
         else if (args.Is(1, "SHARDS"u8) && args.Count == 2) WriteShards(server, reply);
         else if (args.Is(1, "NODES"u8) && args.Count == 2) reply.Bulk(Nodes(server));

@@ -84,7 +84,7 @@ internal sealed class Pipeline : IDisposable
             if (error is null && (!command!.IsOnKeys || session.Queue is not null)) break;
             Invocation invocation = session.InvocationOf(command!, args);
             Permit? permit = (error ??= unknown) is null ? RedisSession.Judge(grant, invocation, out error) : null;
-            if (error is null && server.Settings.MovesRedisClients && (command!.IsWrite || !session.ReadsStale))
+            if (error is null && server.Settings.MovesRedisClients && !session.IsStandalone && (command!.IsWrite || !session.ReadsStale))
                 error = server.MovedTo(invocation);
 
             if (error is null && command!.Script != ScriptArgument.None)

@@ -433,7 +433,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         Permit? permit = null;
         Invocation invocation = session.InvocationOf(command, args);
         if (error is null || command.IsForAll) permit = RedisSession.Judge(grant, invocation, out error);
-        error ??= server.MovedTo(invocation);
+        if (!session.IsStandalone) error ??= server.MovedTo(invocation);
         bool isWatch = command.Name == "WATCH" && session.Queue is null && error?.StartsWith("MOVED", StringComparison.Ordinal) != true; // a client that is sent elsewhere watches there
         ReadOnlyMemory<byte>[] added =
             isWatch ? [.. Enumerable.Range(1, args.Count - 1).Select(invocation.KeyAt).Where(key => !session.Watch.Contains(key))] : [];

@@ -45,6 +45,9 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     /// <summary>True if a follower may answer reads from what it has applied (READONLY).</summary>
     public bool ReadsStale { get; set; }
 
+    /// <summary>True if this connection sees the node as <c>--redis-mode standalone</c> shows it (CLIENT STANDALONE).</summary>
+    public bool IsStandalone { get; set; }
+
     /// <summary>True if the connection ends after the present reply.</summary>
     public bool IsEnding { get; set; }
 
@@ -160,7 +163,7 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     public void Reset()
     {
         login = null;
-        (Name, ReadsStale, Version, Database) = ("", false, 2, 0);
+        (Name, ReadsStale, IsStandalone, Version, Database) = ("", false, false, 2, 0);
         EndTransaction();
         EndSubscriptions();
     }
@@ -226,7 +229,7 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     /// </summary>
     public (bool IsCluster, bool IsReplica) SeenAs(Grant grant)
     {
-        bool isCluster = server.Settings.ShowsRedisCluster && grant.For(Rights.Observe) is not null;
+        bool isCluster = server.Settings.ShowsRedisCluster && !IsStandalone && grant.For(Rights.Observe) is not null;
         return (isCluster, isCluster && !server.OnlyForwards && server.Shard?.Status is { Role: not ReplicaRole.Leader });
     }
 
