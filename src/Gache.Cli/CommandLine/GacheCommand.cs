@@ -6,6 +6,7 @@ using Gache.Cli.Keys;
 using Gache.Cli.Operate.Commands;
 using Gache.Cli.Recovery;
 using Gache.Cli.Terminals;
+using Gache.Cli.Transfer;
 using Gache.Cli.Values;
 using Gache.Primitives;
 
@@ -63,6 +64,8 @@ internal static class GacheCommand
             ListingCommands.CreateList(terminal),
             ListingCommands.CreateWatch(terminal),
             LockCommand.Create(terminal),
+            ExportCommand.Create(terminal, clock),
+            ImportCommand.Create(terminal, clock),
             BackupCommand.CreateBackup(terminal),
             BackupCommand.CreateRestore(terminal),
             ClusterCommand.Create(terminal, clock),

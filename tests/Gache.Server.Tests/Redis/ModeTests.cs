@@ -36,6 +36,17 @@ public sealed class ModeTests
     }
 
     [Fact]
+    public async Task A_connection_can_ask_for_standalone_mode_until_it_is_reset()
+    {
+        await using RedisNode node =
+            await RedisNode.StartAsync(Way.Follower, static settings => settings with { IsJoinable = true, MovesRedisClients = true });
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal(
+            ["OK", "OK", "[\"master\" :0 []]", "RESET"], await client.AskLinesAsync("CLIENT STANDALONE", "SET a 1", "ROLE", "RESET"));
+        Assert.StartsWith("-MOVED", await client.AskLineAsync("SET a 2"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task In_cluster_mode_a_lone_node_is_a_cluster_with_all_slots()
     {
         await using TestNode node = await TestNode.StartAsync(static settings => settings with { RedisMode = RedisMode.Cluster });

@@ -1,0 +1,75 @@
+using System.CommandLine;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
+using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Resp;
+using Gache.Primitives.Files;
+
+namespace Gache.Cli.Transfer;
+
+/// <summary>The command <c>gache export</c>.</summary>
+internal static class ExportCommand
+{
+    /// <summary>Creates the command with its options.</summary>
+    public static Command Create(Terminal terminal, TimeProvider clock)
+    {
+        var file = new Argument<string?>("FILE")
+        {
+            Description = "the file to write; it gets its name when it is complete [stdout]", Arity = ArgumentArity.ZeroOrOne,
+        };
+        var to = new Option<string?>("--to")
+        {
+            HelpName = "URL",
+            Description = $"write to Redis or Valkey: redis[s]://[USER@]HOST[:PORT]; the password is in {RedisUrl.PasswordVariable}",
+        };
+        var command = new Command(
+            "export",
+            "Writes keys as JSON lines, or copies them to Redis.\n"
+            + "It reads one key after the other. For a copy of one moment, use gache backup.")
+        {
+            file, to,
+        };
+        var options = new TransferOptions();
+        options.AddTo(command);
+        command.WithExamples(
+            "gache export --prefix app/ > app.jsonl",
+            "gache export | gzip > all.jsonl.gz",
+            "gache export --to redis://old:6379 --overwrite");
+        command.SetAction((parse, _) =>
+        {
+            (string? path, string? url) = (parse.GetValue(file), parse.GetValue(to));
+            if (url is null && path is not null && path.Contains("://", StringComparison.Ordinal)) (path, url) = (null, path);
+            string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
+                : path is not null && url is not null ? "give one target: a FILE, or --to redis://HOST:PORT"
+                : path is [.., '/'] ? "FILE names a folder: to choose keys, use --prefix"
+                : path is [.., '.', 'g', 'z'] ? "gache export does not compress: use gache export | gzip > FILE"
+                : null;
+            if (wrong is not null) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, wrong));
+            bool usesStdout = url is null && (path is null or "-" || UserFile.IsStdout(path));
+
+            // Progress that is redrawn in place would tear the lines on the same screen.
+            Terminal beside = usesStdout ? terminal with { Output = terminal.Errors, IsScreen = false } : terminal;
+            return options.RunAsync(parse, beside, clock, url, writesFile: url is null, (run, gache, redis) =>
+            {
+                if (redis is not null) run.Move(gache, redis);
+                else Write(run, gache, usesStdout ? null : path, terminal);
+            });
+        });
+        return command;
+    }
+
+    private static void Write(TransferRun run, RespEndpoint gache, string? path, Terminal terminal)
+    {
+        try
+        {
+            using OutputFile? file = path is null ? null : OutputFile.Open(path, isSecret: false);
+            run.Export(gache, file is null ? terminal.OutputBytes.Write : file.Write);
+            if (file is null) terminal.OutputBytes.Flush();
+            else file.Finish();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new TransferException($"{path ?? "the output"} cannot be written: {failure.Message}");
+        }
+    }
+}

@@ -1,0 +1,136 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using Gache.Cli.Transfer.Model;
+
+namespace Gache.Cli.Transfer.Files;
+
+/// <summary>Reads the keys of a file: gache's JSON lines, or the JSON of etcdctl or Consul. Each record's fields show its format.</summary>
+/// <param name="file">The file.</param>
+/// <param name="report">Gets the bad lines.</param>
+/// <param name="leaseExpiresAt">The expiry for keys with a lease of etcd, in milliseconds since 1970; null leaves them out.</param>
+internal sealed class KeyFileReader(Stream file, TransferReport report, long? leaseExpiresAt)
+{
+    private const string NoRecord = "each line must be a JSON object, as in {\"key\":\"a\",\"value\":\"b\"}";
+
+    private IEnumerator<(long Line, ReadOnlyMemory<byte> Json)>? records;
+    private KeyLine? ahead; // the next valid line
+
+    /// <summary>Returns the keys of the file.</summary>
+    /// <exception cref="TransferException">The rest of the file cannot be read.</exception>
+    public IEnumerable<SourceKey> ReadAll()
+    {
+        SourceKey? last = null;
+        while (Peek() is { } line)
+        {
+            ahead = null;
+            SourceKey key = line.Key;
+            IEnumerable<KeyItem> items = key.Type == KeyType.Stream ? StreamRules.Check(ItemsFrom(line)) : ItemsFrom(line);
+            if (line.Part == 1) yield return key with { Items = items };
+            else if (!IsSameKey(last, key)) yield return Bad(key, $"this is its part {line.Part}, and the earlier ones are missing");
+            last = key; // nobody has asked for the further parts of a key that was left out
+        }
+    }
+
+    private static bool IsSameKey(SourceKey? one, SourceKey other) =>
+        one is not null && (one.Database, one.Type) == (other.Database, other.Type) && one.Name.AsSpan().SequenceEqual(other.Name);
+
+    private static SourceKey Bad(SourceKey key, string reason) => SourceKey.Bad(key.Database, key.Name, reason) with { Line = key.Line };
+
+    private static KeyLine StringOf(byte[] name, JsonElement? base64, long? expiresAt = null)
+    {
+        KeyItem value = new(KeyItemKind.Plain, base64 is { } text ? KeyLine.FromBase64(text, "value") : []);
+        return new KeyLine(new SourceKey(0, name, KeyType.String, expiresAt, [value]) { IsExpiryAssumed = expiresAt is not null });
+    }
+
+    private IEnumerable<KeyItem> ItemsFrom(KeyLine line)
+    {
+        while (true)
+        {
+            foreach (KeyItem item in line.Key.Items) yield return item;
+            if (!line.HasMore) yield break;
+            if (Peek() is not { } next || next.Part != line.Part + 1 || !IsSameKey(line.Key, next.Key))
+                throw new BadKeyException($"its part {line.Part + 1} does not follow line {line.Key.Line}: the file is incomplete");
+            (line, ahead) = (next, null);
+        }
+    }
+
+    private KeyLine? Peek()
+    {
+        while (ahead is null && MoveToNextRecord())
+        {
+            (long number, ReadOnlyMemory<byte> json) = records!.Current;
+            try
+            {
+                KeyLine line = Parse(json);
+                ahead = line with { Key = line.Key with { Line = number } };
+            }
+            catch (BadKeyException bad)
+            {
+                report.NameLine(number, bad.Message);
+            }
+        }
+
+        return ahead;
+    }
+
+    private bool MoveToNextRecord()
+    {
+        try
+        {
+            records ??= new JsonRecords(TextBytes.Open(file)).Read().GetEnumerator();
+            return records.MoveNext();
+        }
+        catch (Exception failure) when (failure is IOException or InvalidDataException or DecoderFallbackException)
+        {
+            string reason = failure switch
+            {
+                InvalidDataException => "the gzip archive is damaged or cut off",
+                DecoderFallbackException => "its UTF-16 or UTF-32 is damaged or cut off",
+                _ => failure.Message,
+            };
+            throw new TransferException($"the input cannot be read after line {records?.Current.Line ?? 0}: {reason}");
+        }
+    }
+
+    private KeyLine Parse(ReadOnlyMemory<byte> json)
+    {
+        if (!Utf8.IsValid(json.Span)) throw new BadKeyException("the text is not UTF-8: save the file as UTF-8 or UTF-16");
+        if (json.Span[0] != '{') throw new BadKeyException($"{NoRecord}; etcdctl needs -w json");
+        try
+        {
+            using JsonDocument document = JsonDocument.Parse(json.TrimEnd(", \t\u001A"u8));
+            JsonElement record = document.RootElement;
+            if (record.TryGetProperty("mod_revision", out _) || record.TryGetProperty("create_revision", out _)) return ParseEtcd(record);
+            if (record.TryGetProperty("flags", out JsonElement flags)) return ParseConsul(record, "key", "value", flags);
+            return record.TryGetProperty("Flags", out flags) ? ParseConsul(record, "Key", "Value", flags) : KeyLine.Parse(record);
+        }
+        catch (JsonException failure)
+        {
+            string place = failure.LineNumber > 0 ? $"{failure.LineNumber} lines below" : $"at byte {failure.BytePositionInLine + 1}";
+            throw new BadKeyException($"the JSON is not valid {place}: {NoRecord}");
+        }
+        catch (InvalidOperationException)
+        {
+            throw new BadKeyException("a string has half of a surrogate pair: write such bytes as {\"base64\":\"…\"}");
+        }
+    }
+
+    private KeyLine ParseEtcd(JsonElement record)
+    {
+        byte[] name = KeyLine.FromBase64(KeyLine.Field(record, "key") ?? default, "key");
+        if (KeyLine.Field(record, "lease")?.ToString() is null or "0") return StringOf(name, KeyLine.Field(record, "value"));
+        return leaseExpiresAt is null
+            ? new KeyLine(SourceKey.Bad(0, name, "it has a lease, whose time etcdctl does not write: give it one with --lease-ttl"))
+            : StringOf(name, KeyLine.Field(record, "value"), leaseExpiresAt);
+    }
+
+    private KeyLine ParseConsul(JsonElement record, string keyField, string valueField, JsonElement flags)
+    {
+        if (KeyLine.Field(record, keyField) is not { ValueKind: JsonValueKind.String } key)
+            throw new BadKeyException($"\"{keyField}\" must be a string");
+        if (flags.ToString() is not ("0" or ""))
+            report.Warn("some keys have flags of Consul. gache has none, so only their values come over");
+        return StringOf(Encoding.UTF8.GetBytes(key.GetString()!), KeyLine.Field(record, valueField));
+    }
+}

@@ -1,0 +1,72 @@
+using System.CommandLine;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
+using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Resp;
+using Gache.Primitives.Files;
+
+namespace Gache.Cli.Transfer;
+
+/// <summary>The command <c>gache import</c>.</summary>
+internal static class ImportCommand
+{
+    /// <summary>Creates the command with its options.</summary>
+    public static Command Create(Terminal terminal, TimeProvider clock)
+    {
+        var file = new Argument<string?>("FILE")
+        {
+            Description = "a file of gache export, etcdctl get -w json or consul kv export, also with gzip; - is stdin",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var from = new Option<string?>("--from")
+        {
+            HelpName = "URL",
+            Description = $"read Redis or Valkey: redis[s]://[USER@]HOST[:PORT]; the password is in {RedisUrl.PasswordVariable}",
+        };
+        Option<TimeSpan?> leaseTtl = TimeOption.Create(
+            "--lease-ttl", "the time to live for keys with a lease of etcd; without it they are left out",
+            TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
+        var command = new Command(
+            "import",
+            "Copies keys from a file, Redis, etcd or Consul into the cluster.\n"
+            + "Keys that exist are skipped and counted. After a break, run the same command again.")
+        {
+            file, from, leaseTtl,
+        };
+        var options = new TransferOptions();
+        options.AddTo(command);
+        command.WithExamples(
+            "gache import app.jsonl",
+            "gache import --from redis://old:6379 --dry-run",
+            "gache import --from redis://old:6379 --verify",
+            "etcdctl get '' --prefix -w json | gache import -");
+        command.SetAction((parse, _) =>
+        {
+            (string? path, string? url) = (parse.GetValue(file), parse.GetValue(from));
+            if (url is null && path is not null && path.Contains("://", StringComparison.Ordinal)) (path, url) = (null, path);
+            string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
+                : (path is null) == (url is null) ? "give one source: a FILE, - for stdin, or --from redis://HOST:PORT"
+                : null;
+            if (wrong is not null) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, wrong));
+            return options.RunAsync(parse, terminal, clock, url, writesFile: false, (run, gache, redis) =>
+            {
+                using FileStream? opened = path is null or "-" ? null : Open(path);
+                if (redis is not null) run.Move(redis, gache);
+                else run.Move(opened ?? terminal.InputBytes, parse.GetValue(leaseTtl), gache);
+            });
+        });
+        return command;
+    }
+
+    private static FileStream Open(string path)
+    {
+        try
+        {
+            return UserFile.OpenRead(path);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new TransferException($"{path} cannot be read: {failure.Message}");
+        }
+    }
+}

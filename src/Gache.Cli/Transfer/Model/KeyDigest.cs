@@ -1,0 +1,54 @@
+using System.IO.Hashing;
+
+namespace Gache.Cli.Transfer.Model;
+
+/// <summary>A summary of a key that is equal on both sides if the key is, in whatever order and pages its items were read.</summary>
+/// <param name="Key">The key.</param>
+/// <param name="Count">The number of its items; 0 if the key was deleted while it was read.</param>
+/// <param name="Sum">The sum of the hashes of its items.</param>
+internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
+{
+    /// <summary>An expiry that was read as a time to live is not exact, and neither are two clocks.</summary>
+    private const long ExpiryToleranceMilliseconds = 5_000;
+
+    /// <summary>Reads the items of a key, and returns its digest.</summary>
+    /// <exception cref="BadKeyException">The key cannot be read.</exception>
+    public static KeyDigest Of(SourceKey key)
+    {
+        (long count, UInt128 sum, UInt128 lastId) = (0, 0, 0);
+        foreach (KeyItem item in key.Items)
+        {
+            count++;
+            if (item.Kind is KeyItemKind.Entry or KeyItemKind.Counters) lastId = EntryId.Parse(item.Values[0]);
+            if (item.Kind != KeyItemKind.Counters) sum += HashOf(item, key.Type == KeyType.List ? count : (long)item.Kind);
+        }
+
+        return new KeyDigest(key with { Items = [] }, count, sum + lastId);
+    }
+
+    /// <summary>Returns how the target's key differs from this one, or null.</summary>
+    public string? DifferenceTo(KeyDigest target) => (Key.ExpiresAt, target.Key.ExpiresAt) switch
+    {
+        _ when Key.Type != target.Key.Type => $"it is a {Key.Type.Name()} in the source, and a {target.Key.Type.Name()} in the target",
+        _ when Sum != target.Sum && Count != target.Count => $"it has {Count} items in the source, and {target.Count} in the target",
+        _ when Sum != target.Sum => "its content differs",
+        (null, not null) => "it expires only in the target",
+        (not null, null) => "it expires only in the source",
+        ({ } own, { } other) when !Key.IsExpiryAssumed && Math.Abs(own - other) > ExpiryToleranceMilliseconds =>
+            $"its expiry differs by {Math.Abs(own - other) / 1000} s",
+        _ => null,
+    };
+
+    private static UInt128 HashOf(KeyItem item, long seed)
+    {
+        UInt128 hash = (ulong)seed;
+        for (int i = 0; i < item.Values.Length; i++)
+        {
+            // Servers estimate a group's count of read entries, and a delivery's date may come from an idle time.
+            if ((item.Kind, i) is (KeyItemKind.Group, 2) or (KeyItemKind.Pending, 3)) continue;
+            hash = XxHash128.HashToUInt128(item.Values[i], (long)(ulong)hash);
+        }
+
+        return hash;
+    }
+}

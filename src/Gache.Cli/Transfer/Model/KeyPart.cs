@@ -1,0 +1,55 @@
+namespace Gache.Cli.Transfer.Model;
+
+/// <summary>As many items of a key as one line of a file or one command holds. Most keys have one part.</summary>
+/// <param name="Key">The key.</param>
+/// <param name="Index">The number of parts before this one.</param>
+/// <param name="Items">The items; at least one.</param>
+/// <param name="IsLast">True if no part follows. A key whose last part never comes must not be written.</param>
+internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bool IsLast)
+{
+    /// <summary>The most items of a part.</summary>
+    public const int MaxItems = 1_000;
+
+    /// <summary>The most bytes of a part with more than one item.</summary>
+    public const int MaxBytes = 256 * 1024;
+
+    /// <summary>About the memory that the part takes, in bytes.</summary>
+    public long Bytes { get; private init; }
+
+    /// <summary>True if the part is the whole key.</summary>
+    public bool IsWhole => Index == 0 && IsLast;
+
+    /// <summary>Reads the items of a key, and returns them in parts. A key without items has no part: it was deleted meanwhile.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="onBad">Gets the reason if the key cannot be read to its end. No part follows then.</param>
+    public static IEnumerable<KeyPart> Split(SourceKey key, Action<SourceKey, string> onBad)
+    {
+        using IEnumerator<KeyItem> source = key.Items.GetEnumerator();
+        List<KeyItem> items = [];
+        (int index, long bytes) = (0, 0);
+        while (true)
+        {
+            try
+            {
+                if (!source.MoveNext()) break;
+            }
+            catch (BadKeyException bad)
+            {
+                onBad(key, bad.Message);
+                yield break;
+            }
+
+            long more = source.Current.Bytes;
+            if (items.Count == MaxItems || (items.Count > 0 && bytes + more > MaxBytes))
+            {
+                yield return new KeyPart(key, index++, items, IsLast: false) { Bytes = bytes + key.Name.Length };
+                (items, bytes) = ([], 0);
+            }
+
+            items.Add(source.Current);
+            bytes += more;
+        }
+
+        if (items.Count > 0) yield return new KeyPart(key, index, items, IsLast: true) { Bytes = bytes + key.Name.Length };
+    }
+}

@@ -1,0 +1,14 @@
+namespace Gache.Cli.Transfer.Model;
+
+/// <summary>The keys that the user has asked for.</summary>
+/// <param name="Prefix">The bytes with which they begin.</param>
+/// <param name="Database">Their database; null for all.</param>
+internal sealed record KeySelection(byte[] Prefix, int? Database)
+{
+    /// <summary>Returns true if a key is one of them.</summary>
+    public bool Has(SourceKey key) => (Database ?? key.Database) == key.Database && key.Name.AsSpan().StartsWith(Prefix);
+
+    /// <summary>Returns the pattern for <c>SCAN</c>.</summary>
+    public byte[] ToPattern() =>
+        [.. Prefix.SelectMany(static one => "*?[]\\"u8.Contains(one) ? [(byte)'\\', one] : (byte[])[one]), (byte)'*'];
+}

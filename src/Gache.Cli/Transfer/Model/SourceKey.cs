@@ -1,0 +1,57 @@
+namespace Gache.Cli.Transfer.Model;
+
+/// <summary>The types of keys that can be moved.</summary>
+internal enum KeyType
+{
+    String,
+    Hash,
+    List,
+    Set,
+    SortedSet,
+    Stream,
+}
+
+/// <summary>The names that Redis's <c>TYPE</c> and the JSON lines give to the types.</summary>
+internal static class KeyTypes
+{
+    private static readonly string[] Names = ["string", "hash", "list", "set", "zset", "stream"];
+
+    /// <summary>Returns the name of a type.</summary>
+    public static string Name(this KeyType type) => Names[(int)type];
+
+    /// <summary>Returns the type with this name, or null.</summary>
+    public static KeyType? Find(string name) => Array.IndexOf(Names, name) is >= 0 and int index ? (KeyType)index : null;
+}
+
+/// <summary>A key of a file or a server, on its way to the other side.</summary>
+/// <param name="Database">The number of its database.</param>
+/// <param name="Name">The key.</param>
+/// <param name="Type">Its type.</param>
+/// <param name="ExpiresAt">Its expiry in milliseconds since 1970; null if it has none.</param>
+/// <param name="Items">
+/// Its content. Enumerate it at most once, and before the source's next key. That may throw a <see cref="BadKeyException"/>.
+/// </param>
+internal sealed record SourceKey(int Database, byte[] Name, KeyType Type, long? ExpiresAt, IEnumerable<KeyItem> Items)
+{
+    /// <summary>The line of the file at which the key begins; 0 if it comes from a server.</summary>
+    public long Line { get; init; }
+
+    /// <summary>True if the source does not know the date, and <see cref="ExpiresAt"/> comes from an option.</summary>
+    public bool IsExpiryAssumed { get; init; }
+
+    /// <summary>Returns a key that cannot be moved. The reason is reported if somebody reads its items.</summary>
+    public static SourceKey Bad(int database, byte[] name, string reason) => new(database, name, KeyType.String, null, Failing(reason));
+
+    private static IEnumerable<KeyItem> Failing(string reason) =>
+        Enumerable.Range(0, 1).Select<int, KeyItem>(_ => throw new BadKeyException(reason));
+}
+
+/// <summary>Says why one key cannot be moved. The transfer goes on with the next key.</summary>
+internal sealed class BadKeyException(string reason) : Exception(reason);
+
+/// <summary>Says why the whole transfer cannot go on.</summary>
+internal sealed class TransferException(string message, int exitCode = ToolExitCode.Failed) : Exception(message)
+{
+    /// <summary>The exit code of the command.</summary>
+    public int ExitCode => exitCode;
+}

@@ -1,0 +1,270 @@
+using System.Collections.Concurrent;
+using Gache.Cli.Transfer.Model;
+using Gache.Primitives;
+using Gache.Store.Slots;
+
+namespace Gache.Cli.Transfer.Resp;
+
+/// <summary>
+/// Runs pipelines on gache, a single Redis or a Redis Cluster. Repeats commands until they are answered, also at another node.
+/// One thread at a time may use it. Another thread may dispose it, which ends that use with an exception.
+/// </summary>
+internal sealed class RespSession : IDisposable
+{
+    /// <summary>The transfer stops if no command is answered for this long.</summary>
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
+
+    private readonly RespEndpoint endpoint;
+    private readonly TimeProvider clock;
+    private readonly ConcurrentDictionary<HostPort, RespLink> links = [];
+    private readonly Dictionary<RespCommand, HostPort> asked = []; // commands that a moving slot has sent to another node
+    private HostPort[]? owners; // by slot; only for a Redis Cluster
+    private int current; // the address that is used without a cluster
+    private string lastFault = "";
+    private volatile bool isDisposed;
+
+    private RespSession(RespEndpoint endpoint, TimeProvider clock) => (this.endpoint, this.clock) = (endpoint, clock);
+
+    /// <summary>The server's name in messages.</summary>
+    public string Name => endpoint.Name;
+
+    /// <summary>True if the server is gache. Its cursors stay valid at every node.</summary>
+    public bool IsGache { get; private set; }
+
+    /// <summary>Counts lost connections and changes of the cluster. A cursor of Redis may be void after each.</summary>
+    public int Disruptions { get; private set; }
+
+    /// <summary>Counts the times that slots were seen to move, or to get another primary.</summary>
+    public int SlotChanges { get; private set; }
+
+    /// <summary>Connects to the first address that answers.</summary>
+    /// <exception cref="TransferException">None does, or the login is refused.</exception>
+    public static RespSession Open(RespEndpoint endpoint, TimeProvider clock)
+    {
+        var session = new RespSession(endpoint, clock);
+        try
+        {
+            for (; session.current < endpoint.Addresses.Count; session.current++)
+                if (session.TryGreet(endpoint.Addresses[session.current])) return session;
+
+            string message = $"{endpoint.Name} does not answer: {session.lastFault}. {endpoint.ConnectAdvice}";
+            throw new TransferException(message, ToolExitCode.Unreachable);
+        }
+        catch
+        {
+            session.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Returns one slot of each shard of a Redis Cluster. Other servers count as one shard.</summary>
+    public int[] FindShards()
+    {
+        if (owners is null) return [0];
+        RefreshOwners();
+        return [.. Enumerable.Range(0, Slot.Count).DistinctBy(slot => owners[slot])];
+    }
+
+    /// <summary>Runs one command, and returns its reply.</summary>
+    /// <exception cref="TransferException">The server stays away, or refuses all further work.</exception>
+    public RespValue Run(RespCommand command)
+    {
+        Run([command]);
+        return command.Reply;
+    }
+
+    /// <summary>Runs commands, and sets their replies.</summary>
+    /// <exception cref="TransferException">The server stays away, or refuses all further work.</exception>
+    public void Run(IReadOnlyList<RespCommand> commands)
+    {
+        long lastProgress = clock.GetTimestamp();
+        for (int fruitless = 0; commands.Count > 0;)
+        {
+            List<RespCommand> open = [];
+            if (owners is null) Exchange(endpoint.Addresses[current], commands, open);
+            else foreach (IGrouping<HostPort, RespCommand> ofNode in commands.GroupBy(NodeOf)) Exchange(ofNode.Key, [.. ofNode], open);
+            if (open.Count == 0) break;
+            if (open.Count < commands.Count) (lastProgress, fruitless) = (clock.GetTimestamp(), 0);
+            if (clock.GetElapsedTime(lastProgress) > RetryTimeout)
+            {
+                string message = $"{Name} has not answered for {RetryTimeout.TotalSeconds:0} s: {lastFault}. Run the command again later";
+                throw new TransferException(message, ToolExitCode.Unreachable);
+            }
+
+            if (fruitless++ > 0) Task.Delay(RetryPause, clock).Wait();
+            if (owners is not null) RefreshOwners();
+            else if (fruitless > 1 || links.IsEmpty) UseNextAddress();
+            commands = open;
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        isDisposed = true;
+        CloseLinks();
+    }
+
+    private void CloseLinks()
+    {
+        foreach (RespLink link in links.Values) link.Dispose();
+        links.Clear();
+    }
+
+    private bool TryGreet(HostPort address)
+    {
+        try
+        {
+            RespLink link = LinkTo(address);
+            string about = link.Ask("INFO", "server").Text;
+            IsGache = about.Contains("gache_version:", StringComparison.Ordinal);
+            if (about.Contains("_mode:sentinel", StringComparison.Ordinal))
+                throw new TransferException($"{Name} is a Sentinel: give the address of the primary or of a replica", ToolExitCode.Usage);
+            if (about.Contains("_mode:standalone", StringComparison.Ordinal)) return true;
+            RespValue slots = link.Ask("CLUSTER", "SLOTS");
+            if (slots.Error is { } error && about.Contains("_mode:cluster", StringComparison.Ordinal))
+                throw new TransferException($"{Name} does not name the nodes of its cluster: {error}. Allow the user CLUSTER SLOTS");
+            if (slots.Items.Length > 0) owners = OwnersOf(slots, address);
+            return true;
+        }
+        catch (IOException failure)
+        {
+            Drop(address, failure);
+            return false;
+        }
+    }
+
+    private RespLink LinkTo(HostPort address)
+    {
+        ObjectDisposedException.ThrowIf(isDisposed, this);
+        if (links.TryGetValue(address, out RespLink? link)) return link;
+        link = links[address] = endpoint.Open(address);
+        link.Ask("CLIENT", "STANDALONE"); // gache then serves all shards here; other servers refuse it
+        return link;
+    }
+
+    private HostPort NodeOf(RespCommand command) =>
+        asked.TryGetValue(command, out HostPort node) ? node : owners![command.Key is { } key ? Slot.Of(key) : command.Slot];
+
+    /// <summary>Sends commands to one node. Adds those to <paramref name="open"/> that must be sent again.</summary>
+    private void Exchange(HostPort address, IReadOnlyList<RespCommand> commands, List<RespCommand> open)
+    {
+        (int answered, int sent) = (0, 0);
+        try
+        {
+            RespLink link = LinkTo(address);
+            while (answered < commands.Count)
+            {
+                // SELECT is not pipelined: the commands behind a refused one would run in the wrong database.
+                int database = commands[answered].Database;
+                if (link.Database != database && link.Ask("SELECT", database) is { Error: { } error } refusal)
+                {
+                    Settle(address, commands[answered++], RespErrors.IsTransient(error) ? refusal : NoDatabase(database, error), open);
+                    sent = answered;
+                    continue;
+                }
+
+                link.Database = database;
+                while (sent < commands.Count && commands[sent].Database == database)
+                {
+                    if (asked.ContainsKey(commands[sent])) link.Write("ASKING");
+                    link.Write(commands[sent++].Arguments);
+                }
+
+                link.Flush();
+                for (; answered < sent; answered++)
+                {
+                    if (asked.Remove(commands[answered])) link.Read();
+                    Settle(address, commands[answered], link.Read(), open);
+                }
+            }
+        }
+        catch (IOException failure)
+        {
+            Drop(address, failure);
+            for (int i = answered; i < commands.Count; i++)
+            {
+                commands[i].HadUnknownOutcome |= i < sent;
+                asked.Remove(commands[i]);
+                open.Add(commands[i]);
+            }
+        }
+
+        static RespValue NoDatabase(int database, string error) => new($"{RespErrors.NoDatabase} {database} cannot be selected: {error}");
+    }
+
+    private void Settle(HostPort address, RespCommand command, RespValue reply, List<RespCommand> open)
+    {
+        command.Reply = reply;
+        if (reply.Error is not { } error) return;
+        if (RespErrors.IsFatal(error)) throw new TransferException($"{Name} refuses: {error.TrimEnd('.')}. Then run the command again");
+        if (owners is not null && error.Split(' ') is ["MOVED" or "ASK", _, var node])
+        {
+            SlotChanges++;
+            if (error[0] == 'A' && HostPort.TryParse(node[0] == ':' ? address.Host + node : node, out HostPort next)) asked[command] = next;
+        }
+        else if (!RespErrors.IsTransient(error))
+        {
+            return;
+        }
+
+        command.HadUnknownOutcome |= RespErrors.IsUnknownOutcome(error);
+        lastFault = error;
+        open.Add(command);
+    }
+
+    private void Drop(HostPort address, IOException failure)
+    {
+        if (links.TryRemove(address, out RespLink? link)) link.Dispose();
+        lastFault = (owners is null ? "" : $"{address}: ") + failure.Message.TrimEnd('.');
+        Disruptions++;
+    }
+
+    private void UseNextAddress()
+    {
+        if (endpoint.Addresses.Count == 1) return;
+        CloseLinks();
+        current = (current + 1) % endpoint.Addresses.Count;
+    }
+
+    private void RefreshOwners()
+    {
+        foreach (HostPort address in links.Keys.Concat(owners!).Concat(endpoint.Addresses).Distinct().ToArray())
+        {
+            try
+            {
+                if (LinkTo(address).Ask("CLUSTER", "SLOTS") is not { Items.Length: > 0 } slots) continue;
+                HostPort[] found = OwnersOf(slots, address);
+                if (found.AsSpan().SequenceEqual(owners)) return;
+                (owners, SlotChanges, Disruptions) = (found, SlotChanges + 1, Disruptions + 1);
+                return;
+            }
+            catch (IOException failure)
+            {
+                Drop(address, failure);
+            }
+        }
+    }
+
+    /// <summary>Reads the reply to <c>CLUSTER SLOTS</c>. A node without a host is on the host of the node that answered.</summary>
+    private static HostPort[] OwnersOf(RespValue slots, HostPort answering)
+    {
+        var found = new HostPort[Slot.Count];
+        foreach (RespValue range in slots.Items)
+        {
+            if (range.Items is not [{ Number: >= 0 and { } first }, { Number: < Slot.Count and { } last }, var primary, ..]
+                || primary.Items is not [var host, var port, ..])
+            {
+                throw new IOException("its reply to CLUSTER SLOTS is not valid");
+            }
+
+            var owner = new HostPort(host.Text is "" or "?" ? answering.Host : host.Text, (ushort)(port.Number ?? 0));
+            for (long slot = first; slot <= last; slot++) found[slot] = owner;
+        }
+
+        HostPort any = Array.Find(found, static owner => owner != default);
+        found.AsSpan().Replace(default, any == default ? answering : any);
+        return found;
+    }
+}

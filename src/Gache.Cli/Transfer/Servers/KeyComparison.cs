@@ -1,0 +1,67 @@
+using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Resp;
+
+namespace Gache.Cli.Transfer.Servers;
+
+/// <summary>Compares the keys of a source with those of a server. It writes nothing.</summary>
+/// <param name="target">The server.</param>
+/// <param name="clock">Tells which keys have expired.</param>
+/// <param name="report">Gets the outcomes.</param>
+internal sealed class KeyComparison(RespSession target, TimeProvider clock, TransferReport report)
+{
+    private const string Missing = "it is missing in the target";
+
+    private readonly KeyReader reader = new(target, clock);
+
+    /// <summary>Returns how a stored key differs from the source's one, or null. It reads the stored key's items.</summary>
+    public static string? Compare(KeyDigest source, SourceKey? stored)
+    {
+        try
+        {
+            return stored is not null && KeyDigest.Of(stored) is { Count: > 0 } digest ? source.DifferenceTo(digest) : Missing;
+        }
+        catch (BadKeyException bad)
+        {
+            return $"in the target {bad.Message}";
+        }
+    }
+
+    /// <summary>Compares the next keys of the source.</summary>
+    public void Compare(List<KeyDigest> digests)
+    {
+        foreach (IGrouping<int, KeyDigest> ofDatabase in digests.GroupBy(static digest => digest.Key.Database))
+        {
+            IEnumerable<SourceKey?> found = reader.Read(ofDatabase.Key, [.. ofDatabase.Select(static digest => digest.Key.Name)]);
+            foreach ((KeyDigest digest, SourceKey? stored) in ofDatabase.Zip(found))
+            {
+                string? difference = Compare(digest, stored);
+                if (difference is null) report.Count(KeyOutcome.Equal);
+                else if (difference != Missing) report.Name(KeyOutcome.Different, digest.Key, difference);
+                else if (digest.Key.ExpiresAt <= clock.GetUtcNow().ToUnixTimeMilliseconds()) report.Count(KeyOutcome.Expired);
+                else report.Name(KeyOutcome.Missing, digest.Key, difference);
+            }
+        }
+    }
+
+    /// <summary>Counts the selected keys that only the target has. Call it after all keys of the source were compared.</summary>
+    /// <param name="selection">The keys.</param>
+    /// <param name="source">The source if it is a server, which can tell their names; null for a file.</param>
+    public void FindExtraKeys(KeySelection selection, RespSession? source)
+    {
+        var scanner = new KeyScanner(target);
+        if (source is null)
+        {
+            long stored = scanner.Scan(selection).Sum(static page => (long)page.Names.Count);
+            report.Count(KeyOutcome.Extra, Math.Max(0, stored - report[KeyOutcome.Equal] - report[KeyOutcome.Different]));
+            return;
+        }
+
+        foreach ((int database, List<byte[]> names) in scanner.Scan(selection))
+        {
+            RespCommand[] questions = [.. names.Select(name => RespCommand.On(database, "EXISTS", name))];
+            source.Run(questions);
+            foreach (RespCommand exists in questions.Where(static exists => exists.Reply.Number != 1))
+                report.Name(KeyOutcome.Extra, new SourceKey(database, exists.Key!, default, null, []), "it is only in the target");
+        }
+    }
+}

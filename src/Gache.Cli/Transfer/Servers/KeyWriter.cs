@@ -1,0 +1,137 @@
+using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Resp;
+
+namespace Gache.Cli.Transfer.Servers;
+
+/// <summary>Writes keys to a server, and counts what became of each.</summary>
+/// <param name="session">The server.</param>
+/// <param name="clock">The clock for reading keys back.</param>
+/// <param name="report">Gets the outcomes.</param>
+/// <param name="overwrites">True if existing keys are replaced.</param>
+/// <param name="runId">Differs from that of every other import.</param>
+internal sealed class KeyWriter(RespSession session, TimeProvider clock, TransferReport report, bool overwrites, string runId)
+{
+    /// <summary>A smaller import stores no script in the server.</summary>
+    private const int ManyKeys = 100;
+
+    private readonly KeyReader reader = new(session, clock);
+    private KeyDraft? draft; // of the large key whose parts are being written
+    private long drafts;
+    private byte[]? scriptHash; // null until the server has stored the script
+
+    /// <summary>Writes the next parts. The parts of one key come in their order.</summary>
+    public void Write(List<KeyPart> parts)
+    {
+        List<KeyPart> whole = [];
+        foreach (KeyPart part in parts)
+        {
+            if (part.Index == 0) DropDraft();
+            if (part.IsWhole)
+            {
+                whole.Add(part);
+                continue;
+            }
+
+            WriteWhole(whole);
+            whole.Clear();
+            WritePart(part);
+        }
+
+        WriteWhole(whole);
+    }
+
+    /// <summary>Counts what <see cref="Write"/> would do, and writes nothing.</summary>
+    public void Rehearse(List<KeyPart> parts)
+    {
+        SourceKey[] keys = [.. parts.Where(static part => part.IsLast).Select(static part => part.Key).OrderBy(static key => key.Database)];
+        RespCommand[] questions = [.. keys.Select(static key => RespCommand.On(key.Database, "EXISTS", key.Name))];
+        session.Run(questions);
+        foreach ((SourceKey key, RespCommand exists) in keys.Zip(questions))
+        {
+            if (exists.Reply.Error is { } error) Refuse(key, error);
+            else report.Count(exists.Reply.Number == 0 ? KeyOutcome.Copied : overwrites ? KeyOutcome.Replaced : KeyOutcome.Skipped);
+        }
+    }
+
+    /// <summary>Removes the draft of a key whose last part has not come.</summary>
+    public void DropDraft()
+    {
+        if (draft is not null) session.Run(RespCommand.On(draft.Key.Database, "DEL", draft.Name, draft.ProgressName));
+        draft = null;
+    }
+
+    private void WriteWhole(List<KeyPart> unordered)
+    {
+        KeyPart[] parts = [.. unordered.OrderBy(static part => part.Key.Database)]; // each change of the database costs a round trip
+        RespCommand[] commands = [.. parts.Select(part => WriteCommands.WriteWhole(part, overwrites, scriptHash))];
+        session.Run(commands);
+        ResendWithScript(parts, commands);
+        List<KeyPart> doubtful = [];
+        foreach ((KeyPart part, RespCommand command) in parts.Zip(commands))
+        {
+            if (command.HadUnknownOutcome && OutcomeOf(command.Reply) == KeyOutcome.Skipped) doubtful.Add(part);
+            else Count(part.Key, command.Reply);
+        }
+
+        // The key that a repeated command has met may be the work of its first try.
+        foreach (IGrouping<int, KeyPart> ofDatabase in doubtful.GroupBy(static part => part.Key.Database))
+        {
+            IEnumerable<SourceKey?> found = reader.Read(ofDatabase.Key, [.. ofDatabase.Select(static part => part.Key.Name)]);
+            foreach ((KeyPart part, SourceKey? stored) in ofDatabase.Zip(found))
+            {
+                bool isOurs = KeyComparison.Compare(KeyDigest.Of(part.Key with { Items = part.Items }), stored) is null;
+                report.Count(isOurs ? KeyOutcome.Copied : KeyOutcome.Skipped);
+            }
+        }
+    }
+
+    /// <summary>Sends the script's text where a node did not know its hash. The hash saves a quarter of the node's time.</summary>
+    private void ResendWithScript(KeyPart[] parts, RespCommand[] commands)
+    {
+        List<RespCommand> again = [];
+        for (int i = 0; i < commands.Length; i++)
+        {
+            if (commands[i].Reply.Error is not { } error || RespErrors.CodeOf(error) != "NOSCRIPT") continue;
+            bool hadUnknownOutcome = commands[i].HadUnknownOutcome;
+            again.Add(commands[i] = WriteCommands.WriteWhole(parts[i], overwrites, scriptHash: null));
+            commands[i].HadUnknownOutcome = hadUnknownOutcome;
+        }
+
+        session.Run(again);
+        if (scriptHash is not null || parts.Length < ManyKeys) return;
+        RespValue hash = session.Run(new RespCommand(null, "SCRIPT", "LOAD", WriteCommands.WholeScript));
+        if (hash.Error is null) scriptHash = hash.Bytes;
+    }
+
+    private void WritePart(KeyPart part)
+    {
+        if (part.Index == 0) draft = new KeyDraft(part.Key, $"{runId}-{++drafts}");
+        if (draft is null) return; // an earlier part was skipped or refused
+        RespCommand command = WriteCommands.WritePart(part, draft, overwrites);
+        RespValue reply = session.Run(command);
+        if (reply.Error is not null) DropDraft();
+        else if (!part.IsLast && reply.Number is not (WriteCommands.Skipped or WriteCommands.DraftLost)) return;
+        draft = null;
+        if (reply.Number != WriteCommands.DraftLost) Count(part.Key, reply);
+        else if (part.IsLast && command.HadUnknownOutcome && Exists(part.Key)) report.Count(KeyOutcome.Copied); // by the first try
+        else report.Name(KeyOutcome.Failed, part.Key, "its draft has expired, or another import writes it: run the command again");
+    }
+
+    private bool Exists(SourceKey key) => session.Run(RespCommand.On(key.Database, "EXISTS", key.Name)).Number == 1;
+
+    private static KeyOutcome OutcomeOf(RespValue reply) => reply switch
+    {
+        { Error: not null } => KeyOutcome.Failed,
+        { IsNull: true } or { Number: WriteCommands.Skipped } => KeyOutcome.Skipped,
+        { Number: WriteCommands.Replaced } => KeyOutcome.Replaced,
+        _ => KeyOutcome.Copied,
+    };
+
+    private void Count(SourceKey key, RespValue reply)
+    {
+        if (reply.Error is { } error) Refuse(key, error);
+        else report.Count(OutcomeOf(reply));
+    }
+
+    private void Refuse(SourceKey key, string error) => report.Name(KeyOutcome.Failed, key, $"{session.Name} refuses it: {error}");
+}

@@ -1,0 +1,91 @@
+using System.CommandLine;
+using System.Text;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
+using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Resp;
+using Gache.Primitives;
+
+namespace Gache.Cli.Transfer;
+
+/// <summary>The options that <c>export</c> and <c>import</c> share.</summary>
+internal sealed class TransferOptions
+{
+    private readonly ClusterOptions cluster = new();
+    private readonly Option<string?> prefix = new("--prefix") { HelpName = "TEXT", Description = "only keys that begin with this text" };
+    private readonly Option<int?> database = new("--db") { HelpName = "N", Description = "only keys of this database [all]" };
+    private readonly Option<bool> overwrite = new("--overwrite") { Description = "replace keys that exist, instead of skipping them" };
+    private readonly Option<bool> dryRun = new("--dry-run") { Description = "write nothing; count, and name the keys that would fail" };
+    private readonly Option<bool> verify = new("--verify") { Description = "write nothing; compare the keys of both sides" };
+    private readonly Option<string?> authority = FileOption("--redis-cacert", "the authority that has signed the certificate of Redis");
+    private readonly Option<string?> certificate = FileOption("--redis-cert", "your certificate, if Redis asks for one");
+    private readonly Option<string?> privateKey = FileOption("--redis-key", "the private key of that certificate");
+
+    /// <summary>Adds the options to a command.</summary>
+    public void AddTo(Command command)
+    {
+        foreach (Option option in (Option[])[prefix, database, overwrite, dryRun, verify, authority, certificate, privateKey])
+            command.Options.Add(option);
+        cluster.AddTo(command);
+    }
+
+    /// <summary>Returns the message for an unknown option, which the parser has taken for the name of the file.</summary>
+    public static string NameUnknown(Command command, string typed)
+    {
+        string? near = OptionSpelling.Nearest(typed, command.Options.Select(static option => option.Name));
+        return $"{typed.Split('=', ' ')[0]} is not an option here{(near is null ? "" : $", but {near} is")}; see --help";
+    }
+
+    /// <summary>Runs a transfer on a thread of its own, writes its summary, and returns the exit code.</summary>
+    /// <param name="parse">The command line.</param>
+    /// <param name="terminal">Gets the summary as its output.</param>
+    /// <param name="clock">The clock.</param>
+    /// <param name="redisUrl">The address of Redis as it was typed; null if the other side is a file.</param>
+    /// <param name="writesFile">True if the target is a file.</param>
+    /// <param name="transfer">Does the work. It gets the run, gache, and Redis if there is one.</param>
+    public async Task<int> RunAsync(
+        ParseResult parse, Terminal terminal, TimeProvider clock, string? redisUrl, bool writesFile,
+        Action<TransferRun, RespEndpoint, RespEndpoint?> transfer)
+    {
+        if (cluster.Read(parse, out ClusterTarget target) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
+        TransferMode mode = writesFile ? TransferMode.Export
+            : parse.GetValue(verify) ? TransferMode.Verify
+            : parse.GetValue(dryRun) ? TransferMode.DryRun
+            : TransferMode.Copy;
+        using var report = new TransferReport(terminal, clock, mode);
+        try
+        {
+            string? password = Environment.GetEnvironmentVariable(RedisUrl.PasswordVariable);
+            RedisUrl? url = redisUrl is null ? null : RedisUrl.Parse(redisUrl, password);
+            if (FindConflict(parse, url, writesFile) is { } conflict) throw new TransferException(conflict, ToolExitCode.Usage);
+            RespEndpoint? redis = url?.ToEndpoint(parse.GetValue(authority), parse.GetValue(certificate), parse.GetValue(privateKey));
+            byte[] start = Encoding.UTF8.GetBytes(parse.GetValue(prefix) ?? "");
+            var selection = new KeySelection(start, parse.GetValue(database) ?? url?.Database);
+            var run = new TransferRun(mode, selection, parse.GetValue(overwrite), report, clock);
+            await Task.Factory.StartNew(
+                () => transfer(run, RespEndpoint.OfGache(target.Addresses, target.Login), redis),
+                CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+            return report.Finish(null);
+        }
+        catch (TransferException stop)
+        {
+            return report.Finish(stop);
+        }
+    }
+
+    private static Option<string?> FileOption(string name, string description) =>
+        new(name) { HelpName = "FILE", Description = description };
+
+    private string? FindConflict(ParseResult parse, RedisUrl? url, bool writesFile)
+    {
+        int? chosen = parse.GetValue(database);
+        if (chosen < 0) return $"--db {chosen} is not valid: give the number of a database, 0 or more";
+        if (url?.Database is { } named && (chosen ?? named) != named)
+            return "--db and the address of Redis name different databases: give one";
+        if (writesFile && Array.Find([overwrite, dryRun, verify], parse.GetValue) is { } option)
+            return $"{option.Name} needs --to. To check a file, use: gache import {option.Name} FILE";
+        if (parse.GetValue(verify) && (parse.GetValue(overwrite) || parse.GetValue(dryRun)))
+            return "--verify only compares: run it by itself, after the keys are copied";
+        return parse.GetValue(privateKey) is not null && parse.GetValue(certificate) is null ? "--redis-key needs --redis-cert" : null;
+    }
+}

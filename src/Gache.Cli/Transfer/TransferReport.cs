@@ -1,0 +1,219 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+using Gache.Cli.Terminals;
+using Gache.Cli.Transfer.Files;
+using Gache.Cli.Transfer.Model;
+
+namespace Gache.Cli.Transfer;
+
+/// <summary>What a command does with the keys.</summary>
+internal enum TransferMode
+{
+    Export,
+    Copy,
+    DryRun,
+    Verify,
+}
+
+/// <summary>What became of a key. The names are those of the summary in JSON.</summary>
+internal enum KeyOutcome
+{
+    Copied,
+    Replaced,
+    Skipped,
+    Equal,
+    Different,
+    Missing,
+    Extra,
+    Expired,
+    Failed,
+}
+
+/// <summary>Counts the keys, and shows progress, problems and the summary. It is thread-safe.</summary>
+internal sealed class TransferReport : IDisposable
+{
+    /// <summary>The most keys that are named for each outcome. A dry run names all on stderr.</summary>
+    private const int MaxNamed = 100;
+    private const int MaxShownCharacters = 200;
+
+    private readonly Lock gate = new();
+    private readonly long[] counts = new long[(int)KeyOutcome.Failed + 1];
+    private readonly List<(KeyOutcome Outcome, SourceKey? Key, long Line, string Reason)> problems = [];
+    private readonly List<string> warnings = [];
+    private readonly Terminal terminal;
+    private readonly TimeProvider clock;
+    private readonly TransferMode mode;
+    private readonly ITimer timer;
+    private readonly long began;
+    private int progressColumns; // of the line that is redrawn on a screen
+    private bool hasEnded;
+
+    /// <summary>Starts to show progress on stderr: in place on a screen, and else as a line every ten seconds.</summary>
+    public TransferReport(Terminal terminal, TimeProvider clock, TransferMode mode)
+    {
+        (this.terminal, this.clock, this.mode, began) = (terminal, clock, mode, clock.GetTimestamp());
+        TimeSpan period = TimeSpan.FromSeconds(terminal.IsScreen ? 0.5 : 10);
+        timer = clock.CreateTimer(_ => ShowProgress(), null, period, period);
+    }
+
+    /// <summary>The number of keys that the source has, or 0 if that is unknown.</summary>
+    public long ExpectedKeys { get; set; }
+
+    /// <summary>Returns the number of keys with an outcome.</summary>
+    public long this[KeyOutcome outcome] => Interlocked.Read(ref counts[(int)outcome]);
+
+    /// <summary>Counts keys.</summary>
+    public void Count(KeyOutcome outcome, long keys = 1) => Interlocked.Add(ref counts[(int)outcome], keys);
+
+    /// <summary>Counts a key, and names it with the reason.</summary>
+    public void Name(KeyOutcome outcome, SourceKey key, string reason) => Add(outcome, key with { Items = [] }, key.Line, reason);
+
+    /// <summary>Counts a bad line as a failed key, and names it with the reason.</summary>
+    public void NameLine(long line, string reason) => Add(KeyOutcome.Failed, null, line, reason);
+
+    /// <summary>Shows a warning once. It does not change the exit code.</summary>
+    public void Warn(string warning)
+    {
+        lock (gate)
+        {
+            if (warnings.Contains(warning)) return;
+            warnings.Add(warning);
+            WriteError($"warning: {warning}");
+        }
+    }
+
+    /// <summary>Writes the summary, and returns the exit code.</summary>
+    /// <param name="stop">The reason why the transfer has ended early, or null.</param>
+    public int Finish(TransferException? stop)
+    {
+        lock (gate)
+        {
+            hasEnded = true;
+            ClearProgress();
+            if (terminal.IsJson) terminal.WriteJson(json => WriteSummary(json, stop));
+            else if (stop is null || counts.Any(static count => count > 0)) terminal.Output.WriteLine(ToText(stop is not null));
+        }
+
+        if (stop is not null) return terminal.Refuse(stop.ExitCode, stop.Message);
+        long faults = this[KeyOutcome.Failed] + this[KeyOutcome.Different] + this[KeyOutcome.Missing];
+        return faults > 0 ? ToolExitCode.Failed : ToolExitCode.Done;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => timer.Dispose();
+
+    private static string Keys(long count) => string.Create(CultureInfo.InvariantCulture, $"{count:N0} {(count == 1 ? "key" : "keys")}");
+
+    private static string Quote(byte[] name)
+    {
+        bool isBinary = !Utf8.IsValid(name);
+        string text = (isBinary ? Encoding.Latin1 : Encoding.UTF8).GetString(name);
+        IEnumerable<string> shown = text.Take(MaxShownCharacters)
+            .Select(one => char.IsControl(one) || (isBinary && one > '~') ? $"\\x{(int)one:x2}" : $"{one}");
+        return $"\"{string.Concat(shown)}{(text.Length > MaxShownCharacters ? "…" : "")}\"";
+    }
+
+    private void Add(KeyOutcome outcome, SourceKey? key, long line, string reason)
+    {
+        lock (gate)
+        {
+            if (hasEnded) return;
+            long count = Interlocked.Increment(ref counts[(int)outcome]);
+            if (count <= MaxNamed) problems.Add((outcome, key, line, reason));
+            if (count > MaxNamed && mode != TransferMode.DryRun)
+            {
+                if (count == MaxNamed + 1) WriteError($"further keys that are {NameOf(outcome)} are only counted");
+                return;
+            }
+
+            string place = line > 0 ? $"line {line}: " : "";
+            if (key is not null) place += $"key {Quote(key.Name)}{(key.Database == 0 ? "" : $" in database {key.Database}")}: ";
+            WriteError(place + reason);
+        }
+    }
+
+    private static string NameOf(KeyOutcome outcome) => outcome.ToString().ToLowerInvariant();
+
+    private void WriteError(string text)
+    {
+        ClearProgress();
+        terminal.Errors.WriteLine($"gache: {Printable.Line(text)}");
+    }
+
+    private void ShowProgress()
+    {
+        lock (gate)
+        {
+            if (hasEnded) return;
+            long done = counts.Sum() - this[KeyOutcome.Extra];
+            string share = ExpectedKeys > 0 ? $" ({Math.Min(100, done * 100 / ExpectedKeys)} %)" : "";
+            string text = $"{Keys(done)}{share} after {(long)clock.GetElapsedTime(began).TotalSeconds} s";
+            ClearProgress();
+            terminal.Errors.Write(terminal.IsScreen ? text : text + terminal.Errors.NewLine);
+            if (terminal.IsScreen) progressColumns = text.Length;
+        }
+    }
+
+    private void ClearProgress()
+    {
+        if (progressColumns > 0) terminal.Errors.Write($"\r{new string(' ', progressColumns)}\r");
+        progressColumns = 0;
+    }
+
+    private KeyOutcome[] Outcomes() => mode switch
+    {
+        TransferMode.Export => [KeyOutcome.Copied, KeyOutcome.Failed],
+        TransferMode.Verify =>
+            [KeyOutcome.Equal, KeyOutcome.Different, KeyOutcome.Missing, KeyOutcome.Extra, KeyOutcome.Expired, KeyOutcome.Failed],
+        _ => [KeyOutcome.Copied, KeyOutcome.Replaced, KeyOutcome.Skipped, KeyOutcome.Expired, KeyOutcome.Failed],
+    };
+
+    private string ToText(bool hasStopped)
+    {
+        string would = mode == TransferMode.DryRun ? "would be " : "";
+        IEnumerable<KeyOutcome> shown = Outcomes().Where((outcome, index) => index == 0 || this[outcome] > 0);
+        IEnumerable<string> parts = shown.Select(outcome => Keys(this[outcome]) + outcome switch
+        {
+            KeyOutcome.Copied when mode == TransferMode.Export => " exported",
+            KeyOutcome.Copied or KeyOutcome.Replaced => $" {would}{NameOf(outcome)}",
+            KeyOutcome.Skipped => $" {would}skipped as existing (--overwrite replaces them)",
+            KeyOutcome.Extra => " only in the target",
+            KeyOutcome.Failed when mode == TransferMode.DryRun => " cannot be copied",
+            _ => $" {NameOf(outcome)}",
+        });
+        string time = string.Create(CultureInfo.InvariantCulture, $"{clock.GetElapsedTime(began).TotalSeconds:0.0} s");
+        string end = mode is TransferMode.DryRun or TransferMode.Verify ? " Nothing was written." : "";
+        return $"{(hasStopped ? "Stopped after" : "Done in")} {time}: {string.Join(", ", parts)}.{end}";
+    }
+
+    private void WriteSummary(Utf8JsonWriter json, TransferException? stop)
+    {
+        foreach (KeyOutcome outcome in Outcomes()) json.WriteNumber(NameOf(outcome), this[outcome]);
+        if (mode == TransferMode.DryRun) json.WriteBoolean("dryRun", true);
+        json.WriteNumber("seconds", Math.Round(clock.GetElapsedTime(began).TotalSeconds, 3));
+        if (stop is not null) json.WriteString("error", stop.Message);
+        json.WriteStartArray("warnings");
+        foreach (string warning in warnings) json.WriteStringValue(warning);
+        json.WriteEndArray();
+        json.WriteStartArray("problems");
+        foreach ((KeyOutcome outcome, SourceKey? key, long line, string reason) in problems)
+        {
+            json.WriteStartObject();
+            json.WriteString("outcome", NameOf(outcome));
+            if (line > 0) json.WriteNumber("line", line);
+            if (key is not null)
+            {
+                json.WritePropertyName("key");
+                KeyLineWriter.WriteBytes(json, key.Name);
+                json.WriteNumber("db", key.Database);
+            }
+
+            json.WriteString("reason", reason);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+}

@@ -1,0 +1,122 @@
+using System.IO.Compression;
+using System.Text;
+using Xunit;
+
+namespace Gache.Server.Tests.Transfer;
+
+/// <summary>The files that <c>gache import</c> reads, as tools write them and as people save them.</summary>
+public sealed class ImportedFilesTests
+{
+    private const string Lines = """
+        {"key":"app/a","value":"grün"}
+        {"key":"app/b","type":"string","value":""}
+
+        """;
+
+    private const string Etcd = """
+        {"header":{"cluster_id":14841639068965178418,"revision":3},"kvs":[{"key":"YXBwL2E=","create_revision":2,"mod_revision":2,
+        """ + """
+        "version":1,"value":"Z3LDvG4="},{"key":"YXBwL2I=","create_revision":3,"mod_revision":3,"version":1}],"count":2}
+
+        """;
+
+    private const string Consul = """
+        [
+            {
+                "key": "app/a",
+                "flags": 0,
+                "value": "Z3LDvG4="
+            },
+            {
+                "key": "app/b",
+                "flags": 0,
+                "value": ""
+            }
+        ]
+
+        """;
+
+    [Theory]
+    [InlineData(Lines)]
+    [InlineData(Etcd)]
+    [InlineData(Consul)]
+    public async Task Each_format_gives_the_same_keys_however_it_was_saved(string text)
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+        Assert.Equal("copied=2", (await rig.ImportAsync(text)).Counts);
+        Assert.Equal("[\"gr\u00c3\u00bcn\" \"\"]", await rig.Client.AskLineAsync("MGET app/a app/b"));
+        byte[][] files =
+        [
+            Encoding.UTF8.GetBytes("\uFEFF" + text.ReplaceLineEndings("\r\n")),
+            Encoding.UTF8.GetBytes("\n  \n" + text.ReplaceLineEndings("\n\n").TrimEnd()),
+            Encoding.UTF8.GetBytes(text.Replace("{", "{\n  ", StringComparison.Ordinal)),
+            Encoding.Unicode.GetBytes("\uFEFF" + text.ReplaceLineEndings("\r\n")),
+            Encoding.BigEndianUnicode.GetBytes(text),
+            Encoding.UTF32.GetBytes("\uFEFF" + text),
+            Gzip(Encoding.Unicode.GetBytes("\uFEFF" + text)),
+        ];
+        foreach (byte[] file in files)
+        {
+            TransferResult verify = await rig.ImportAsync(file, "--verify");
+            Assert.Equal((0, "equal=2"), (verify.ExitCode, verify.Counts));
+        }
+    }
+
+    [Theory]
+    [InlineData("""{"key":"k","value":"cut""", "the JSON is not valid")]
+    [InlineData("SET k v", "each line must be a JSON object")]
+    [InlineData("""{"key":"k","value":"v","ttl":5}""", "is unknown")]
+    [InlineData("""{"key":"k"}""", "is missing")]
+    [InlineData("""{"key":"k","value":["a"]}""", "a collection needs its")]
+    [InlineData("""{"key":"k","value":"\ud83d"}""", "half of a surrogate pair")]
+    [InlineData("""{"key":"k","value":"v","expires":4070908800}""", "milliseconds since 1970")]
+    [InlineData("""{"key":"k","value":"v","expires":"2099-01-01T00:00:00"}""", "with its time zone")]
+    [InlineData("""{"key":"k","type":"zset","value":[["a","1,5"]]}""", "a score is not a number")]
+    [InlineData("""{"key":"k","type":"set","value":[]}""", "the set is empty")]
+    [InlineData("""{"key":"k","type":"stream","value":[["2-0","f","v"],["1-0","f","v"]]}""", "the ids of the entries must rise")]
+    public async Task A_bad_line_is_named_by_its_number_and_the_others_come_over(string line, string reason)
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+        TransferResult import = await rig.ImportAsync($"{Lines.ReplaceLineEndings("\r\n")}\r\n{line}\r\n{{\"key\":\"z\",\"value\":1}}");
+        Assert.Equal((1, "copied=3 failed=1"), (import.ExitCode, import.Counts));
+        Assert.Matches($"line 4: .*{reason}", import.Errors);
+    }
+
+    [Fact]
+    public async Task A_file_that_is_not_whole_or_not_text_fails_with_the_cause()
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+        (byte[] File, string Cause)[] cases =
+        [
+            (Gzip(Encoding.UTF8.GetBytes(Lines))[..^12], "the gzip archive is damaged or cut off"),
+            (Encoding.Latin1.GetBytes(Lines), "line 1: the text is not UTF-8"),
+            (Encoding.UTF8.GetBytes(Consul[..Consul.LastIndexOf(']')]), "line 12: the JSON is not valid: the input ends too early"),
+            (Encoding.UTF8.GetBytes(Etcd.Replace("\"count\"", "\"more\":true,\"count\"", StringComparison.Ordinal)), "without --limit"),
+            ("REDIS0010"u8.ToArray(), "a dump of Redis"),
+        ];
+        foreach ((byte[] file, string cause) in cases)
+        {
+            TransferResult import = await rig.ImportAsync(file);
+            Assert.Equal(1, import.ExitCode);
+            Assert.Contains(cause, import.Errors, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task A_key_with_a_lease_of_etcd_never_becomes_permanent()
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+        string leased = Etcd.Replace("\"version\":1}", "\"version\":1,\"lease\":7587891234567890123}", StringComparison.Ordinal);
+        Assert.Equal("copied=1 failed=1", (await rig.ImportAsync(leased)).Counts);
+        Assert.Equal("copied=1 skipped=1", (await rig.ImportAsync(leased, "--lease-ttl", "1h")).Counts);
+        Assert.Equal("equal=2", (await rig.ImportAsync(leased, "--lease-ttl", "2h", "--verify")).Counts);
+        Assert.Equal([":0", ":1"], await rig.Client.AskLinesAsync("PERSIST app/a", "PERSIST app/b"));
+    }
+
+    private static byte[] Gzip(byte[] bytes)
+    {
+        using var packed = new MemoryStream();
+        using (var gzip = new GZipStream(packed, CompressionLevel.Fastest)) gzip.Write(bytes);
+        return packed.ToArray();
+    }
+}
