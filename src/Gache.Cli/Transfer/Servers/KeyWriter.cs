@@ -63,7 +63,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     private void WriteWhole(List<KeyPart> unordered)
     {
         KeyPart[] parts = [.. unordered.OrderBy(static part => part.Key.Database)]; // each change of the database costs a round trip
-        RespCommand[] commands = [.. parts.Select(part => WriteCommands.WriteWhole(part, overwrites, scriptHash))];
+        RespCommand[] commands = [.. parts.Select(part => PartCommands.WriteWhole(part, overwrites, scriptHash))];
         session.Run(commands);
         ResendWithScript(parts, commands);
         List<KeyPart> doubtful = [];
@@ -93,13 +93,13 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
         {
             if (commands[i].Reply.Error is not { } error || RespErrors.CodeOf(error) != "NOSCRIPT") continue;
             bool hadUnknownOutcome = commands[i].HadUnknownOutcome;
-            again.Add(commands[i] = WriteCommands.WriteWhole(parts[i], overwrites, scriptHash: null));
+            again.Add(commands[i] = PartCommands.WriteWhole(parts[i], overwrites, scriptHash: null));
             commands[i].HadUnknownOutcome = hadUnknownOutcome;
         }
 
         session.Run(again);
         if (scriptHash is not null || parts.Length < ManyKeys) return;
-        RespValue hash = session.Run(new RespCommand(null, "SCRIPT", "LOAD", WriteCommands.WholeScript));
+        RespValue hash = session.Run(new RespCommand(null, "SCRIPT", "LOAD", PartCommands.WholeScript));
         if (hash.Error is null) scriptHash = hash.Bytes;
     }
 
@@ -107,12 +107,12 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     {
         if (part.Index == 0) draft = new KeyDraft(part.Key, $"{runId}-{++drafts}");
         if (draft is null) return; // an earlier part was skipped or refused
-        RespCommand command = WriteCommands.WritePart(part, draft, overwrites);
+        RespCommand command = PartCommands.WritePart(part, draft, overwrites);
         RespValue reply = session.Run(command);
         if (reply.Error is not null) DropDraft();
-        else if (!part.IsLast && reply.Number is not (WriteCommands.Skipped or WriteCommands.DraftLost)) return;
+        else if (!part.IsLast && reply.Number is not (PartCommands.Skipped or PartCommands.DraftLost)) return;
         draft = null;
-        if (reply.Number != WriteCommands.DraftLost) Count(part.Key, reply);
+        if (reply.Number != PartCommands.DraftLost) Count(part.Key, reply);
         else if (part.IsLast && command.HadUnknownOutcome && Exists(part.Key)) report.Count(KeyOutcome.Copied); // by the first try
         else report.Name(KeyOutcome.Failed, part.Key, "its draft has expired, or another import writes it: run the command again");
     }
@@ -122,8 +122,8 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     private static KeyOutcome OutcomeOf(RespValue reply) => reply switch
     {
         { Error: not null } => KeyOutcome.Failed,
-        { IsNull: true } or { Number: WriteCommands.Skipped } => KeyOutcome.Skipped,
-        { Number: WriteCommands.Replaced } => KeyOutcome.Replaced,
+        { IsNull: true } or { Number: PartCommands.Skipped } => KeyOutcome.Skipped,
+        { Number: PartCommands.Replaced } => KeyOutcome.Replaced,
         _ => KeyOutcome.Copied,
     };
 

@@ -6,7 +6,7 @@ using Gache.Store;
 namespace Gache.Cli.Transfer.Servers;
 
 /// <summary>Builds the commands that write a part of a key. Each is atomic, and may be repeated; DESIGN.md says why.</summary>
-internal static class WriteCommands
+internal static class PartCommands
 {
     /// <summary>The reply if the key exists and stays.</summary>
     public const long Skipped = 0;
