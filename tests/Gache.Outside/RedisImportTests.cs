@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Gache.EndToEnd.Harness;
-using Xunit;
 
 namespace Gache.Outside;
 
@@ -74,7 +73,7 @@ public sealed class RedisImportTests
     private static async Task RunAsync(Shard shard, int exitCode, string message, string password, params string[] args)
     {
         Dictionary<string, string> environment = new() { ["REDISCLI_AUTH"] = password, ["GACHE_AT"] = shard.First.Api };
-        await using var tool = new ChildProcess(args[0], ServerBinary.Tool, args, shard.Folder.Path, environment);
+        await using var tool = new ChildProcess(args[0], ServerBinary.Cli, args, shard.Folder.Path, environment);
         Assert.Equal(exitCode, await tool.ExitAsync(TimeSpan.FromMinutes(2)));
         Assert.Contains(message, tool.Log.ToString(), StringComparison.Ordinal);
     }

@@ -20,7 +20,7 @@ public sealed class ImportFailoverTests
         await using var mkfifo = new ChildProcess("mkfifo", "mkfifo", [pipe], shard.Folder.Path);
         Assert.Equal(0, await mkfifo.ExitAsync());
 
-        await using var import = new ChildProcess("import", ServerBinary.Tool, ["import", pipe, "--at", addresses], shard.Folder.Path);
+        await using var import = new ChildProcess("import", ServerBinary.Cli, ["import", pipe, "--at", addresses], shard.Folder.Path);
         await using (FileStream input = await Task.Run(() => new FileStream(pipe, FileMode.Open, FileAccess.Write, FileShare.ReadWrite, 0)))
         {
             await input.WriteAsync(BytesOf(lines[..(Keys * 2 / 3)]), TestContext.Current.CancellationToken);
@@ -32,7 +32,7 @@ public sealed class ImportFailoverTests
 
         Assert.Equal(0, await import.ExitAsync(TimeSpan.FromMinutes(2)));
         Assert.Contains("3,000 keys copied.", import.Output.ToString(), StringComparison.Ordinal);
-        await using var export = new ChildProcess("export", ServerBinary.Tool, ["export", "out", "--at", addresses], shard.Folder.Path);
+        await using var export = new ChildProcess("export", ServerBinary.Cli, ["export", "out", "--at", addresses], shard.Folder.Path);
         Assert.Equal(0, await export.ExitAsync(TimeSpan.FromMinutes(2)));
         Assert.Equal(lines.Order(StringComparer.Ordinal), File.ReadLines(shard.Folder["out"]).Order(StringComparer.Ordinal));
     }
