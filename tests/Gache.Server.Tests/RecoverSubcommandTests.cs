@@ -5,7 +5,6 @@ using Gache.Node.Life;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Raft.Membership;
-using Gache.Server.Hosting;
 using Xunit;
 
 namespace Gache.Server.Tests;
