@@ -153,7 +153,8 @@ internal sealed class RequestSender : IDisposable
                 return mayBeApplied ? reply with { FollowsUnknownTry = true } : reply;
 
             mayBeApplied |= error.Outcome == GacheOutcome.Unknown;
-            refusedConnections = NodeConnections.IsBeforeSending(error.InnerException) ? refusedConnections + 1 : 0;
+            if (!NodeConnections.IsBeforeSending(error.InnerException)) refusedConnections = 0;
+            else if (nodes.IsGiven(reply.Address)) refusedConnections++;
             bool hasAskedAll = refusedConnections >= nodes.GivenCount;
             bool mayRepeat = error.Code == GacheException.CertificateRefused
                 ? !hasAskedAll

@@ -41,6 +41,9 @@ internal sealed class RouteTable(IReadOnlyList<Uri> given, TimeProvider clock, F
 
     private TimeSpan Now => clock.GetElapsedTime(began);
 
+    /// <summary>Returns true if the user has named this <c>host:port</c>.</summary>
+    public bool IsGiven(string name) => given.Any(root => AddressList.NameOf(root) == name);
+
     /// <summary>Returns the node for a request, and whether that node should forward it instead of naming the owner.</summary>
     public (ApiNode Node, bool MustForward) Choose(int? slot)
     {

@@ -35,6 +35,16 @@ public sealed class DotnetClientTests
         await RunToolAsync(
             folder, "access", "add", "ann", "--read", "", "--write", "", "--at", first.Api, "--as", "cluster.key", "--out", "ann.curl");
 
+        // Secured nodes forward by default. The client learns the owners only because it can ask for a redirect.
+        Assert.True(ClusterKey.TryParse(await File.ReadAllTextAsync(folder["cluster.key"], Cancel), out ClusterKey? key, out _));
+        using var plain = new Client(key: key);
+        await Wait.UntilAsync("a follower redirects on request", async () =>
+        {
+            Answer[] answers = await Task.WhenAll(
+                nodes.Select(node => plain.SendAsync(HttpMethod.Get, node.Key("a"), null, ("Gache-Routing", "redirect"))));
+            return answers.Any(answer => answer.Status == 307);
+        });
+
         void LogIn(GacheClientOptions options) => (options.LoginFile, options.Timeout) = (folder["ann.curl"], Long);
         foreach (Node node in nodes) await KnowsTheUserAsync(node, LogIn);
         var options = new GacheClientOptions { Addresses = addresses };
