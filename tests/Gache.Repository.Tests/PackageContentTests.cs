@@ -34,7 +34,7 @@ public sealed partial class PackageContentTests : IDisposable
     public async Task The_notices_have_the_licence_of_each_library_and_refuse_a_library_without_one()
     {
         WriteLockFile("Server", "Own.Text");
-        WriteLockFile("Tool", "Only.Named");
+        WriteLockFile("Cli", "Only.Named");
         WriteLockFile("Bench", "Build.Tool");
         script.Write("cache/own.text/1.0/own.text.nuspec", "<authors>Ann</authors>");
         script.Write("cache/own.text/1.0/lib/net10.0/Own.Text.dll", "");
