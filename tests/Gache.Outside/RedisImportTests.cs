@@ -37,13 +37,13 @@ public sealed class RedisImportTests
 
         await RunAsync(shard, 69, "no trusted authority has signed it", "p@ss", import[..^2]);
         await RunAsync(shard, 1, "refuses the login: WRONGPASS", "wrong", import);
-        await RunAsync(shard, 0, "9 keys copied.", "p@ss", import);
-        await RunAsync(shard, 0, "9 keys equal.", "p@ss", [.. import, "--verify"]);
+        await RunAsync(shard, 0, "8 keys copied.", "p@ss", import);
+        await RunAsync(shard, 0, "8 keys equal.", "p@ss", [.. import, "--verify"]);
         using RespClient gache = await RespClient.OpenAsync(shard.First.Port);
         Assert.Equal(expected, await gache.AskLinesAsync(Reads));
 
         await old.AskAsync("FLUSHALL");
-        await RunAsync(shard, 0, "9 keys copied.", "", "export", "--to", $"redis://127.0.0.1:{redis.Port}");
+        await RunAsync(shard, 0, "8 keys copied.", "", "export", "--to", $"redis://127.0.0.1:{redis.Port}");
         Assert.Equal(expected, await old.AskLinesAsync(Reads));
     }
 

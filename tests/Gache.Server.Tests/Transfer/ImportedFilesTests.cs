@@ -102,6 +102,24 @@ public sealed class ImportedFilesTests
         }
     }
 
+    [Theory]
+    [InlineData("\"2099-01-01T00:00:00Z\"")]
+    [InlineData("\"2099-01-01 01:00:00.000+0100\"")]
+    [InlineData("4070908800000")]
+    public async Task An_expiry_may_be_written_in_several_ways(string expiry)
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+        await rig.ImportAsync($$"""{"key":"k","db":0.0,"value":"v","expires":{{expiry}}}""");
+        Assert.Equal(":4070908800000", await rig.Client.AskLineAsync("PEXPIRETIME k"));
+    }
+
+    [Fact]
+    public async Task An_empty_input_gets_a_warning_because_its_writer_may_have_failed()
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+        Assert.Contains("the input has no keys", (await rig.ImportAsync("")).Errors, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_key_with_a_lease_of_etcd_never_becomes_permanent()
     {

@@ -30,6 +30,8 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
             else if (!IsSameKey(last, key)) yield return Bad(key, $"this is its part {line.Part}, and the earlier ones are missing");
             last = key; // nobody has asked for the further parts of a key that was left out
         }
+
+        if (last is null && report[KeyOutcome.Failed] == 0) report.Warn("the input has no keys: check the command that has written it");
     }
 
     private static bool IsSameKey(SourceKey? one, SourceKey other) =>

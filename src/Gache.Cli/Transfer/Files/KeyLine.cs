@@ -15,6 +15,8 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
     /// <summary>A smaller number is a date before 1974, or more likely a date in seconds.</summary>
     private const long LeastExpiryMilliseconds = 100_000_000_000;
 
+    private const string DateFormat = "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz";
+
     private static readonly string[] CommonFields = ["key", "type", "value", "db", "expires", "part", "more"];
     private static readonly string[] FieldsOfStreams = ["lastId", "entriesAdded", "maxDeletedId", "groups", "consumers", "pending"];
 
@@ -78,7 +80,7 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
     };
 
     private static long NumberOf(JsonElement value, string name) =>
-        long.TryParse(value.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out long number)
+        long.TryParse(value.ToString(), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out long number)
             ? number
             : throw Wrong(name, "a whole number, 0 or more");
 
@@ -86,8 +88,9 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
     {
         if (value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out long number) && number >= LeastExpiryMilliseconds)
             return number;
-        return value.ValueKind == JsonValueKind.String && value.TryGetDateTime(out DateTime local) && local.Kind != DateTimeKind.Unspecified
-            ? value.GetDateTimeOffset().ToUnixTimeMilliseconds()
+        string text = value.ToString().Trim().Replace(' ', 'T').Replace("Z", "+00:00", StringComparison.Ordinal);
+        return DateTimeOffset.TryParseExact(text, DateFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset date)
+            ? date.ToUnixTimeMilliseconds()
             : throw Wrong("expires", "a date with its time zone, as in \"2030-01-31T12:00:00Z\", or milliseconds since 1970");
     }
 
