@@ -1,6 +1,5 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
-using Xunit;
 
 namespace Gache.EndToEnd.Scenarios;
 
