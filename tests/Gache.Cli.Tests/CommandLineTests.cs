@@ -15,7 +15,7 @@ public sealed class CommandLineTests
     public void A_list_of_addresses_has_a_default(string line, string expected)
     {
         var cluster = new ClusterOptions();
-        Command command = cluster.AddTo(new Command("any") { new Option<bool>("--json") });
+        Command command = cluster.AddTo(new Command("any"));
         Assert.Null(cluster.Read(command.Parse(line), out ClusterTarget target));
         Assert.Equal(expected.Split(','), target.Addresses);
     }

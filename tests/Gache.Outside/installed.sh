@@ -44,8 +44,12 @@ done
 wait $watch
 grep '"value":"blue"' watched
 test "$("$gache" ls app/)" = app/color
+"$gache" export --prefix app/ >app.jsonl
 "$gache" del app/color
 test -z "$("$gache" ls app/)"
+gzip <app.jsonl | "$gache" import -
+"$gache" import app.jsonl --verify
+test "$("$gache" get app/color)" = blue
 test "$("$gache" get a)" = value
 "$gache" cluster retire "$GACHE_AT" --dry-run 2>&1 | grep -i shard
 kill $node

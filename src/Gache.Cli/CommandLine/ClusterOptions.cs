@@ -8,8 +8,7 @@ namespace Gache.Cli.CommandLine;
 /// <summary>The cluster that a command asks.</summary>
 /// <param name="Addresses">API addresses of nodes, as <c>HOST:PORT</c>; at least one.</param>
 /// <param name="Login">The login of the caller; null for a cluster without a key.</param>
-/// <param name="IsJson">True if the user typed <c>--json</c>.</param>
-internal sealed record ClusterTarget(IReadOnlyList<string> Addresses, Login? Login, bool IsJson = false)
+internal sealed record ClusterTarget(IReadOnlyList<string> Addresses, Login? Login)
 {
     /// <summary>Creates a client. It uses only the given addresses, so it also works through a tunnel.</summary>
     public GacheClient Connect() => new(new GacheClientOptions
@@ -46,7 +45,7 @@ internal sealed class ClusterOptions(string defaultAddress = "127.0.0.1:8000")
     {
         string? wrongAddress = Address.ReadList(parse.GetValue(At), defaultAddress, out IReadOnlyList<string> addresses);
         string? wrongLogin = LoginOption.Read(parse, As, out Login? login);
-        target = new ClusterTarget(addresses, login, parse.GetValue<bool>(GacheCommand.JsonOption));
+        target = new ClusterTarget(addresses, login);
         return wrongAddress ?? wrongLogin;
     }
 }

@@ -15,8 +15,7 @@ namespace Gache.Cli.CommandLine;
 /// <summary>The list of all commands. The help, the man page and the completion are made from it.</summary>
 internal static class GacheCommand
 {
-    /// <summary>The option that every command has.</summary>
-    public const string JsonOption = "--json";
+    private const string JsonOption = "--json";
 
     private static readonly Terminal Silent =
         new(TextReader.Null, TextWriter.Null, TextWriter.Null, IsScreen: false, CanAsk: false, HasColour: false);
