@@ -173,6 +173,7 @@ public sealed class GacheClient : IGacheClient, IDisposable
     /// <param name="cancel">Ends the wait for the headers.</param>
     /// <returns>The answer, as soon as its headers are there. Read its body as a stream, and dispose it.</returns>
     /// <exception cref="GacheException">No answer came. The inner exception is the <see cref="HttpRequestException"/>.</exception>
+    /// <exception cref="ArgumentException">The URI is absolute, and the client has a token.</exception>
     public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancel = default)
     {
         ArgumentNullException.ThrowIfNull(request);

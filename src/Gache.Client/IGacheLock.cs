@@ -24,7 +24,7 @@ public interface IGacheLock : IAsyncDisposable
     /// Renews the lock once, now, with this time to live. Use it before the process is suspended. The next regular renewal goes back to
     /// <see cref="GacheLockOptions.Ttl"/>.
     /// </summary>
-    /// <returns>False if no node confirmed it.</returns>
+    /// <returns>False if no node confirmed it, or if an earlier renewal had no answer and could still shorten the time.</returns>
     Task<bool> RenewAsync(TimeSpan ttl);
 
     /// <summary>Releases the lock if it is still ours. It tries for five seconds, and throws no <see cref="GacheException"/>.</summary>

@@ -8,7 +8,7 @@ public sealed class LockTests : IDisposable
 {
     private const string Renewal = "POST /key/job?touch=30000ms";
 
-    private readonly ScriptedNodes nodes = new();
+    private readonly ScriptedNodes nodes = new() { IsPaused = _ => false };
     private readonly GacheClient gache;
 
     public LockTests() => gache = nodes.CreateClient();
@@ -48,6 +48,10 @@ public sealed class LockTests : IDisposable
         Pass(9);
         Assert.Equal(TimeSpan.FromSeconds(30), held.TimeLeft);
         nodes.Intercept = later => later.Answer(200, revision: 7);
+        Assert.False(await held.RenewAsync(TimeSpan.FromHours(1)));
+
+        // It may also arrive after later ones.
+        Assert.True(await held.RenewAsync(TimeSpan.FromSeconds(30)));
         Assert.False(await held.RenewAsync(TimeSpan.FromHours(1)));
     }
 
@@ -116,6 +120,32 @@ public sealed class LockTests : IDisposable
         second.Refuse(412, "precondition-failed");
         Assert.Null(await call);
         Assert.Equal(first.Id, second.Id);
+    }
+
+    [Fact]
+    public async Task A_wait_at_a_paused_node_goes_on_at_another_one()
+    {
+        Task<IGacheLock> call = gache.LockAsync("job", new() { Ttl = TimeSpan.FromHours(1) }, Cancel);
+        ScriptedRequest first = await nodes.NextAsync();
+        var probed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        nodes.IsPaused = host => host == first.Host && (probed.TrySetResult() || true);
+        Pass(3);
+        await probed.Task.WaitAsync(TimeSpan.FromMinutes(2), Cancel);
+        Pass(7);
+
+        ScriptedRequest second = await nodes.AfterPauseAsync();
+        second.Answer(201, revision: 7);
+        Assert.Equal((7UL, first.Id), ((await call).Token, second.Id));
+        Assert.NotEqual(first.Host, second.Host);
+    }
+
+    [Fact]
+    public async Task A_refused_certificate_leads_to_the_next_address()
+    {
+        Task<IGacheLock> call = gache.LockAsync("job", cancel: Cancel);
+        (await nodes.NextAsync()).RefuseCertificate();
+        (await nodes.AfterPauseAsync()).Answer(201, revision: 7);
+        Assert.Equal(7UL, (await call).Token);
     }
 
     [Fact]

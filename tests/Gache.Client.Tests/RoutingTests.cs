@@ -10,6 +10,15 @@ public sealed class RoutingTests : IDisposable
     private readonly List<string> asked = [];
 
     [Fact]
+    public async Task A_token_goes_to_no_absolute_URI()
+    {
+        using var scripted = new ScriptedNodes { Intercept = request => request.Answer(200) };
+        using GacheClient secured = scripted.CreateClient(adjust: options => options.Token = "secret");
+        using var request = new HttpRequestMessage(HttpMethod.Get, "http://elsewhere:1/cluster");
+        await Assert.ThrowsAsync<ArgumentException>(() => secured.SendAsync(request, ScriptedNodes.Cancel));
+    }
+
+    [Fact]
     public async Task The_owner_of_a_slot_is_remembered_for_all_its_keys()
     {
         using GacheClient gache = nodes.CreateClient("a:1,owner:1");

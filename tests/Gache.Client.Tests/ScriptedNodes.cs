@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Net;
+using System.Security.Authentication;
 using System.Text;
 using System.Threading.Channels;
 using Microsoft.Extensions.Time.Testing;
@@ -22,6 +23,9 @@ internal sealed class ScriptedNodes : HttpMessageHandler
 
     /// <summary>Answers a request at once if it returns true.</summary>
     public Func<ScriptedRequest, bool>? Intercept { get; set; }
+
+    /// <summary>If it is set, all nodes answer <c>/livez</c> by themselves, except those for whose host it returns true.</summary>
+    public Func<string, bool>? IsPaused { get; set; }
 
     public bool HasRequest => requests.Reader.TryPeek(out _);
 
@@ -68,7 +72,8 @@ internal sealed class ScriptedNodes : HttpMessageHandler
     {
         string body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(CancellationToken.None);
         var scripted = new ScriptedRequest(request, body);
-        if (Intercept?.Invoke(scripted) != true) requests.Writer.TryWrite(scripted);
+        if (scripted.Line == "GET /livez" && IsPaused is { } isPaused) _ = isPaused(scripted.Host) || scripted.Answer(200);
+        else if (Intercept?.Invoke(scripted) != true) requests.Writer.TryWrite(scripted);
         return await scripted.Answered.WaitAsync(cancellationToken);
     }
 
@@ -126,6 +131,9 @@ internal sealed class ScriptedRequest(HttpRequestMessage message, string body)
     public bool Redirect(string host) => Answer(307, header: ("Location", $"http://{host}:1{Uri.PathAndQuery}"));
 
     public bool RefuseConnection() => answer.TrySetException(new HttpRequestException(HttpRequestError.ConnectionError, "refused"));
+
+    public bool RefuseCertificate() => answer.TrySetException(new HttpRequestException(
+        HttpRequestError.SecureConnectionError, "TLS", new AuthenticationException("its certificate was refused")));
 
     public bool LoseAnswer() => answer.TrySetException(new HttpRequestException(HttpRequestError.ResponseEnded, "ended"));
 

@@ -25,7 +25,6 @@ internal sealed class HeldLock : IGacheLock
     private readonly ITimer timer;
     private TimeSpan leaseEnd;
     private TimeSpan nextRenewal;
-    private bool isSettled = true; // false while an unanswered renewal may still arrive
 
     public HeldLock(LockRequests requests, ulong token, TimeSpan sent)
     {
@@ -108,11 +107,10 @@ internal sealed class HeldLock : IGacheLock
         try
         {
             // An earlier renewal that arrives late would shorten a longer time to live again.
-            if (!IsHeld() || (ttl > requests.Ttl && !isSettled)) return false;
+            if (!IsHeld() || (ttl > requests.Ttl && requests.HasUnansweredRenewal)) return false;
             TimeSpan sent = requests.Now;
             lock (gate) leaseEnd = TimeMath.Min(leaseEnd, sent + ttl); // it may shorten the lease even if its answer is lost
             GacheException? error = await requests.RenewAsync(Token, ttl, lost.Token).ConfigureAwait(false);
-            isSettled = error is not { Outcome: GacheOutcome.Unknown };
             if (error is not null && ApiErrors.IsDeclined(error)) End("it has expired, or was deleted or replaced", isGone: true);
             else if (error is { Status: 401 or 403 }) End(error.Message, isGone: false);
             else if (error is not null) requests.Sender.ReportRetry(error);

@@ -36,6 +36,7 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
         // A short wait still survives a failover.
         TimeSpan timeout = TimeMath.Max(wait, requests.Sender.Timeout);
         var budget = new RetryBudget(requests.Sender, timeout);
+        int refusedCertificates = 0;
         while (true)
         {
             bool mightHold = mayHold;
@@ -44,7 +45,10 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
             if (reply.Error is { Code: not ApiErrors.PreconditionFailed } error)
             {
                 mayHold = mightHold || error.Outcome == GacheOutcome.Unknown;
-                if (ApiErrors.IsTemporary(error) && await budget.PauseAsync(error, cancel).ConfigureAwait(false)) continue;
+                bool mayRepeat = error.Code == GacheException.CertificateRefused
+                    ? ++refusedCertificates < requests.Sender.AddressCount
+                    : ApiErrors.IsTemporary(error);
+                if (mayRepeat && await budget.PauseAsync(error, cancel).ConfigureAwait(false)) continue;
                 throw error;
             }
 

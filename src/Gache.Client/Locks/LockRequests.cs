@@ -40,6 +40,9 @@ internal sealed class LockRequests
     /// <summary>The present time, from an unspecified start.</summary>
     public TimeSpan Now => Sender.Clock.GetElapsedTime(0);
 
+    /// <summary>True once a renewal had no answer. A paused node may deliver it at any later time.</summary>
+    public bool HasUnansweredRenewal { get; private set; }
+
     public static string NewId() => Guid.NewGuid().ToString("N");
 
     /// <summary>Makes one try to take the lock. It waits up to <paramref name="wait"/>, but at most five minutes.</summary>
@@ -61,6 +64,7 @@ internal sealed class LockRequests
         ApiRequest request = KeyRequests.Create(GacheOperation.Touch(name, ttl, GacheCondition.IfRevision(token)), null);
         request = request with { Name = "renew-lock", TryTimeout = TimeMath.Min(LongestTry, RenewEvery) };
         ApiReply reply = await Sender.SendOnceAsync(request, cancel).ConfigureAwait(false);
+        HasUnansweredRenewal |= reply.Error is { Outcome: GacheOutcome.Unknown };
         return reply.Error ?? (reply.Revision == token ? null : reply.Unexpected());
     }
 

@@ -30,6 +30,9 @@ internal sealed class NodeConnections : IDisposable
         authorization = login.Authorization;
     }
 
+    /// <summary>True if each message gets a token.</summary>
+    public bool HasToken => authorization is not null;
+
     /// <summary>Returns true if the failure happened before any byte of the request left.</summary>
     public static bool IsBeforeSending(Exception? failure) => failure is HttpRequestException
     {

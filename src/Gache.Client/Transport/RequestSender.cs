@@ -16,6 +16,8 @@ internal sealed class RequestSender : IDisposable
     /// <summary>A last try that is cut off at once would only turn a known outcome into an unknown one.</summary>
     private static readonly TimeSpan ShortestTry = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan ProbeEvery = TimeSpan.FromSeconds(3);
+
     private readonly NodeConnections connections;
     private readonly RouteTable nodes;
     private readonly CancellationTokenSource disposal = new();
@@ -49,6 +51,9 @@ internal sealed class RequestSender : IDisposable
     /// <summary>How long a request is repeated.</summary>
     public TimeSpan Timeout { get; }
 
+    /// <summary>The number of addresses that the user gave.</summary>
+    public int AddressCount => nodes.GivenCount;
+
     /// <summary>Fires when the client is disposed.</summary>
     public CancellationToken Disposed { get; }
 
@@ -72,6 +77,8 @@ internal sealed class RequestSender : IDisposable
     {
         Uri target = message.RequestUri ?? throw new ArgumentException("The request has no URI.", nameof(message));
         bool isRelative = !target.IsAbsoluteUri || target.IsFile; // on Unix "/cluster" may have been read as the name of a file
+        if (!isRelative && connections.HasToken)
+            throw new ArgumentException("A client with a token takes only a relative URI, so that no other host gets it.", nameof(message));
         if (!message.Headers.Contains(RoutingHeader)) message.Headers.Add(RoutingHeader, "proxy");
         for (int tries = 1; ; tries++)
         {
@@ -173,6 +180,8 @@ internal sealed class RequestSender : IDisposable
         int? slot = usesOnlyGivenAddresses ? null : request.Slot;
         (ApiNode node, bool mustForward) = nodes.Choose(slot);
         ApiNode first = node;
+        using PeriodicTimer? probes = within > tryTimeout ? new PeriodicTimer(ProbeEvery, Clock) : null;
+        if (probes is not null) _ = CancelIfSilentAsync(probes, () => node, end);
         ApiReply reply;
         try
         {
@@ -220,6 +229,32 @@ internal sealed class RequestSender : IDisposable
         nodes.Failed(node, slot, hasAnswered: reply.Status != 0);
         if (first != node) nodes.Failed(first, null, hasAnswered: true); // it may be cut off, and name an old leader
         return reply;
+    }
+
+    /// <summary>Ends a long wait at a node that has stopped. Keep-alive does not notice a paused process.</summary>
+    private async Task CancelIfSilentAsync(PeriodicTimer probes, Func<ApiNode> node, CancellationTokenSource wait)
+    {
+        try
+        {
+            while (await probes.WaitForNextTickAsync().ConfigureAwait(false))
+            {
+                using var limit = new CancellationTokenSource(tryTimeout, Clock);
+                using var probe = new HttpRequestMessage(HttpMethod.Get, node().Origin + "/livez");
+                try
+                {
+                    (await connections.SendAsync(probe, limit.Token).ConfigureAwait(false)).Dispose();
+                }
+                catch (Exception failure) when (IsOfNetwork(failure))
+                {
+                    // A node that refuses a further connection still serves the waiting one.
+                    if (limit.IsCancellationRequested) await wait.CancelAsync().ConfigureAwait(false);
+                }
+            }
+        }
+        catch (ObjectDisposedException)
+        {
+            // The wait or the client has ended meanwhile.
+        }
     }
 
     private static ApiReply RedirectLoop(ApiRequest request, ApiNode node) => new(request, node.Name)
