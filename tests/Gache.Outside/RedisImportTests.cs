@@ -24,7 +24,8 @@ public sealed class RedisImportTests
             "--tls-ca-cert-file", "cert.pem");
         using RespClient old = await redis.ConnectAsync();
         await old.AskLinesAsync(
-            "ACL SETUSER ann on >p@ss ~* +@read +@connection +info +cluster|slots", "SET s \u00ff EX 9000", "HSET h a 1 b 2",
+            "ACL SETUSER ann on >p@ss ~* +@read +@transaction +@connection +info +cluster|slots",
+            "SET s \u00ff EX 9000", "HSET h a 1 b 2",
             "RPUSH l a b a", "SADD set 1 2", "ZADD z 1.5 a -inf b", "PFADD p a b c", "XADD x 1-1 f v", "XADD x 2-1 f w",
             "XGROUP CREATE x g 0", "XREADGROUP GROUP g c COUNT 1 STREAMS x >");
         await old.AskAsync("EVAL", "for i = 1, 2000 do redis.call('RPUSH', 'large', string.rep('x', 1000) .. i) end", "0");

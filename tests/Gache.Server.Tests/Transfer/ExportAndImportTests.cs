@@ -67,6 +67,41 @@ public sealed class ExportAndImportTests
     }
 
     [Fact]
+    public async Task A_large_list_that_turns_while_it_is_read_is_named_although_its_length_stays()
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+        for (int i = 0; i < 12; i++) await rig.Client.AskAsync(["RPUSH", "jobs", .. Enumerable.Repeat(new string('x', 10_000), 100)]);
+        using var lines = new InterruptedStream(() => rig.Client.AskAsync("LMOVE", "jobs", "jobs", "LEFT", "RIGHT").Wait());
+
+        TransferResult result = await TransferRig.RunAsync([], lines, "export", "--at", $"127.0.0.1:{rig.Port}");
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("it has changed while it was read", result.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_cached_count_of_a_HyperLogLog_is_no_difference()
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+        await rig.ImportAsync("""{"key":"k","value":"HYLL0000........registers"}""");
+
+        Assert.Equal(0, (await rig.ImportAsync("""{"key":"k","value":"HYLL0000--------registers"}""", "--verify")).ExitCode);
+        Assert.Equal(1, (await rig.ImportAsync("""{"key":"k","value":"HYLL0000........Registers"}""", "--verify")).ExitCode);
+    }
+
+    [Fact]
+    public async Task A_line_with_too_many_values_is_refused_before_it_fills_the_memory()
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+
+        TransferResult result =
+            await rig.ImportAsync($$"""{"key":"k","type":"list","value":[{{string.Join(',', Enumerable.Repeat('1', 500_000))}}]}""");
+
+        Assert.Equal("failed=1", result.Counts);
+        Assert.Contains("split it into lines", result.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Existing_keys_are_skipped_unless_the_user_says_overwrite()
     {
         await using TransferRig rig = await TransferRig.StartAsync();
@@ -174,5 +209,15 @@ public sealed class ExportAndImportTests
         Assert.Equal(64, result.ExitCode);
         Assert.Contains(message, result.Errors, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", result.Errors, StringComparison.Ordinal);
+    }
+
+    /// <summary>Runs an action before the first bytes are written.</summary>
+    private sealed class InterruptedStream(Action first) : MemoryStream
+    {
+        public override void Write(byte[] buffer, int offset, int count)
+        {
+            if (Length == 0) first();
+            base.Write(buffer, offset, count);
+        }
     }
 }

@@ -41,10 +41,11 @@ internal sealed class TransferRig(RedisNode node, RespClient client) : IAsyncDis
             + string.Join(',', Enumerable.Range(part * 1_000, 1_000).Select(static number => $"\"{number}\"")) + "]}\n"),
     ];
 
-    public static async Task<TransferResult> RunAsync(byte[] input, params string[] args)
+    public static Task<TransferResult> RunAsync(byte[] input, params string[] args) => RunAsync(input, new MemoryStream(), args);
+
+    public static async Task<TransferResult> RunAsync(byte[] input, MemoryStream lines, params string[] args)
     {
         using StringWriter output = new(), errors = new();
-        using var lines = new MemoryStream();
         var terminal = new Terminal(TextReader.Null, output, errors, IsScreen: false, CanAsk: false, HasColour: false)
         {
             InputBytes = new MemoryStream(input),

@@ -11,6 +11,7 @@ namespace Gache.Cli.Transfer.Files;
 /// <param name="leaseExpiresAt">The expiry for keys with a lease of etcd, in milliseconds since 1970; null leaves them out.</param>
 internal sealed class KeyFileReader(Stream file, TransferReport report, long? leaseExpiresAt)
 {
+    private const int MaxValues = 500_000;
     private const string NoRecord = "each line must be a JSON object, as in {\"key\":\"a\",\"value\":\"b\"}";
 
     private IEnumerator<(long Line, ReadOnlyMemory<byte> Json)>? records;
@@ -95,13 +96,26 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
         }
     }
 
+    /// <summary>Counts without keeping anything. Each value of a parsed line takes over a hundred bytes.</summary>
+    private static bool HasTooManyValues(ReadOnlySpan<byte> json)
+    {
+        if (json.Length <= MaxValues) return false;
+        var reader = new Utf8JsonReader(json);
+        int count = 0;
+        while (count <= MaxValues && reader.Read()) count++;
+        return count > MaxValues;
+    }
+
     private KeyLine Parse(ReadOnlyMemory<byte> json)
     {
         if (!Utf8.IsValid(json.Span)) throw new BadKeyException("the text is not UTF-8: save the file as UTF-8 or UTF-16");
         if (json.Span[0] != '{') throw new BadKeyException($"{NoRecord}; etcdctl needs -w json");
         try
         {
-            using JsonDocument document = JsonDocument.Parse(json.TrimEnd(", \t\u001A"u8));
+            json = json.TrimEnd(", \t\u001A"u8);
+            if (HasTooManyValues(json.Span))
+                throw new BadKeyException($"the line has more than {MaxValues} values: split it into lines with \"part\" and \"more\"");
+            using JsonDocument document = JsonDocument.Parse(json);
             JsonElement record = document.RootElement;
             if (record.TryGetProperty("mod_revision", out _) || record.TryGetProperty("create_revision", out _)) return ParseEtcd(record);
             if (record.TryGetProperty("flags", out JsonElement flags)) return ParseConsul(record, "key", "value", flags);

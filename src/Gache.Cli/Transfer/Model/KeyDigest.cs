@@ -11,6 +11,8 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
     /// <summary>An expiry that was read as a time to live is not exact, and neither are two clocks.</summary>
     private const long ExpiryToleranceMilliseconds = 5_000;
 
+    private const int HyperLogLogHeadBytes = 16;
+
     /// <summary>Reads the items of a key, and returns its digest.</summary>
     /// <exception cref="BadKeyException">The key cannot be read.</exception>
     public static KeyDigest Of(SourceKey key)
@@ -20,7 +22,7 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
         {
             count++;
             if (item.Kind is KeyItemKind.Entry or KeyItemKind.Counters) lastId = EntryId.Parse(item.Values[0]);
-            if (item.Kind != KeyItemKind.Counters) sum += HashOf(item, key.Type == KeyType.List ? count : (long)item.Kind);
+            if (item.Kind != KeyItemKind.Counters) sum += HashOf(item, key.Type, key.Type == KeyType.List ? count : (long)item.Kind);
         }
 
         return new KeyDigest(key with { Items = [] }, count, sum + lastId);
@@ -39,14 +41,22 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
         _ => null,
     };
 
-    private static UInt128 HashOf(KeyItem item, long seed)
+    private static UInt128 HashOf(KeyItem item, KeyType type, long seed)
     {
         UInt128 hash = (ulong)seed;
         for (int i = 0; i < item.Values.Length; i++)
         {
             // Servers estimate a group's count of read entries, and a delivery's date may come from an idle time.
             if ((item.Kind, i) is (KeyItemKind.Group, 2) or (KeyItemKind.Pending, 3)) continue;
-            hash = XxHash128.HashToUInt128(item.Values[i], (long)(ulong)hash);
+            ReadOnlySpan<byte> bytes = item.Values[i];
+            if (type == KeyType.String && bytes.Length >= HyperLogLogHeadBytes && bytes.StartsWith("HYLL"u8))
+            {
+                // The second half of its head is a cached count, which even PFCOUNT changes.
+                hash = XxHash128.HashToUInt128(bytes[..(HyperLogLogHeadBytes / 2)], (long)(ulong)hash);
+                bytes = bytes[HyperLogLogHeadBytes..];
+            }
+
+            hash = XxHash128.HashToUInt128(bytes, (long)(ulong)hash);
         }
 
         return hash;

@@ -21,6 +21,7 @@ internal sealed class RespSession : IDisposable
     private readonly Dictionary<RespCommand, HostPort> asked = []; // commands that a moving slot has sent to another node
     private HostPort[]? owners; // by slot; only for a Redis Cluster
     private int current; // the address that is used without a cluster
+    private bool servesAllShards;
     private string lastFault = "";
     private volatile bool isDisposed;
 
@@ -140,7 +141,12 @@ internal sealed class RespSession : IDisposable
         ObjectDisposedException.ThrowIf(isDisposed, this);
         if (links.TryGetValue(address, out RespLink? link)) return link;
         link = links[address] = endpoint.Open(address);
-        link.Ask("CLIENT", "STANDALONE"); // gache then serves all shards here; other servers refuse it
+
+        // gache then serves all shards here; other servers refuse it. A node of an earlier version might scan only its own shard.
+        bool isAccepted = link.Ask("CLIENT", "STANDALONE").Error is null;
+        if (servesAllShards && owners is null && !isAccepted)
+            throw new IOException($"{address} runs an earlier version than the first node");
+        servesAllShards = isAccepted;
         return link;
     }
 

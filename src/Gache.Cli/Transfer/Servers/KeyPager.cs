@@ -15,6 +15,8 @@ internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKe
     /// <summary>Returns the items of the key. The enumeration may throw a <see cref="BadKeyException"/>.</summary>
     public IEnumerable<KeyItem> ReadItems()
     {
+        bool isPaged = key.Type is not (KeyType.String or KeyType.Stream); // the ids of a stream keep its pages together
+        if (isPaged) session.Run([OnConnection("UNWATCH"), OnConnection("WATCH", key.Name)]);
         long length = session.Run(KeyReplies.ReadLength(key)).OrBadKey().Number ?? 0;
         if (key.Type == KeyType.String && length > RespLink.MaxReplyBytes)
             throw new BadKeyException($"{RespValue.TooLarge}: {length} bytes");
@@ -29,13 +31,22 @@ internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKe
             _ => ReadStream(),
         };
         foreach (KeyItem item in items) yield return item;
-        if (key.Type is KeyType.String or KeyType.Stream) yield break;
-
-        // The pages of a list that has moved overlap or have gaps, and those of a deleted key end early.
-        long lengthAfter = session.Run(KeyReplies.ReadLength(key)).OrBadKey().Number ?? 0;
-        if (lengthAfter != length && (key.Type == KeyType.List || lengthAfter == 0))
+        if (isPaged && HasChanged(length))
             throw new BadKeyException("it has changed while it was read: stop its writers, and run the command again");
     }
+
+    /// <summary>Returns true if the pages may overlap, have gaps, or mix two values.</summary>
+    private bool HasChanged(long lengthBefore)
+    {
+        RespCommand length = KeyReplies.ReadLength(key), end = OnConnection("EXEC");
+        session.Run([length, OnConnection("MULTI"), end]);
+
+        // Only the length tells if the connection was lost with its WATCH, or if the user may not use transactions.
+        return end.Reply.IsNull || (length.Reply.OrBadKey().Number ?? 0) != lengthBefore;
+    }
+
+    /// <summary>Returns a command for the connection that serves the key.</summary>
+    private RespCommand OnConnection(params RespArgument[] arguments) => new(key.Name, arguments) { Database = key.Database };
 
     /// <summary>Reads a page. Asks for fewer items while the reply is refused, because items may be far larger than the average.</summary>
     private RespValue ReadPage(string command, Func<RespArgument[]> arguments)
