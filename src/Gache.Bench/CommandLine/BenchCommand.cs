@@ -25,7 +25,7 @@ internal static class BenchCommand
         var gache = new Command("gache", "Without a command, gache starts a node; see gache --help.") { line.Command };
         gache.Options.Add(new HelpOption("--help", "-h", "-?") { Recursive = true });
 
-        ParseResult parse = TypedLine.Read(gache, args);
+        ParseResult parse = TypedLine.Read(gache, args, joinsShortOptions: true);
         if (parse.Errors.Count > 0) return terminal.Refuse(BenchExitCode.Usage, TypedLine.Wrong(parse, "gache bench"));
         return await parse.InvokeAsync(new InvocationConfiguration
         {

@@ -21,7 +21,11 @@ internal static class TimeOption
         },
     };
 
-    private static string Text(TimeSpan time) => time.TotalHours >= 1
-        ? string.Create(CultureInfo.InvariantCulture, $"{time.TotalHours:0.##}h")
-        : string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.##}s");
+    private static string Text(TimeSpan time) => time switch
+    {
+        { TotalDays: > 1 } => string.Create(CultureInfo.InvariantCulture, $"{time.TotalDays:0.##}d"),
+        { TotalHours: >= 1 } => string.Create(CultureInfo.InvariantCulture, $"{time.TotalHours:0.##}h"),
+        { TotalSeconds: > 0 and < 1 } => string.Create(CultureInfo.InvariantCulture, $"{time.TotalMilliseconds:0}ms"),
+        _ => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.##}s"),
+    };
 }

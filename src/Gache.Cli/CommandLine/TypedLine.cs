@@ -7,16 +7,18 @@ namespace Gache.Cli.CommandLine;
 /// <summary>Parses a command line as it was typed. If that is invalid, parses it as it was probably meant.</summary>
 internal static class TypedLine
 {
-    // Otherwise "@x" would read arguments from the file x.
-    private static readonly ParserConfiguration AsTyped = new() { ResponseFileTokenReplacer = null };
-
     /// <summary>Parses a line. <see cref="OptionSpelling.Correct"/> lists the spellings that are accepted.</summary>
-    public static ParseResult Read(Command command, string[] args)
+    /// <param name="command">The command.</param>
+    /// <param name="args">The line.</param>
+    /// <param name="joinsShortOptions">True to read <c>-c64</c> as <c>-c 64</c>. A value <c>-hello</c> would then ask for help.</param>
+    public static ParseResult Read(Command command, string[] args, bool joinsShortOptions = false)
     {
-        ParseResult parse = command.Parse(args, AsTyped);
+        // With a replacer, "@x" would read arguments from the file x.
+        var asTyped = new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = joinsShortOptions };
+        ParseResult parse = command.Parse(args, asTyped);
         if (parse.Errors.Count == 0) return parse;
         KnownOption[] known = [.. OptionsOf(parse).SelectMany(option => option.Aliases.Prepend(option.Name).Select(name => new KnownOption(name, option.ValueType != typeof(bool))))];
-        ParseResult understood = command.Parse(OptionSpelling.Correct(args, known), AsTyped);
+        ParseResult understood = command.Parse(OptionSpelling.Correct(args, known), asTyped);
         return understood.Errors.Count == 0 ? understood : parse;
     }
 

@@ -44,8 +44,8 @@ internal static class ValueCommand
     public static Argument<string> PrefixArgument() =>
         new("PREFIX") { Description = "The beginning of the keys [all keys]", DefaultValueFactory = _ => "" };
 
-    /// <summary>Reports a failed call, and returns the exit code.</summary>
-    public static int Refuse(Terminal terminal, GacheException failure)
+    /// <summary>Reports a failed call, and returns the exit code. <paramref name="context"/> stands before the reason.</summary>
+    public static int Refuse(Terminal terminal, GacheException failure, string context = "")
     {
         int code = failure.Code switch
         {
@@ -61,7 +61,7 @@ internal static class ValueCommand
             _ => "",
         };
         string doubt = failure.Outcome == GacheOutcome.Unknown ? "; the write may still have happened" : "";
-        return terminal.Refuse(code, failure.Message.TrimEnd('.') + doubt + advice);
+        return terminal.Refuse(code, context + failure.Message.TrimEnd('.') + doubt + advice);
     }
 
     /// <summary>Returns why an argument would be stored as something that the user hardly meant, or null.</summary>
@@ -71,10 +71,10 @@ internal static class ValueCommand
         if (parse.Tokens.Any(token => token.Value.Contains('\uFFFD', StringComparison.Ordinal)))
             return "an argument is not UTF-8: set your terminal to UTF-8, or give a value on stdin";
 
-        // The parser takes a misspelt option for an argument.
+        // The parser takes a misspelt option for an argument. A negative number is no option.
         Token[] typed = [.. parse.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens)];
         Token? option = parse.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
-            .FirstOrDefault(token => token.Value.StartsWith("--", StringComparison.Ordinal) && typed.Contains(token));
+            .FirstOrDefault(token => token.Value is ['-', not (>= '0' and <= '9'), ..] && typed.Contains(token));
         return option is null ? null : $"{TypedLine.Unknown(parse, option.Value)}. If you mean it as text, put -- before the arguments";
     }
 }

@@ -68,8 +68,15 @@ internal static class WriteCommands
                     return await DeletePrefixAsync(terminal, client, begin, parse.GetValue(dryRun)).ConfigureAwait(false);
                 foreach (string name in names)
                 {
-                    int code = Report(terminal, name, await client.DeleteAsync(name, ConditionOf(parse, ifRevision)).ConfigureAwait(false));
-                    if (code != ToolExitCode.Done) return code;
+                    try
+                    {
+                        GacheResult result = await client.DeleteAsync(name, ConditionOf(parse, ifRevision)).ConfigureAwait(false);
+                        if (Report(terminal, name, result) is not ToolExitCode.Done and int code) return code;
+                    }
+                    catch (GacheException failure) when (name != names[0])
+                    {
+                        return ValueCommand.Refuse(terminal, failure, $"stopped at '{name}', and the keys before it are deleted: ");
+                    }
                 }
 
                 return ToolExitCode.Done;
