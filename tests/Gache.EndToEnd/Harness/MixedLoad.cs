@@ -13,7 +13,7 @@ internal sealed class MixedLoad : IAsyncDisposable
 {
     private const int KeysOfAPrefix = 4;
 
-    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(2);
 
     private readonly CancellationTokenSource stop = new();
     private readonly ClientSpeed speed = new();

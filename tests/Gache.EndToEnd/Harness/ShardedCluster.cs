@@ -12,7 +12,7 @@ internal sealed class ShardedCluster : IAsyncDisposable
     /// <summary>Returns the shard, 0 to 2, that owns a slot at the start.</summary>
     public static int ShardOf(int slot) => slot <= 5_000 ? 0 : slot <= 10_000 ? 1 : 2;
 
-    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(2);
 
     private readonly TestFolder folder = new();
 

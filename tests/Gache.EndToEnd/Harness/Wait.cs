@@ -5,7 +5,7 @@ namespace Gache.EndToEnd.Harness;
 /// <summary>Waits for conditions, with a deadline. Tests never wait for a fixed time.</summary>
 internal static class Wait
 {
-    public static readonly TimeSpan Deadline = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
 

@@ -23,7 +23,7 @@ public sealed class DotnetClientTests
         using var folder = new TestFolder();
         await RunToolAsync(folder, "key", "new", "cluster.key");
         Assert.True(Login.TryRead(folder["cluster.key"], out Login? owner, out _));
-        string[] withKey = ["--cluster-key", folder["cluster.key"]];
+        string[] withKey = ["--cluster-key", folder["cluster.key"], "--request-timeout", "30s"];
         await using var first = new Node("node1", folder["node1"], null, withKey);
         await using var second = new Node("node2", folder["node2"], first.Api, withKey);
         await using var third = new Node("node3", folder["node3"], first.Api, withKey);
@@ -32,8 +32,13 @@ public sealed class DotnetClientTests
         string addresses = string.Join(',', nodes.Select(node => node.Api));
         using var administrator = new GacheClient(new GacheClientOptions { Addresses = addresses, WrapHandler = owner.Over });
         await FindLeaderOfThreeVotersAsync(administrator, nodes);
-        await RunToolAsync(
-            folder, "access", "add", "ann", "--read", "", "--write", "", "--at", first.Api, "--as", "cluster.key", "--out", "ann.curl");
+        int users = 0;
+        await Wait.UntilAsync("a user has a token", async () => // an election may hide the token of a try
+        {
+            string[] line = ["access", "add", $"ann{users++}", "--read", "", "--write", "", "--as", "cluster.key", "--out", "ann.curl"];
+            await using var tool = new ChildProcess("access", ServerBinary.Cli, [.. line, "--at", first.Api], folder.Path);
+            return await tool.ExitAsync(Long) == 0;
+        });
 
         // Secured nodes forward by default. The client learns the owners only because it can ask for a redirect.
         Assert.True(ClusterKey.TryParse(await File.ReadAllTextAsync(folder["cluster.key"], Cancel), out ClusterKey? key, out _));
@@ -105,8 +110,8 @@ public sealed class DotnetClientTests
     [Fact]
     public async Task Every_call_works_with_keys_of_any_bytes()
     {
-        await using Shard shard = await Shard.StartAsync(size: 1);
-        using var gache = new GacheClient(new GacheClientOptions { Addresses = shard.First.Api, Timeout = Long });
+        await using Shard shard = await Shard.StartAsync(size: 1, "--request-timeout", "30s");
+        using var gache = new GacheClient(new GacheClientOptions { Addresses = shard.First.Api, Timeout = Long, TryTimeout = Long });
         byte[] allBytes = [.. Enumerable.Range(0, 256).Select(one => (byte)one)];
         GacheBytes[] keys = [".", "..", "a/../b", "/a//b/", "a\\b", "100%25 +?#&={x}~", "ü\u200E😀", "a.", allBytes, allBytes[1..]];
         TimeSpan hour = TimeSpan.FromHours(1);

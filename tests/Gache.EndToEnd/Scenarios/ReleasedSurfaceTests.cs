@@ -81,7 +81,8 @@ public sealed partial class ReleasedSurfaceTests
     }
 
     private static IEnumerable<string> OptionsIn(IReadOnlyList<string> help) =>
-        help.SkipWhile(line => line != "Options:").Skip(1).TakeWhile(line => line.Length > 0).SelectMany(line => Option().Matches(line.TrimStart().Split("  ")[0]).Select(option => option.Value));
+        help.Where(line => line.StartsWith("  -", StringComparison.Ordinal))
+            .SelectMany(line => Option().Matches(line.TrimStart().Split("  ")[0]).Select(option => option.Value));
 
     private static IEnumerable<string> FieldsOf(JsonElement json, string path) => json.ValueKind switch
     {

@@ -34,7 +34,8 @@ public sealed class ShellCommandTests
             set -e
             "$0" set a one; "$0" set b two
             { "$0" get a; "$0" get b; echo; } >both; cat both
-            { "$0" watch --json; echo "ended with $?" >ended; } | { head -n 1 >/dev/null; exec <&-; "$0" set a again; }
+            { "$0" watch --json; echo "ended with $?" >ended; } |
+                { head -n 1 >/dev/null; exec <&-; until [ -s ended ]; do "$0" set a again; sleep 0.1; done; }
             cat ended
             source <("$0" completion bash)
             COMP_WORDS=(gache cluster sh) COMP_CWORD=2; _gache "$0"; echo "${COMPREPLY[@]}"

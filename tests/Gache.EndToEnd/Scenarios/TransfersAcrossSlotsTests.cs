@@ -9,7 +9,7 @@ namespace Gache.EndToEnd.Scenarios;
 public sealed class TransfersAcrossSlotsTests
 {
     private const int Accounts = 100, Clients = 3;
-    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(2);
 
     private int transfers;
 

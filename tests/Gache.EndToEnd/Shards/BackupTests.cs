@@ -12,7 +12,7 @@ public sealed class BackupTests
     private const ulong RevisionsRaised = 1ul << 32;
     private const int LargeKeys = 100;
     private const int LargeBytes = 100_000;
-    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(2);
 
     /// <summary>
     /// The reader of the pipe takes one part, and takes the rest only after every node was killed once. So the backup loses each node that

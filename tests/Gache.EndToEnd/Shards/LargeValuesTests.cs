@@ -11,7 +11,7 @@ public sealed class LargeValuesTests
     private const int Bytes = 100_000;
     private const int Times = 170;
     private static readonly int[] SlotsOfShards = [0, 6_000, 12_000];
-    private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(1); // a busy machine needs long for 51 MB
+    private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(2); // a busy machine needs long for 51 MB
 
     [Fact]
     public async Task A_batch_and_a_pipeline_get_all_large_values_of_all_shards()

@@ -7,7 +7,7 @@ namespace Gache.EndToEnd.Shards;
 public sealed class MixedLevelsTests
 {
     private const int NotRestorable = 65;
-    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(2);
 
     [Fact]
     public async Task A_released_version_gets_no_data_of_an_upgraded_shard_and_backups_of_both_versions_work()

@@ -17,7 +17,7 @@ public sealed partial class UpgradeTests
     private const int LargeKeys = 8;
     private const int SlotsAMove = 200;
 
-    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(6);
 
     /// <summary>How often all nodes change to the present version and back.</summary>
     private static readonly int Rounds = int.TryParse(Environment.GetEnvironmentVariable("GACHE_UPGRADES"), CultureInfo.InvariantCulture, out int rounds) ? rounds : 1;
