@@ -16,6 +16,7 @@ public sealed class ServerSettingsTests
         Assert.True(properties.GetProperty("System.GC.Concurrent").GetBoolean());
         Assert.Equal(1000, properties.GetProperty("System.Runtime.TieredCompilation.CallCountingDelayMs").GetInt32());
         Assert.Equal(32 * 1024 * 1024, properties.GetProperty("System.GC.Gen0MaxBudget").GetInt32());
+        Assert.True(properties.GetProperty("System.IO.Compression.UseStrictValidation").GetBoolean());
         Assert.True(properties.GetProperty("System.Globalization.Invariant").GetBoolean());
     }
 }

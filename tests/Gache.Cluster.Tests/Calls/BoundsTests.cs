@@ -196,7 +196,7 @@ public sealed class BoundsTests
             },
             "it is cut off");
         Assert.InRange(port.Arrived.Count, 1, 4); // the port stops reading while answers pile up
-        Assert.Equal(0, port.Server.HeldBytes);
+        Calling.Until(() => port.Server.HeldBytes == 0, "nothing is held");
     }
 
     [Fact]

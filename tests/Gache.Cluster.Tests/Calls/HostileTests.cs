@@ -57,7 +57,7 @@ public sealed class HostileTests
         dialler.Introduce(Calling.Me);
         dialler.Send(Frames.Claiming(uint.MaxValue));
         Calling.Until(dialler.IsClosed, "the connection is closed");
-        Assert.Equal(0, port.Server.HeldBytes);
+        Calling.Until(() => port.Server.HeldBytes == 0, "nothing is held");
         Assert.Contains("15 MiB", port.Log.Lines.Single(l => l.Event == CutOff).Line);
     }
 

@@ -9,6 +9,7 @@ using Gache.Store.Commands;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Xunit;
+using static Gache.Server.Tests.Polling;
 
 namespace Gache.Server.Tests.Access;
 
@@ -189,16 +190,6 @@ public sealed class AccessTests
         JsonElement tokens = list.RootElement.GetProperty("users")[0].GetProperty("tokens");
         JsonElement made = Assert.Single(tokens.EnumerateArray(), token => token.TryGetProperty("made", out _)); // the other has no date
         Assert.InRange(made.GetProperty("made").GetDateTimeOffset(), before, DateTimeOffset.UtcNow);
-    }
-
-    private static async Task UntilAsync(Func<bool> isSo)
-    {
-        DateTime end = DateTime.UtcNow.AddSeconds(30);
-        while (!isSo())
-        {
-            Assert.True(DateTime.UtcNow < end, "it did not become so");
-            await Task.Delay(5, TestContext.Current.CancellationToken);
-        }
     }
 
     private static AccessDocument? Stored(TestNode node, ClusterKey key) => node.Shard.Stored(ReservedKeys.Access) is { } bytes ? AccessDocument.Read(bytes, key, out _) : null;

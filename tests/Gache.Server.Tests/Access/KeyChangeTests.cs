@@ -4,6 +4,7 @@ using Gache.Primitives.Keys;
 using Gache.Server.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
+using static Gache.Server.Tests.Polling;
 
 namespace Gache.Server.Tests.Access;
 
@@ -113,15 +114,5 @@ public sealed class KeyChangeTests : IAsyncDisposable
     private AccessDocument? Stored(ClusterKey signer)
     {
         lock (gate) return AccessDocument.Read(stored, signer, out _);
-    }
-
-    private static async Task UntilAsync(Func<bool> isSo)
-    {
-        DateTime end = DateTime.UtcNow.AddSeconds(30);
-        while (!isSo())
-        {
-            Assert.True(DateTime.UtcNow < end, "it did not become so");
-            await Task.Delay(5, TestContext.Current.CancellationToken);
-        }
     }
 }

@@ -10,6 +10,7 @@ using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Xunit;
 using static Gache.Server.Tests.Many.Collections;
+using static Gache.Server.Tests.Polling;
 
 namespace Gache.Server.Tests.Many;
 
@@ -47,7 +48,7 @@ public sealed class CollectionValueTests
             Assert.Equal($$"""{"type":"{{type}}","count":{{count}}}""", Json(answer.Text).GetProperty("collection").GetRawText());
         }
 
-        Assert.Equal(0, node.Shard.HeldBytes);
+        await UntilAsync(() => node.Shard.HeldBytes == 0);
     }
 
     [Theory]

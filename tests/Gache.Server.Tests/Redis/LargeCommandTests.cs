@@ -1,5 +1,6 @@
 using Gache.EndToEnd.Harness;
 using Xunit;
+using static Gache.Server.Tests.Polling;
 
 namespace Gache.Server.Tests.Redis;
 
@@ -72,16 +73,4 @@ public sealed class LargeCommandTests
 
     /// <summary>Makes room as a client does that finds none, until some other client is slow.</summary>
     private static Task MakeRoomAsync(PipedServer server) => UntilAsync(() => server.Server.Clients.MakeRoom(server.Server.Arriving));
-
-    private static async Task UntilAsync(Func<bool> isTrue)
-    {
-        bool wasTrue = isTrue();
-        for (int looks = 0; looks < 1_000 && !wasTrue; looks++)
-        {
-            await Task.Delay(10, TestContext.Current.CancellationToken);
-            wasTrue = isTrue();
-        }
-
-        Assert.True(wasTrue);
-    }
 }

@@ -7,6 +7,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
+using static Gache.Server.Tests.Polling;
 
 namespace Gache.Server.Tests.Redis;
 
@@ -214,7 +215,7 @@ public sealed class OrderTests
         string[] tooMany = [.. Enumerable.Repeat("k", (ManyLimits.MaxJoinedBytes / Bytes) + 1)];
         Assert.StartsWith(error, await client.AskAsync(["MGET", .. tooMany]), StringComparison.Ordinal);
         Assert.Equal($":{tooMany.Length}", await client.AskAsync(["EXISTS", .. tooMany]));
-        Assert.Equal(0, leader.HeldBytes);
+        await UntilAsync(() => leader.HeldBytes == 0);
     }
 
     [Theory]

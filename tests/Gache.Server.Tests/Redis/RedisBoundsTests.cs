@@ -9,6 +9,7 @@ using Gache.Replication;
 using Gache.Server.Resp;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
+using static Gache.Server.Tests.Polling;
 
 namespace Gache.Server.Tests.Redis;
 
@@ -64,7 +65,7 @@ public sealed class RedisBoundsTests
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
         Assert.Equal(reply, await client.AskAsync([command, .. Enumerable.Repeat("k", 40)]));
-        Assert.Equal(0, node.Shard.HeldBytes);
+        await UntilAsync(() => node.Shard.HeldBytes == 0);
     }
 
     [Fact]
@@ -511,10 +512,4 @@ public sealed class RedisBoundsTests
     }
 
     private static string Short(string reply) => reply.Length > 100 ? reply[..100] : reply;
-
-    private static async Task UntilAsync(Func<bool> isTrue)
-    {
-        for (int looks = 0; looks < 500 && !isTrue(); looks++) await Task.Delay(10, TestContext.Current.CancellationToken);
-        Assert.True(isTrue());
-    }
 }

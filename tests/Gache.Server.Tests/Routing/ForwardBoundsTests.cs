@@ -12,6 +12,7 @@ using Gache.Server.Http.Routing;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Xunit;
+using static Gache.Server.Tests.Polling;
 
 namespace Gache.Server.Tests.Routing;
 
@@ -369,12 +370,6 @@ public sealed class ForwardBoundsTests
         ReadOnlyMemory<byte> answer = default;
         await handler.AnswerAsync(ForwardedRequest.Parse(new ForwardedRequest(1, method, target, [], body).Encode())!, bytes => answer = bytes);
         return answer.IsEmpty ? null : ForwardedAnswer.Parse(answer);
-    }
-
-    private static async Task UntilAsync(Func<bool> isSo)
-    {
-        var patience = new CancellationTokenSource(Patience);
-        while (!isSo()) await Task.Delay(5, patience.Token);
     }
 
     private static DefaultHttpContext Context(string method, Stream answer, Stream? body = null, long length = 0, IHttpRequestLifetimeFeature? request = null)

@@ -16,13 +16,7 @@ internal static class TextBytes
         byte[] head = new byte[HeadBytes];
         head = head[..file.ReadAtLeast(head, HeadBytes, throwOnEndOfStream: false)];
         var whole = new Rejoined(head, file);
-        if (head is [0x1F, 0x8B, ..])
-        {
-            // Without this switch an archive that was cut off just ends early.
-            AppContext.SetSwitch("System.IO.Compression.UseStrictValidation", true);
-            return Open(new GZipStream(whole, CompressionMode.Decompress));
-        }
-
+        if (head is [0x1F, 0x8B, ..]) return Open(new GZipStream(whole, CompressionMode.Decompress));
         if (AdviceFor(head) is { } advice) throw new TransferException(advice);
         Encoding? encoding = head switch
         {
