@@ -286,8 +286,9 @@ internal sealed class MemoryShard : IShard, IDisposable
     {
         LastWait = (wait, null);
         gone.Register(() => this.gone.TrySetResult());
+        bool waits = WaitsForClient; // a test may change it as soon as the wait has begun
         waitBegan.TrySetResult();
-        return WaitsForClient ? GiveUpAsync(gone) : WriteAsync(permit, command);
+        return waits ? GiveUpAsync(gone) : WriteAsync(permit, command);
     }
 
     /// <summary>Whether a write that waits does so until its client gives up.</summary>

@@ -55,7 +55,9 @@ internal sealed class TestNode : IAsyncDisposable
     public static Router RouterOf(ICalls calls)
     {
         var router = new Router(TimeProvider.System, static next => next(), TimeSpan.FromSeconds(6));
-        router.Attach(null, calls, MemoryShard.Leading);
+
+        // If the router knew a leader, a timer would give up each read at another node.
+        router.Attach(null, calls, static () => MemoryShard.Leading() with { IsLeaderHeard = false });
         return router;
     }
 
