@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text;
 using Gache.Commands;
 using Gache.Commands.Tests;
@@ -18,8 +17,8 @@ public sealed class ManyFieldsTests
 
     private static readonly TimeSpan Little = TimeSpan.FromSeconds(3);
 
-    /// <summary>A comparison of each field with each other one takes many seconds, each time. A busy machine may delay some tries, but not all.</summary>
-    [Theory]
+    /// <summary>A comparison of each field with each other one takes many seconds of the processor, each time.</summary>
+    [Theory(DisableParallelization = true)] // it measures the time of the whole process
     [InlineData("HMGET", 19_999, "x", "*19999")]
     [InlineData("HMGET", 19_999, "f", "*19999")]
     [InlineData("HDEL", 19_999, "f", ":19999")]
@@ -36,10 +35,10 @@ public sealed class ManyFieldsTests
             await using PipedClient client = server.Connect(unread: 0);
             await client.SendAsync(hash);
             Assert.Equal("+OK", await client.ReadAsync());
-            long began = Stopwatch.GetTimestamp();
+            TimeSpan before = Environment.CpuUsage.TotalTime;
             await client.SendAsync(many);
             Assert.Equal(expected, await client.ReadAsync());
-            took = Stopwatch.GetElapsedTime(began);
+            took = Environment.CpuUsage.TotalTime - before;
         }
 
         Assert.InRange(took, TimeSpan.Zero, Little);

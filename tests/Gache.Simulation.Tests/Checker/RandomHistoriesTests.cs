@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Gache.Simulation.Checker;
 using Gache.Simulation.Workload;
 using Xunit;
@@ -35,15 +34,16 @@ public class RandomHistoriesTests
         Assert.InRange(found / (double)mutated, 0.8, 1.0);
     }
 
-    [Fact]
+    [Fact(DisableParallelization = true)] // it measures the time of the whole process
     public void A_history_of_some_thousand_operations_is_checked_quickly()
     {
         List<ClientOperation> history = RandomHistory.Make(seed: 1, count: 10_000, keys: 5, window: 6, unknown: 0.2);
-        var watch = Stopwatch.StartNew();
+        TimeSpan before = Environment.CpuUsage.TotalTime;
         Violation? seen = HistoryChecker.Check(history);
+        TimeSpan took = Environment.CpuUsage.TotalTime - before;
         Assert.True(seen is null, $"{seen}");
-        Assert.InRange(watch.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
-        TestContext.Current.TestOutputHelper?.WriteLine($"{history.Count} operations judged in {watch.ElapsedMilliseconds} ms");
+        Assert.InRange(took, TimeSpan.Zero, TimeSpan.FromSeconds(5));
+        TestContext.Current.TestOutputHelper?.WriteLine($"{history.Count} operations judged in {took.TotalMilliseconds:0} ms");
     }
 
     private static bool Mutate(List<ClientOperation> history, SeededRandom random)
