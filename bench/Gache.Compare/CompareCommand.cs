@@ -16,31 +16,41 @@ internal static class CompareCommand
     /// <summary>Parses the command line and runs the mode.</summary>
     public static async Task<int> RunAsync(string[] args)
     {
-        Option<int?> rounds = NumberOption.Create("--rounds", "N", "number of interleaved rounds; medians and spreads are taken over them [5; failover 20]", 1, 1_000);
-        Option<int?> seconds = NumberOption.Create("--seconds", "N", "duration of each measurement, in seconds [5]", 1, 3_600);
+        Option<int?> rounds = NumberOption.Create("--rounds", "N", "number of interleaved rounds; medians and spreads are taken over them", 1, 1_000);
+        Option<int?> seconds = NumberOption.Create("--seconds", "N", "duration of each measurement, in seconds", 1, 3_600);
         Option<int?> mostKeys = NumberOption.Create(
             "--most-keys", "N", "growth, collections: the most keys or items [10000000]", 10_000, 100_000_000);
         Option<int?> mostCallers = NumberOption.Create("--most-connections", "N", "growth: the largest number of connections [10000]", 10, 10_000);
-        var only = new Option<string?>("--only") { HelpName = "NAMES", Description = "names of contestants, separated by commas [all that are installed]" };
+        var only = new Option<string?>("--only") { HelpName = "NAMES", Description = "names of contestants, separated by commas (see bench/README.md)" };
         var dry = new Option<bool>("--dry-run") { Description = "only prints, and does not change docs/performance.md" };
+        var works = new Option<string?>("--works")
+        {
+            HelpName = "NAMES",
+            Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]",
+        };
+        var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
         var other = new Argument<string?>("PROGRAM") { Description = "path of the other build's server, a file named gache" };
 
         var compare = new Command("bench/compare", "Compares gache with other databases in interleaved rounds on this machine, and writes the tables and plots of docs/performance.md.");
-        CompareOptions Read(ParseResult parse, int defaultRounds) => new()
+        CompareOptions Read(ParseResult parse, int defaultRounds, int defaultSeconds) => new()
         {
             Rounds = parse.GetValue(rounds) ?? defaultRounds,
-            Duration = TimeSpan.FromSeconds(parse.GetValue(seconds) ?? 5),
+            Duration = TimeSpan.FromSeconds(parse.GetValue(seconds) ?? defaultSeconds),
             MostKeys = parse.GetValue(mostKeys) ?? 10_000_000,
             MostCallers = parse.GetValue(mostCallers) ?? 10_000,
             Only = parse.GetValue(only)?.Split(',', StringSplitOptions.TrimEntries),
-            Other = parse.GetValue(other),
+            Works = parse.GetValue(works)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries),
+            Other = (parse.GetValue(other) ?? parse.GetValue(beside)) is { Length: > 0 } path ? Path.GetFullPath(path) : null,
             IsWriting = !parse.GetValue(dry),
         };
-        Command Word(string name, string what, int defaultRounds, Func<Workbench, CompareOptions, CancellationToken, Task> run)
+        Command Word(string name, string what, int defaultRounds, Func<Workbench, CompareOptions, CancellationToken, Task> run, int defaultSeconds = 5)
         {
             var word = name == "builds" ? new Command(name, what) { other, rounds, seconds } : new Command(name, what) { rounds, seconds, only, dry };
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
             if (name == "growth") word.Options.Add(mostCallers);
+            if (name == "redis") word.Options.Add(works);
+            if (name == "redis") word.Options.Add(beside);
+            word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
 
             word.SetAction(async (parse, _) =>
             {
@@ -48,7 +58,7 @@ internal static class CompareCommand
                 using var bench = new Workbench();
                 try
                 {
-                    await run(bench, Read(parse, defaultRounds), signals.End).ConfigureAwait(false);
+                    await run(bench, Read(parse, defaultRounds, defaultSeconds), signals.End).ConfigureAwait(false);
                     return 0;
                 }
                 catch (CompareException fault)
@@ -67,9 +77,9 @@ internal static class CompareCommand
         var root = new Command("bench");
         compare = Word("compare", compare.Description!, 5, PeersMode.RunAsync);
         compare.Subcommands.Add(Word(
-            "redis", "Compares gache with Redis and Garnet: redis-benchmark sends commands to each.", 5, RedisServerMode.RunAsync));
-        compare.Subcommands.Add(Word("commands", "Measures HSET, mixed pipelines, scripts and channels.", 5, CommandsMode.RunAsync));
-        compare.Subcommands.Add(Word("collections", "Measures collections and blocking, beside Redis.", 5, CollectionsMode.RunAsync));
+            "redis", "Compares gache with Valkey and Redis, command by command.", 5, RedisServerMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("commands", "Measures mixed pipelines and channels.", 5, CommandsMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));
         compare.Subcommands.Add(Word("growth", "Measures 10 thousand to 10 million keys, 10 to 10,000 connections, and values of 1 byte to 1 MiB.", 5, GrowthMode.RunAsync));
         compare.Subcommands.Add(Word("failover", "Measures the longest gap between acknowledged writes when the leader of three nodes is killed, and when it is paused.", 20, FailoverMode.RunAsync));
         compare.Subcommands.Add(Word("elections", "Counts the elections of three healthy nodes under full load. Each is a false alarm.", 5, ElectionsMode.RunAsync));

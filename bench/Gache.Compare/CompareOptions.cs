@@ -18,11 +18,17 @@ internal sealed record CompareOptions
     /// <summary>The names of the contestants, or null for all.</summary>
     public string[]? Only { get; init; }
 
-    /// <summary>The path of the other program in the builds mode.</summary>
+    /// <summary>The path of another build of gache, or null.</summary>
     public string? Other { get; init; }
+
+    /// <summary>The names of the works in the redis mode, or null for all.</summary>
+    public string[]? Works { get; init; }
 
     /// <summary>Whether to write the figures into the page.</summary>
     public required bool IsWriting { get; init; }
+
+    /// <summary>Returns these options with the given contestants, unless the command line names some.</summary>
+    public CompareOptions OrOnly(params string[] names) => this with { Only = Only ?? names };
 
     /// <summary>Returns whether this contestant takes part.</summary>
     public bool Wants(string name) => Only is null || Only.Contains(name);

@@ -9,7 +9,7 @@ using Gache.Compare.Wires;
 
 namespace Gache.Compare.Modes;
 
-/// <summary>Measures commands on one hot collection beside Redis, with few and with many items, and the way to a blocked client.</summary>
+/// <summary>Measures what many items cost a collection in speed and memory, and the way to a blocked client.</summary>
 internal static class CollectionsMode
 {
     private const int Clients = 64;
@@ -41,16 +41,17 @@ internal static class CollectionsMode
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
         Console.WriteLine(bench.Circumstances(options));
-        CompareOptions some = options with { Only = [Contestants.One, Contestants.Three, Contestants.Redis] };
+        RedisProgram peer = RedisProgram.FindFirst();
+        CompareOptions some = options with { Only = [Contestants.One, Contestants.Three, peer.Name] };
         var contestants = new Contestants(bench, some, new KeySpace("gache:8000", "", Value.Length), FewItems);
         Dictionary<string, WireSubject> subjects =
             (await contestants.StartAsync(stop).ConfigureAwait(false)).Cast<WireSubject>().ToDictionary(static one => one.Name);
-        string gache = subjects[Contestants.One].Addresses[0], redis = subjects[Contestants.Redis].Addresses[0];
+        string gache = subjects[Contestants.One].Addresses[0], redis = subjects[peer.Name].Addresses[0];
         List<double> delays = await WakeAsync(subjects[Contestants.Three].Addresses, stop).ConfigureAwait(false);
         Console.WriteLine($"ms from a push to a client at another node, beside {Blocked} blocked ones: {Spread.Of(delays).Show("0.0")}\n");
 
-        var speeds = new MarkdownTable("command", "commands/s", "by redis", $"with {options.MostKeys} items, by that with few");
-        var sizes = new MarkdownTable("type", "bytes of an item", "by redis", "ms of the slowest SET while the large one is deleted");
+        var speeds = new MarkdownTable("command", $"with {options.MostKeys} items, by that with few");
+        var sizes = new MarkdownTable("type", "bytes of an item", $"by {peer.Title}", "slowest SET while the large one is deleted, ms");
         foreach (Kind type in Types)
         {
             double theirs = await MeasureMemoryAsync(redis, type, stop).ConfigureAwait(false);
@@ -60,16 +61,15 @@ internal static class CollectionsMode
             foreach (string[] command in type.Commands)
             {
                 int few = command[0] == "RPOP" ? (int)(ItemsToPop * options.Duration.TotalSeconds) : FewItems;
-                (string Address, string Key, List<double> Rates)[] cases = [(gache, "few", []), (redis, "few", []), (gache, "large", [])];
+                (string Key, List<double> Rates)[] cases = [("few", []), ("large", [])];
                 for (int turn = 0; turn < options.Rounds * cases.Length; turn++)
                 {
-                    (string address, string key, List<double> rates) = cases[(turn + (turn / cases.Length)) % cases.Length];
-                    if (key == "few") await FillAsync(address, type, key, few, stop).ConfigureAwait(false);
-                    rates.Add(await MeasureAsync(address, Template.Of(command, key), options.Duration, stop).ConfigureAwait(false));
+                    (string key, List<double> rates) = cases[(turn + (turn / cases.Length)) % cases.Length];
+                    if (key == "few") await FillAsync(gache, type, key, few, stop).ConfigureAwait(false);
+                    rates.Add(await MeasureAsync(gache, Template.Of(command, key), options.Duration, stop).ConfigureAwait(false));
                 }
 
-                List<double> small = cases[0].Rates;
-                speeds.Add(command[0], Spread.Of(small).Show("0"), Ratio(small, cases[1].Rates), Ratio(cases[2].Rates, small));
+                speeds.Add(command[0], Ratio(cases[1].Rates, cases[0].Rates));
             }
 
             double slowest = await DeleteLargeAsync(gache, stop).ConfigureAwait(false);

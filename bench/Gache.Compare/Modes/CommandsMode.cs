@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using System.Text;
 using Gache.Bench.Keys;
 using Gache.Compare.Report;
@@ -10,7 +9,7 @@ using static Gache.Compare.Wires.RespConnection;
 
 namespace Gache.Compare.Modes;
 
-/// <summary>Measures Redis commands that a leader rehearses, beside a plain write and beside Redis.</summary>
+/// <summary>Measures mixed pipelines and channels, beside Valkey or Redis.</summary>
 /// <remarks>It has a client of its own, because <c>redis-benchmark</c> cannot mix commands in a pipeline.</remarks>
 internal static class CommandsMode
 {
@@ -21,27 +20,12 @@ internal static class CommandsMode
     private const int Subscribers = 1_000;
     private const int Broadcasts = 50;
 
-    // The script of a limiter with a fixed window. Its reply has one line.
-    private const string Limiter = "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end "
-        + "return n <= tonumber(ARGV[2]) and 1 or 0";
-
-#pragma warning disable CA5350 // The protocol names scripts by SHA-1.
-    private static readonly string LimiterHash = Convert.ToHexStringLower(SHA1.HashData(Encoding.ASCII.GetBytes(Limiter)));
-#pragma warning restore CA5350
-
     private static readonly string Value = new('v', 100);
-    private static readonly string[] Names = [Contestants.One, Contestants.Three, Contestants.Redis, Contestants.LimitRedis];
 
     private static readonly Work[] Works =
     [
-        new("INCR of one key", 1, 1, static _ => Encode("INCR", "counter")),
-        new("HSET in one hash of ten fields", 1, 1, static random => Encode("HSET", "hash", $"field{random.Next(10)}", "value")),
         new("16 in a pipeline, SET and GET in turn", 16, 24, static random => string.Concat(Enumerable.Range(0, 8).Select(_ =>
             random.Next(KeyCount) is var key ? Encode("SET", $"key{key}", Value) + Encode("GET", $"key{key}") : ""))),
-        new("a limiter's script on one key", 1, 1, static _ => Encode("EVALSHA", LimiterHash, "1", "limit", "60000", "100"))
-        {
-            First = Encode("SCRIPT", "LOAD", Limiter),
-        },
         new("PUBLISH to one subscriber", 1, 1, static _ => Encode("PUBLISH", "news", Value))
         {
             First = Encode("SUBSCRIBE", "news"), HasLimit = true,
@@ -51,7 +35,9 @@ internal static class CommandsMode
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
         Console.WriteLine(bench.Circumstances(options));
-        CompareOptions some = options with { Only = [.. Names.Where(options.Wants)] };
+        RedisProgram peer = RedisProgram.FindFirst();
+        string[] names = [Contestants.One, Contestants.Three, peer.Name, Contestants.LimitRedis];
+        CompareOptions some = options with { Only = [.. names.Where(options.Wants)] };
         var contestants = new Contestants(bench, some, new KeySpace("gache:8000", "", Value.Length), KeyCount);
         WireSubject[] subjects = [.. (await contestants.StartAsync(stop).ConfigureAwait(false)).Cast<WireSubject>()];
         (WireSubject Subject, Work Work, List<double> Rates)[] cases =
@@ -70,12 +56,11 @@ internal static class CommandsMode
             }
         }
 
-        var table = new MarkdownTable("who", "what", "commands/s", "by its INCR", "by redis");
+        var table = new MarkdownTable("who", "what", "commands/s", $"by {peer.Title}");
         foreach ((WireSubject subject, Work work, List<double> rates) in cases)
         {
-            List<double>? ofRedis = Array.Find(cases, other => other.Subject.Name == Contestants.Redis && other.Work == work).Rates;
-            List<double> ofCounter = Array.Find(cases, other => other.Subject == subject).Rates;
-            table.Add(subject.Name, work.Name, Spread.Of(rates).Show("0"), Ratio(rates, ofCounter), Ratio(rates, ofRedis));
+            List<double>? ofRedis = Array.Find(cases, other => other.Subject.Name == peer.Name && other.Work == work).Rates;
+            table.Add(subject.Name, work.Name, Spread.Of(rates).Show("0"), Ratio(rates, ofRedis));
         }
 
         Console.WriteLine(table);

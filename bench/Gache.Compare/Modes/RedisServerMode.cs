@@ -1,105 +1,155 @@
-using System.Diagnostics;
-using System.Globalization;
-using System.Text;
 using Gache.Bench.Keys;
+using Gache.Compare.Loads;
 using Gache.Compare.Report;
 using Gache.Compare.Subjects;
+using Gache.Compare.Wires;
+using static Gache.Compare.Subjects.Contestants;
 
 namespace Gache.Compare.Modes;
 
-/// <summary>Compares servers that speak the protocol of Redis. <c>redis-benchmark</c> sends the commands, so that anybody can repeat this.</summary>
-internal static class RedisServerMode
+/// <summary>Compares gache with Valkey and Redis, one work after the other.</summary>
+internal sealed class RedisServerMode(Workbench bench, CompareOptions options)
 {
-    private const string Tool = "redis-benchmark";
-    private const int Callers = 64;
-    private const int KeyCount = 100_000;
-    private const int ValueBytes = 100;
-    private static readonly string[] Names = [Contestants.One, Contestants.Redis, Contestants.Garnet, Contestants.BareRedis, Contestants.LimitRedis];
+    private const string Replicated = "replicated";
+    private const string Post = "post";
 
-    public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
+    private static readonly string[] Peers = [Valkey, Redis];
+    private static readonly string[] PlainOnly = [BareRedis, LimitRedis, Garnet];
+    private static readonly KeySpace Keys = new("gache:8000", "", LoadProgram.Value.Length);
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(0.3);
+
+    private readonly RedisProgram[] programs = [.. RedisProgram.FindAll().Where(program => options.Wants(program.Name))];
+    private readonly List<RateRow> rows = [];
+
+    /// <summary>The names that <c>--works</c> takes.</summary>
+    public static string[] Works => [.. RedisWork.All.Select(static work => work.Name), Replicated, Post];
+
+    public static Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
-        string tool = Contestants.Installed(Tool, Tool, "apt-get install redis-tools") ?? throw new CompareException($"{Tool} is needed");
-        string circumstances = bench.Circumstances(options);
-        CompareOptions some = options with { Only = [.. Names.Where(options.Wants)] };
-        WireSubject[] subjects = [.. (await new Contestants(bench, some, new KeySpace("gache:8000", "", ValueBytes), KeyCount).StartAsync(stop).ConfigureAwait(false)).Cast<WireSubject>()];
-        Case[] cases = [.. from pipeline in (int[])[1, 16] from command in (string[])["SET", "GET"] from subject in subjects select new Case(tool, subject, command, pipeline)];
+        if (options.Other is not null && !File.Exists(options.Other))
+            throw new CompareException($"the program {options.Other} does not exist");
 
-        Console.Error.WriteLine("bench/compare: warming up");
-        foreach (Case each in cases) await each.WarmUpAsync(options.Duration, stop).ConfigureAwait(false);
+        if (options.Works?.Except(Works).FirstOrDefault() is { } unknown)
+            throw new CompareException($"there is no work {unknown}. Choose from {string.Join(',', Works)}");
+
+        return new RedisServerMode(bench, options.OrOnly(One, Valkey, Redis, BareRedis)).CompareAsync(stop);
+    }
+
+    private async Task CompareAsync(CancellationToken stop)
+    {
+        string tool = Workbench.Find("redis-benchmark") ?? Workbench.Find("valkey-benchmark")
+            ?? throw new CompareException("redis-benchmark is not installed. To install it: apt-get install redis-tools");
+        string circumstances = bench.Circumstances(options);
+        var contestants = new Contestants(bench, options, Keys, RedisWork.KeyCount);
+        List<WireSubject> singles = [.. (await contestants.StartAsync(stop).ConfigureAwait(false)).Cast<WireSubject>()];
+        if (options.Other is { } other) singles.Add(await StartAsync(Other, other, 1, stop).ConfigureAwait(false));
+
+        await AddCommandsAsync(tool, singles, stop).ConfigureAwait(false);
+        if (Wants(Replicated)) await AddReplicatedAsync(stop).ConfigureAwait(false);
+        if (Wants(Post)) await AddPostAsync(singles, stop).ConfigureAwait(false);
+        await WarmUpAsync(stop).ConfigureAwait(false);
         for (int round = 0; round < options.Rounds; round++)
         {
             Console.Error.WriteLine($"bench/compare: round {round + 1} of {options.Rounds}");
-            for (int i = 0; i < cases.Length; i++) await cases[(i + round) % cases.Length].MeasureAsync(stop).ConfigureAwait(false);
+            foreach (List<RateCell> cells in rows.Select(static row => row.Cells))
+            {
+                for (int i = 0; i < cells.Count; i++)
+                    await cells[(i + round) % cells.Count].RunAsync(options.Duration, counts: true, stop).ConfigureAwait(false);
+            }
         }
 
-        PerformancePage.Write(bench, options, "redis", Text(circumstances, subjects, cases));
+        Report(circumstances, tool, [.. singles.Select(subject => (subject.Name, TitleOf(subject.Name)))]);
     }
 
-    private static string Text(string circumstances, WireSubject[] subjects, Case[] cases)
+    private async Task AddCommandsAsync(string tool, List<WireSubject> singles, CancellationToken stop)
     {
-        var text = new StringBuilder(circumstances).Append(CultureInfo.InvariantCulture, $" `{Tool} -c {Callers} -d {ValueBytes} -r {KeyCount}`.\n\n");
-        foreach (WireSubject subject in subjects) text.Append(CultureInfo.InvariantCulture, $"- `{subject.Name}`: {subject.What}.\n");
-        var table = new MarkdownTable("what", "in a pipeline", "who", "requests/s", "by those of redis", "p99, ms", "servers' CPU a request, us");
-        foreach (Case each in cases)
-        {
-            Case? redis = Array.Find(cases, other => other.Subject.Name == Contestants.Redis && other.Command == each.Command && other.Pipeline == each.Pipeline);
-            table.Add(
-                each.Command, each.Pipeline.ToString(CultureInfo.InvariantCulture), each.Subject.Name, Spread.Of(each.Rates).Show("0"),
-                redis is null || redis == each ? "" : Spread.Of(each.Rates.Zip(redis.Rates, (mine, theirs) => mine / theirs)).Show("0.00"),
-                Spread.Of(each.Milliseconds).Median.ToString("0.00", CultureInfo.InvariantCulture), Spread.Of(each.ServerMicroseconds).Show("0.0"));
-        }
+        foreach (WireSubject subject in singles.Where(static one => one.Name != BareRedis))
+            await RedisWork.SetKeysAsync(subject.Addresses[0], stop).ConfigureAwait(false);
 
-        return text.Append('\n').Append(table).ToString();
+        rows.AddRange(RedisWork.All.Where(work => Wants(work.Name)).Select(work => new RateRow(work.Title, Peers,
+        [
+            .. from subject in singles
+               where work.IsPlain || !PlainOnly.Contains(subject.Name)
+               select new RateCell(subject.Name, subject.Processes, new RedisBenchmarkLoad(tool, subject.Addresses[0], work)),
+        ])));
     }
 
-    /// <summary>One command at one server, with the figures of every round.</summary>
-    private sealed class Case(string tool, WireSubject subject, string command, int pipeline)
+    /// <summary>Adds the row in which two of three servers sync each write. <c>redis-benchmark</c> cannot send two commands.</summary>
+    private async Task AddReplicatedAsync(CancellationToken stop)
     {
-        private const int FirstRequests = 20_000;
-        private int requests = FirstRequests;
-
-        public WireSubject Subject => subject;
-
-        public string Command => command;
-
-        public int Pipeline => pipeline;
-
-        public List<double> Rates { get; } = [];
-
-        public List<double> Milliseconds { get; } = [];
-
-        public List<double> ServerMicroseconds { get; } = [];
-
-        /// <summary>Finds the number of requests that take this long.</summary>
-        public async Task WarmUpAsync(TimeSpan duration, CancellationToken stop)
+        List<WireSubject> subjects = [];
+        if (options.Wants(One)) subjects.Add(await StartAsync(One, Workbench.Built("GACHE_COMPARE_NODE"), 3, stop).ConfigureAwait(false));
+        if (options.Other is { } other) subjects.Add(await StartAsync(Other, other, 3, stop).ConfigureAwait(false));
+        foreach (RedisProgram program in programs.Where(static program => program.HasWaitAof))
         {
-            for (int i = 0; i < 2; i++) requests = (int)((await RunAsync(stop).ConfigureAwait(false)).Rate * duration.TotalSeconds);
+            (MeasuredServer[] processes, string address) = await program.StartReplicatedAsync(bench, stop).ConfigureAwait(false);
+            var wire = new RespWire(Keys) { WaitsForReplica = true };
+            subjects.Add(new WireSubject(program.Name, "", processes, wire, RedisWork.KeyCount, [address]));
         }
 
-        public async Task MeasureAsync(CancellationToken stop)
-        {
-            double before = subject.Processes.Sum(process => process.ProcessorTime.TotalMicroseconds);
-            (double rate, double p99) = await RunAsync(stop).ConfigureAwait(false);
-            Rates.Add(rate);
-            Milliseconds.Add(p99);
-            ServerMicroseconds.Add((subject.Processes.Sum(process => process.ProcessorTime.TotalMicroseconds) - before) / requests);
-        }
+        rows.Add(new RateRow(
+            "`SET`, synced by two of three servers", Peers,
+            [.. subjects.Select(static subject => new RateCell(subject.Name, subject.Processes, new OwnSetLoad(subject)))]));
+    }
 
-        private async Task<(double Rate, double P99)> RunAsync(CancellationToken stop)
-        {
-            string[] address = subject.Addresses[0].Split(':');
-            string[] arguments =
-            [
-                "-h", address[0], "-p", address[1], "-t", command, "-c", $"{Callers}", "-P", $"{pipeline}", "-d", $"{ValueBytes}", "-r", $"{KeyCount}", "-n", $"{requests}", "--csv",
-            ];
-            using Process process = Process.Start(new ProcessStartInfo(tool, arguments) { RedirectStandardOutput = true })!;
-            string output = await process.StandardOutput.ReadToEndAsync(stop).ConfigureAwait(false);
-            await process.WaitForExitAsync(stop).ConfigureAwait(false);
+    private async Task AddPostAsync(List<WireSubject> singles, CancellationToken stop)
+    {
+        if (Installed("HTTP's POST", "wrk", "apt-get install wrk") is not { } wrk) return;
+        RateCell CellOf(string name, WireSubject subject) =>
+            new(name, subject.Processes, new WrkLoad(wrk, subject.Addresses[0], bench.Folder));
 
-            // "test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"
-            string[] figures = output.Split('\n').FirstOrDefault(line => line.StartsWith($"\"{command}\"", StringComparison.Ordinal))?.Replace("\"", "", StringComparison.Ordinal).Split(',') ?? [];
-            if (process.ExitCode != 0 || figures.Length < 8) throw new CompareException($"{Tool} of {subject.Name} failed: {output}");
-            return (double.Parse(figures[1], CultureInfo.InvariantCulture), double.Parse(figures[6], CultureInfo.InvariantCulture));
+        var row = new RateRow(
+            "HTTP's POST", [BareRedis], [.. singles.Where(static one => one.Name is One or Other).Select(one => CellOf(one.Name, one))]);
+        rows.Add(row);
+        if (!options.Wants(BareRedis)) return;
+        var endpoint = new Contestants(bench, options with { Only = [Bare] }, Keys, RedisWork.KeyCount);
+        row.Cells.Add(CellOf(BareRedis, (WireSubject)(await endpoint.StartAsync(stop).ConfigureAwait(false))[0]));
+    }
+
+    private async Task WarmUpAsync(CancellationToken stop)
+    {
+        Console.Error.WriteLine("bench/compare: warming up");
+        foreach ((RateRow row, RateCell cell) in rows.SelectMany(static row => row.Cells.Select(cell => (row, cell))).ToArray())
+        {
+            try
+            {
+                // The JIT compiles these servers while they run.
+                int runs = PlainOnly.Contains(cell.Name) ? 4 : 2;
+                for (int i = 0; i < runs; i++) await cell.RunAsync(WarmUp, counts: false, stop).ConfigureAwait(false);
+            }
+            catch (CompareException fault) when (cell.Name == Other) // an older build lacks some commands
+            {
+                Console.Error.WriteLine($"bench/compare: the other build is left out of {row.Title}: {fault.Message.Trim()}");
+                row.Cells.Remove(cell);
+            }
         }
+    }
+
+    private void Report(string circumstances, string tool, (string Name, string Title)[] columns)
+    {
+        string peer = programs is [var first, ..] ? first.Title : "missing";
+        string head = $"{circumstances} {LoadProgram.Clients} clients, values of {LoadProgram.Value.Length} bytes, "
+            + $"{Workbench.FirstLine(tool, "--version").Split(" (")[0]}. The peer is {peer}; for HTTP it is the bare server.\n\n";
+
+        // The manual describes one build.
+        PerformancePage.Write(bench, options, "redis", head + RateTable.Format(rows, [.. columns.Where(static one => one.Name != Other)]));
+        if (options.Other is not null) Console.WriteLine($"The other build is {options.Other}.\n\n{RateTable.Format(rows, columns)}");
+    }
+
+    private string TitleOf(string name) => name switch
+    {
+        One => "gache",
+        BareRedis => "bare server",
+        _ => Array.Find(programs, program => program.Name == name)?.Title ?? name,
+    };
+
+    private bool Wants(string work) => options.Works?.Contains(work) ?? true;
+
+    /// <summary>Starts nodes of gache. The callers speak the Redis protocol to the leader.</summary>
+    private async Task<WireSubject> StartAsync(string name, string program, int count, CancellationToken stop)
+    {
+        GacheNodes nodes = await GacheNodes.StartAsync(bench, $"{name}-of-{count}", program, count, stop).ConfigureAwait(false);
+        string leader = nodes.Addresses[await nodes.LeaderAsync(stop).ConfigureAwait(false)];
+        return new WireSubject(name, "", nodes.Processes, new RespWire(Keys), RedisWork.KeyCount, [leader]);
     }
 }

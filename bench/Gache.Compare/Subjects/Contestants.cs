@@ -21,6 +21,8 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
     public const string EtcdJsonThree = "etcd3-json";
     public const string EtcdGrpcOne = "etcd1-grpc";
     public const string EtcdGrpcThree = "etcd3-grpc";
+    public const string Other = "other";
+    public const string Valkey = "valkey";
     public const string Redis = "redis";
     public const string Garnet = "garnet";
     public const string BareRedis = "bare-redis";
@@ -38,7 +40,7 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
         if (options.Wants(Three)) subjects.Add(await StartGacheAsync(Three, 3, "gache, three nodes; each POST synced by two, each GET linearizable; asked at the leader", stop).ConfigureAwait(false));
         await StartEtcdAsync(EtcdJsonOne, EtcdGrpcOne, 1, stop).ConfigureAwait(false);
         await StartEtcdAsync(EtcdJsonThree, EtcdGrpcThree, 3, stop).ConfigureAwait(false);
-        if (options.Wants(Redis)) await StartRedisAsync(stop).ConfigureAwait(false);
+        if (options.Wants(Valkey) || options.Wants(Redis)) await StartRedisAsync(stop).ConfigureAwait(false);
         if (options.Wants(Garnet)) await StartGarnetAsync(stop).ConfigureAwait(false);
 
         // Only redis-benchmark can ask these two.
@@ -122,14 +124,19 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
 
     private async Task StartRedisAsync(CancellationToken stop)
     {
-        if (Installed(Redis, "redis-server", "apt-get install redis-server") is not { } program) return;
-        int port = bench.FreePort();
-        MeasuredServer process = bench.Start(
-            Redis, program, "--port", Number(port), "--bind", "127.0.0.1", "--dir", Directory.CreateDirectory(Path.Combine(bench.Folder, Redis)).FullName,
-            "--appendonly", "yes", "--appendfsync", "always", "--save", "");
-        await ListensAsync(process, port, stop).ConfigureAwait(false);
-        string version = Workbench.FirstLine(program, "--version").Split(' ').First(word => word.StartsWith("v=", StringComparison.Ordinal))[2..];
-        subjects.Add(new WireSubject(Redis, $"Redis {version}, one process, `appendfsync always`: each SET synced", [process], new RespWire(keys), keyCount, [Workbench.Local(port)]));
+        RedisProgram[] programs = RedisProgram.FindAll();
+        foreach (string name in ((string[])[Valkey, Redis]).Where(options.Wants))
+        {
+            if (Array.Find(programs, program => program.Name == name) is not { } found)
+            {
+                Console.Error.WriteLine($"bench/compare: {name} is left out, because it is not on the PATH. See bench/README.md");
+                continue;
+            }
+
+            (MeasuredServer process, int port) = await found.StartAsync(bench, [], stop).ConfigureAwait(false);
+            string what = $"{found.Title}, one process, `appendfsync always`: each SET synced";
+            subjects.Add(new WireSubject(name, what, [process], new RespWire(keys), keyCount, [Workbench.Local(port)]));
+        }
     }
 
     private async Task StartGarnetAsync(CancellationToken stop)

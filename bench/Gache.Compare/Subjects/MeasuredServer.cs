@@ -48,14 +48,14 @@ internal sealed class MeasuredServer : IDisposable
 
     public bool HasExited => process.HasExited;
 
-    /// <summary>The processor time that the process has used.</summary>
+    /// <summary>The processor time that the process and its ended children have used. Redis rewrites its log in a child.</summary>
     public TimeSpan ProcessorTime
     {
         get
         {
             string stat = File.ReadAllText($"/proc/{process.Id}/stat");
             string[] fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-            return TimeSpan.FromSeconds((double.Parse(fields[11], CultureInfo.InvariantCulture) + double.Parse(fields[12], CultureInfo.InvariantCulture)) / TicksPerSecond);
+            return TimeSpan.FromSeconds(fields[11..15].Sum(static ticks => double.Parse(ticks, CultureInfo.InvariantCulture)) / TicksPerSecond);
         }
     }
 

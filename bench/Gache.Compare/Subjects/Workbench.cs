@@ -36,8 +36,11 @@ internal sealed class Workbench : IDisposable
         Environment.GetEnvironmentVariable(variable) ?? throw new CompareException($"{variable} is missing: start it with bench/compare");
 
     /// <summary>Returns the path of an installed program, or null.</summary>
-    public static string? Find(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-        .Select(folder => Path.Combine(folder, program)).FirstOrDefault(File.Exists);
+    public static string? Find(string program) => FindAll(program).FirstOrDefault();
+
+    /// <summary>Returns all programs of this name, in the order of the PATH.</summary>
+    public static IEnumerable<string> FindAll(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
+        .Select(folder => Path.Combine(folder, program)).Where(File.Exists);
 
     /// <summary>Returns a free port.</summary>
     public int FreePort()

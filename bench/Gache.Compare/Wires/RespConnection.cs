@@ -8,6 +8,8 @@ namespace Gache.Compare.Wires;
 /// <summary>A connection to a Redis server that waits for each reply. An error ends the comparison.</summary>
 internal sealed class RespConnection(Socket socket) : IDisposable
 {
+    private const int SetsAtOnce = 500;
+
     private readonly byte[] buffer = new byte[4_096];
 
     public static string Encode(params IReadOnlyCollection<string> args) =>
@@ -34,6 +36,24 @@ internal sealed class RespConnection(Socket socket) : IDisposable
     {
         await SendAsync(Encoding.ASCII.GetBytes(Encode(args)), stop).ConfigureAwait(false);
         return Encoding.UTF8.GetString((await ReceiveAsync(stop).ConfigureAwait(false)).Span);
+    }
+
+    /// <summary>Sets the keys with the numbers below <paramref name="count"/>, by pipelines of <c>SET</c>.</summary>
+    public async Task SetAsync(int count, Func<int, (string Key, string Value)> pairOf, CancellationToken stop)
+    {
+        foreach (int[] numbers in Enumerable.Range(0, count).Chunk(SetsAtOnce))
+        {
+            string commands = string.Concat(numbers.Select(pairOf).Select(static pair => Encode("SET", pair.Key, pair.Value)));
+            await SendAsync(Encoding.ASCII.GetBytes(commands), stop).ConfigureAwait(false);
+            for (int replies = 0; replies < numbers.Length;)
+            {
+                int length = await socket.ReceiveAsync(buffer, stop).ConfigureAwait(false);
+                if (length == 0 || buffer.AsSpan(0, length).ContainsAnyExcept("+OK\r\n"u8))
+                    throw new CompareException($"{socket.RemoteEndPoint} answers SET with: {Encoding.UTF8.GetString(buffer, 0, length)}");
+
+                replies += buffer.AsSpan(0, length).Count((byte)'\n');
+            }
+        }
     }
 
     /// <summary>Returns a number from a section of <c>INFO</c>.</summary>

@@ -13,6 +13,9 @@ internal sealed class RespWire(KeySpace keys) : IWire
 {
     private const int FixedBytes = 128;
 
+    /// <summary>Whether <c>WAITAOF 1 1 0</c> follows each SET in the same packet. The primary and one replica must then sync.</summary>
+    public bool WaitsForReplica { get; init; }
+
     public int MaxRequestBytes => FixedBytes + keys.MaxKeyBytes + keys.MaxValueBytes;
 
     public int Encode(Span<byte> into, in Ask ask, Endpoint to)
@@ -26,12 +29,12 @@ internal sealed class RespWire(KeySpace keys) : IWire
         at = Append(into, at, "\r\n$"u8);
         at = AppendNumber(into, at, keys.ValueLength(ask.Key));
         at += keys.WriteValue(into[at..], ask.Key);
-        return Append(into, at, "\r\n"u8);
+        return Append(into, at, WaitsForReplica ? "\r\n*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n1\r\n$1\r\n0\r\n"u8 : "\r\n"u8);
     }
 
     public int SlotOf(int key) => 0; // the servers run without a cluster
 
-    public IAnswerReader CreateReader() => new Answer(keys);
+    public IAnswerReader CreateReader() => new Answer(keys, WaitsForReplica);
 
     private static int AppendNumber(Span<byte> into, int at, int number)
     {
@@ -40,7 +43,7 @@ internal sealed class RespWire(KeySpace keys) : IWire
     }
 
     /// <summary>Compares an answer with the expected bytes. A single different byte makes it wrong.</summary>
-    private sealed class Answer(KeySpace keys) : IAnswerReader
+    private sealed class Answer(KeySpace keys, bool waitsForReplica) : IAnswerReader
     {
         private const int MaxWords = 200;
 
@@ -65,7 +68,7 @@ internal sealed class RespWire(KeySpace keys) : IWire
             words.Clear();
             if (!ask.IsRead)
             {
-                length = Append(expected, 0, "+OK\r\n"u8);
+                length = Append(expected, 0, waitsForReplica ? "+OK\r\n*2\r\n:1\r\n:1\r\n"u8 : "+OK\r\n"u8);
                 return;
             }
 
@@ -77,6 +80,11 @@ internal sealed class RespWire(KeySpace keys) : IWire
 
         public bool Take(ReadOnlySpan<byte> piece)
         {
+            // The reply of WAITAOF ends with the number of replicas that have synced: one or both.
+            int replicasAt = length - "1\r\n".Length - seen;
+            if (waitsForReplica && !ask.IsRead && (uint)replicasAt < piece.Length && piece[replicasAt] == '2')
+                expected[seen + replicasAt] = (byte)'2';
+
             if (piece.Length > length - seen || !piece.SequenceEqual(expected.AsSpan(seen, piece.Length)))
             {
                 words.Append(Encoding.UTF8.GetString(piece[..Math.Min(piece.Length, MaxWords)])).Append(" (differs from the expected answer)");

@@ -1,0 +1,56 @@
+using System.Globalization;
+using Gache.Compare.Wires;
+
+namespace Gache.Compare.Loads;
+
+/// <summary>Sends a work with <c>redis-benchmark</c>, so that anybody can repeat the measurement.</summary>
+/// <remarks>The tool runs without <c>--threads</c>. With that option it rounds the length of a run up to a quarter of a second.</remarks>
+internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork work) : ILoad
+{
+    private const int ItemsOfPush = 1_000;
+
+    // The tool takes a number of requests and no time. The rate of the last run gives that number.
+    private double perSecond = 10_000 * work.Pipeline;
+    private string[] command = work.Command;
+
+    public async Task PrepareAsync(TimeSpan duration, CancellationToken stop)
+    {
+        if (work.IsPlain) return;
+        using RespConnection connection = await RespConnection.OpenAsync(address, stop).ConfigureAwait(false);
+        await connection.AskAsync(["DEL", RedisWork.HotKey], stop).ConfigureAwait(false);
+        if (command.Contains(RedisWork.LimiterHash))
+        {
+            string hash = (await connection.AskAsync(["SCRIPT", "LOAD", RedisWork.Limiter], stop).ConfigureAwait(false)).Split("\r\n")[1];
+            command = [.. command.Select(argument => argument == RedisWork.LimiterHash ? hash : argument)];
+        }
+
+        if (command[0] != "RPOP") return;
+        string[] push = ["RPUSH", RedisWork.HotKey, .. Enumerable.Repeat(LoadProgram.Value, ItemsOfPush)];
+        for (long items = 0; items < RequestsIn(duration) + ItemsOfPush; items += ItemsOfPush)
+            await connection.AskAsync(push, stop).ConfigureAwait(false);
+    }
+
+    public async Task<(long Requests, double PerSecond)> RunAsync(TimeSpan duration, CancellationToken stop)
+    {
+        long requests = RequestsIn(duration);
+        string[] server = address.Split(':');
+        string[] arguments =
+        [
+            "-h", server[0], "-p", server[1], "-c", $"{LoadProgram.Clients}", "-P", $"{work.Pipeline}", "-r", $"{work.Range}",
+            "-n", $"{requests}", "--csv", .. command,
+        ];
+
+        // "test","rps","avg_latency_ms",…
+        string line = await LoadProgram.RunAsync(tool, arguments, stop).ConfigureAwait(false);
+        if (line.Split("\",\"") is not [_, string rate, ..] || !double.TryParse(rate, CultureInfo.InvariantCulture, out perSecond))
+            throw new CompareException($"{tool} printed no rate for {work.Name} at {address}: {line}");
+
+        return (requests, perSecond);
+    }
+
+    private long RequestsIn(TimeSpan duration)
+    {
+        int atOnce = LoadProgram.Clients * work.Pipeline;
+        return (long)Math.Ceiling(perSecond * duration.TotalSeconds / atOnce) * atOnce;
+    }
+}
