@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Compare.Modes;
+using Gache.Compare.Network;
 using Gache.Compare.Subjects;
 
 namespace Gache.Compare;
@@ -29,6 +30,7 @@ internal static class CompareCommand
             Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]",
         };
         var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
+        Option<TimeSpan[]?> roundTrips = RoundTripsOption.Create();
         var other = new Argument<string?>("PROGRAM") { Description = "path of the other build's server, a file named gache" };
 
         var compare = new Command("bench/compare", "Compares gache with other databases in interleaved rounds on this machine, and writes the tables and plots of docs/performance.md.");
@@ -41,6 +43,7 @@ internal static class CompareCommand
             Only = parse.GetValue(only)?.Split(',', StringSplitOptions.TrimEntries),
             Works = parse.GetValue(works)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries),
             Other = (parse.GetValue(other) ?? parse.GetValue(beside)) is { Length: > 0 } path ? Path.GetFullPath(path) : null,
+            RoundTrips = parse.GetValue(roundTrips) is { Length: > 0 } chosen ? chosen : RoundTripsOption.Default,
             IsWriting = !parse.GetValue(dry),
         };
         Command Word(string name, string what, int defaultRounds, Func<Workbench, CompareOptions, CancellationToken, Task> run, int defaultSeconds = 5)
@@ -48,6 +51,7 @@ internal static class CompareCommand
             var word = name == "builds" ? new Command(name, what) { other, rounds, seconds } : new Command(name, what) { rounds, seconds, only, dry };
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
             if (name == "growth") word.Options.Add(mostCallers);
+            if (name == "network") word.Options.Add(roundTrips);
             if (name == "redis") word.Options.Add(works);
             if (name == "redis") word.Options.Add(beside);
             word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
@@ -82,6 +86,8 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word("collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));
         compare.Subcommands.Add(Word("growth", "Measures 10 thousand to 10 million keys, 10 to 10,000 connections, and values of 1 byte to 1 MiB.", 5, GrowthMode.RunAsync));
         compare.Subcommands.Add(Word("failover", "Measures the longest gap between acknowledged writes when the leader of three nodes is killed, and when it is paused.", 20, FailoverMode.RunAsync));
+        compare.Subcommands.Add(Word(
+            "network", "Compares gache, etcd and Redis with Sentinel on three distant hosts. Needs root.", 3, NetworkMode.RunAsync, 1));
         compare.Subcommands.Add(Word("elections", "Counts the elections of three healthy nodes under full load. Each is a false alarm.", 5, ElectionsMode.RunAsync));
         compare.Subcommands.Add(Word("snapshot", "Measures how much a snapshot slows down writes at half of the peak rate.", 5, SnapshotMode.RunAsync));
         compare.Subcommands.Add(Word("backup", "Measures how long a backup takes, and how much it slows down writes.", 5, BackupMode.RunAsync));

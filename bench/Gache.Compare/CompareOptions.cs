@@ -24,6 +24,9 @@ internal sealed record CompareOptions
     /// <summary>The names of the works in the redis mode, or null for all.</summary>
     public string[]? Works { get; init; }
 
+    /// <summary>The round trips between the hosts in the network mode.</summary>
+    public required IReadOnlyList<TimeSpan> RoundTrips { get; init; }
+
     /// <summary>Whether to write the figures into the page.</summary>
     public required bool IsWriting { get; init; }
 
