@@ -9,6 +9,8 @@ internal sealed class OwnSetLoad(WireSubject subject) : ILoad
     public async Task<(long Requests, double PerSecond)> RunAsync(TimeSpan duration, CancellationToken stop)
     {
         LoadResult result = await subject.SetAsync(LoadProgram.Clients, duration, null, stop).ConfigureAwait(false);
-        return (result.Right, result.PerSecond);
+
+        // The wait for the last answers does not count. Without further writes a replica reports its sync only once a second.
+        return (result.Right, result.Right / duration.TotalSeconds);
     }
 }

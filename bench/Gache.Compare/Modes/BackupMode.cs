@@ -63,7 +63,7 @@ internal static class BackupMode
 
         var text = new StringBuilder(circumstances).Append(
             CultureInfo.InvariantCulture, $" {KeyCount:N0} keys, values of {ValueBytes} bytes, {Callers} callers; latencies count from the time at which a request was due. In windows with backups, one backup follows the other without a pause.\n\n").Append(table);
-        PerformancePage.Write(bench, options, "backup", text.ToString());
+        Console.WriteLine(text.ToString());
     }
 
     /// <summary>Runs the program to its end and returns the seconds that it took.</summary>

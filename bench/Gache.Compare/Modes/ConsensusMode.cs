@@ -44,7 +44,7 @@ internal static class ConsensusMode
             }
         }
 
-        PerformancePage.Write(bench, options, "consensus", Text(circumstances, contestants, rounds));
+        Console.WriteLine(Text(circumstances, contestants, rounds));
     }
 
     /// <summary>Measures a contestant in a process of its own, so that no contestant inherits the memory of another.</summary>

@@ -58,6 +58,6 @@ internal static class ElectionsMode
         }
 
         var text = new StringBuilder(circumstances).Append(CultureInfo.InvariantCulture, $" {KeyCount:N0} keys, values of {ValueBytes} bytes.\n\n").Append(table);
-        PerformancePage.Write(bench, options, "elections", text.ToString());
+        Console.WriteLine(text.ToString());
     }
 }

@@ -3,7 +3,6 @@ using System.Text;
 using Gache.Bench;
 using Gache.Bench.Keys;
 using Gache.Bench.Measure;
-using Gache.Bench.Report;
 using Gache.Bench.Wire;
 using Gache.Compare.Report;
 using Gache.Compare.Subjects;
@@ -17,7 +16,7 @@ internal static class FailoverMode
     private const int KeyCount = 10_000;
 
     /// <summary>The time under load before the leader is killed or paused.</summary>
-    private static readonly TimeSpan Before = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan Before = TimeSpan.FromSeconds(0.5);
 
     /// <summary>How long the leader is paused. This is longer than any election.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
@@ -29,8 +28,7 @@ internal static class FailoverMode
     {
         string circumstances = bench.Circumstances(options);
         GacheNodes nodes = await GacheNodes.StartAsync(bench, Contestants.Three, 3, stop).ConfigureAwait(false);
-        string plots = PerformancePage.Plots(bench, options);
-        var table = new MarkdownTable("what", "rounds", "longest gap between acknowledged writes, ms: median [least-worst]", "writes acknowledged", "wrong answers");
+        var table = new MarkdownTable("what", "rounds", "longest gap between acknowledged writes, ms: median [least-worst]");
         foreach ((string what, string signal) in new[] { ("the leader is killed (`kill -9`)", "KILL"), ("the leader is paused (`kill -STOP`, 2 s)", "STOP") })
         {
             var results = new List<LoadResult>();
@@ -41,16 +39,13 @@ internal static class FailoverMode
                 LoadResult result = await RoundAsync(nodes, options, signal, stop).ConfigureAwait(false);
                 if (result.Wrong > 0) throw new CompareException($"{result.Wrong} answers were wrong: {string.Join("; ", result.WrongReasons)}");
                 results.Add(result);
-                if (round == 0) ThroughputPlot.Draw(plots, $"failover-{signal.ToLowerInvariant()}", [new Series("POST, three nodes", result)], [(Before, signal)]);
             }
 
             table.Add(
-                what, results.Count.ToString(CultureInfo.InvariantCulture), Spread.Of(results.Select(result => result.LongestWriteGap.TotalMilliseconds)).Show("0"),
-                results.Sum(result => result.Right).ToString("N0", CultureInfo.InvariantCulture), "0");
+                what, results.Count.ToString(CultureInfo.InvariantCulture), Spread.Of(results.Select(result => result.LongestWriteGap.TotalMilliseconds)).Show("0"));
         }
 
-        var text = new StringBuilder(circumstances).Append(CultureInfo.InvariantCulture, $" {Callers} callers that write, with a timeout of {ClientTimeout.TotalMilliseconds:0} ms.\n\n").Append(table)
-            .Append(CultureInfo.InvariantCulture, $"\n![Throughput while a leader is killed]({PerformancePage.PlotFolder}/failover-kill.svg)\n![Throughput while a leader is paused]({PerformancePage.PlotFolder}/failover-stop.svg)\n");
+        var text = new StringBuilder(circumstances).Append(CultureInfo.InvariantCulture, $" {Callers} callers that write, with a timeout of {ClientTimeout.TotalMilliseconds:0} ms.\n\n").Append(table);
         PerformancePage.Write(bench, options, "failover", text.ToString());
     }
 

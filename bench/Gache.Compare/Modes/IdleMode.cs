@@ -51,7 +51,7 @@ internal static class IdleMode
 
         var text = new StringBuilder(circumstances)
             .Append(CultureInfo.InvariantCulture, $" A thread that sleeps and does nothing else costs {Spread.Of(floor).Show("0")} us for each wake-up, measured in the same minutes.\n\n").Append(table);
-        PerformancePage.Write(bench, options, "idle", text.ToString());
+        Console.WriteLine(text.ToString());
     }
 
     private static async Task<Figure> MeasureAsync(MeasuredServer[] processes, TimeSpan length, CancellationToken stop)

@@ -2,7 +2,6 @@ using Gache.Bench;
 using Gache.Bench.Measure;
 using Gache.Compare.Report;
 using Gache.Compare.Subjects;
-using HdrHistogram;
 
 namespace Gache.Compare.Modes;
 
@@ -28,18 +27,8 @@ internal sealed class Measured(ISubject subject, Part part, int callers, bool ma
     /// <summary>The percentage of answers that were refusals.</summary>
     public Spread RefusedPercent => Spread.Of(rounds.Select(round => 100.0 * round.Result.Refused / (round.Result.Right + round.Result.Refused)));
 
-    public Spread OwnMicroseconds => Spread.Of(rounds.Select(round => round.Result.OwnProcessorTime.TotalMicroseconds));
-
     /// <summary>The ratio of this case's rate to another's, taken within each round.</summary>
     public Spread RatioTo(Measured other) => Spread.Of(rounds.Zip(other.rounds, (mine, theirs) => mine.Result.PerSecond / theirs.Result.PerSecond));
-
-    /// <summary>The results of all rounds, merged.</summary>
-    public LoadResult All()
-    {
-        LongHistogram all = Tally.NewHistogram();
-        foreach ((LoadResult round, _) in rounds) all.Add(round.All);
-        return rounds[0].Result with { All = all, Right = all.TotalCount, Elapsed = rounds.Aggregate(TimeSpan.Zero, (sum, round) => sum + round.Result.Elapsed) };
-    }
 
     /// <summary>Measures one more round.</summary>
     /// <exception cref="CompareException">An answer was wrong, so no figure counts.</exception>

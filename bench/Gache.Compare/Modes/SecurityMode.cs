@@ -20,6 +20,7 @@ internal static class SecurityMode
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
         string circumstances = bench.Circumstances(options);
+        options = options.OrOnly(Contestants.Three);
         using var secret = new ClusterSecret(bench.Folder);
         var cases = new List<(string What, Measured Clear, Measured Secure)>();
         foreach (int count in (int[])[3, 1])
@@ -43,19 +44,17 @@ internal static class SecurityMode
         }
 
         await Measured.RunRoundsAsync([.. cases.SelectMany(pair => (Measured[])[pair.Clear, pair.Secure]).Distinct()], options, stop).ConfigureAwait(false);
-        var table = new MarkdownTable("what", "who", "requests/s", "without", "ratio", "servers' CPU a request, us", "without", "load's CPU a request, us", "without");
+        var table = new MarkdownTable("what", "who", "requests/s", "by those without", "CPU a request, us", "without");
         foreach ((string what, Measured clear, Measured secure) in cases)
         {
             table.Add(
-                secure.Operation, what, secure.Rate.Show("0"), clear.Rate.Show("0"), secure.RatioTo(clear).Show("0.00"), Microseconds(secure.ServerMicroseconds), Microseconds(clear.ServerMicroseconds),
-                Microseconds(secure.OwnMicroseconds), Microseconds(clear.OwnMicroseconds));
+                secure.Operation, what, secure.Rate.ShowMedian("N0"), secure.RatioTo(clear).Show("0.00"),
+                secure.ServerMicroseconds.ShowMedian("0"), clear.ServerMicroseconds.ShowMedian("0"));
         }
 
         var text = new StringBuilder(circumstances).Append(CultureInfo.InvariantCulture, $" {Callers} callers on kept connections, values of {ValueBytes} bytes.\n\n").Append(table);
         PerformancePage.Write(bench, options, "security", text.ToString(), "docs/security.md");
     }
-
-    private static string Microseconds(Spread time) => time.Median.ToString("0.0", CultureInfo.InvariantCulture);
 
     private static async Task<WireSubject> StartAsync(Workbench bench, string name, int count, CancellationToken stop)
     {

@@ -67,7 +67,7 @@ internal static class SnapshotMode
 
         var text = new StringBuilder(circumstances).Append(
             CultureInfo.InvariantCulture, $" {KeyCount:N0} keys, values of {ValueBytes} bytes, {Callers} callers; latencies count from the time at which a request was due. A window has a snapshot if one finished in it. It has none if none finished in it or in the next window.\n\n").Append(table);
-        PerformancePage.Write(bench, options, "snapshot", text.ToString());
+        Console.WriteLine(text.ToString());
     }
 
     /// <summary>Returns how many snapshots the nodes report.</summary>

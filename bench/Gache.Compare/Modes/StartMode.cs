@@ -59,7 +59,7 @@ internal static class StartMode
             table.Add(name, Spread.Of(first).Show("0"), Spread.Of(again).Show("0"), Spread.Of(resident).Show("0"), SizeOf(program).ToString("0", CultureInfo.InvariantCulture));
         }
 
-        PerformancePage.Write(bench, options, "start", new StringBuilder(circumstances).Append("\n\n").Append(table).ToString());
+        Console.WriteLine(new StringBuilder(circumstances).Append("\n\n").Append(table).ToString());
     }
 
     /// <summary>Returns the size of the program's folder in MB if the folder is its own, else the size of the file.</summary>

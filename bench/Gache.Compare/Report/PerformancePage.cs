@@ -7,15 +7,6 @@ namespace Gache.Compare.Report;
 /// </summary>
 internal static class PerformancePage
 {
-    /// <summary>The folder of the plots, relative to the page.</summary>
-    public const string PlotFolder = "performance";
-
-    /// <summary>
-    /// Returns the folder of the plots, and creates it if needed. If the page is not written, this is a temporary folder.
-    /// </summary>
-    public static string Plots(Workbench bench, CompareOptions options) =>
-        Directory.CreateDirectory(options.IsWriting ? Path.Combine(bench.Root, "docs", PlotFolder) : Path.Combine(bench.Folder, "plots")).FullName;
-
     /// <summary>Prints the figures of a mode and puts them into the page.</summary>
     public static void Write(Workbench bench, CompareOptions options, string mode, string text, string name = "docs/performance.md")
     {

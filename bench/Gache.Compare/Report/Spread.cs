@@ -13,6 +13,9 @@ internal readonly record struct Spread(double Median, double Least, double Most)
             : new Spread((sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2, sorted[0], sorted[^1]);
     }
 
+    /// <summary>Formats only the median.</summary>
+    public string ShowMedian(string format) => Median.ToString(format, CultureInfo.InvariantCulture);
+
     /// <summary>Formats the figure for a table: median [least-most].</summary>
     public string Show(string format) => string.Create(
         CultureInfo.InvariantCulture, $"{Median.ToString(format, CultureInfo.InvariantCulture)} [{Least.ToString(format, CultureInfo.InvariantCulture)}-{Most.ToString(format, CultureInfo.InvariantCulture)}]");
