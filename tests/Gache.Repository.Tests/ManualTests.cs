@@ -50,35 +50,52 @@ public sealed partial class ManualTests
     public void The_readmes_in_both_languages_have_the_same_commands() =>
         Assert.Equal(MarkdownCode.Commands(Repository.Read("README.md")), MarkdownCode.Commands(Repository.Read("README.zh.md")));
 
-    /// <summary>The README's figures are rounded to two digits. <c>bench/compare</c> updates those on the page.</summary>
+    /// <summary>The READMEs round the rates to two digits. <c>bench/compare</c> updates only those on the page.</summary>
     [Theory]
-    [InlineData("gache, one node", "gache1")]
-    [InlineData("gache, three nodes", "gache3")]
-    [InlineData("etcd, three nodes, gRPC", "etcd3-grpc")]
-    public void The_readmes_figures_are_the_measured_ones(string row, string contestant)
+    [InlineData("README.md", "gache, one node, Redis protocol", ", ", "three nodes")]
+    [InlineData("README.zh.md", "gache，单节点，Redis 协议", "，", "三个节点")]
+    public void The_readmes_rates_and_versions_are_the_measured_ones(string readme, string oneNode, string comma, string threeNodes)
     {
-        string measured = Repository.Read("docs/performance.md");
+        // The peer's column follows gache's.
+        string expected = $"""
+            | {oneNode} | {Rate("`GET`")} | {Rate("`SET`")} |
+            | {Measured(@"The peer is (\w+ [\d.]*\d)")}{comma}`appendfsync always` | {Rate(@"`GET` \| \S+")} | {Rate(@"`SET` \| \S+")} |
+            | gache{comma}{threeNodes}{comma}HTTP | {HttpRates("gache3")} |
+            | {Measured(@"`etcd3-grpc`: (etcd [\d.]+)")}{comma}{threeNodes}{comma}gRPC | {HttpRates("etcd3-grpc")} |
+            """;
 
-        Assert.Contains($"\n| {row} | {Rounded("GET")} | {Rounded("POST")} |\n", Repository.Read("README.md"), StringComparison.Ordinal);
+        AssertHas(readme, expected);
 
-        string Rounded(string what)
+        static string HttpRates(string contestant) => $"{Rate($@"GET \| 64 \| {contestant}")} | {Rate($@"POST \| 64 \| {contestant}")}";
+
+        static string Rate(string firstCells)
         {
-            Match match = Regex.Match(measured, $@"(?m)^\| {what} \| 64 \| {contestant} \| (\d+) ");
-            double figure = double.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture);
+            double figure = double.Parse(Measured($@"(?m)^\| {firstCells} \| ([\d,]+) "), CultureInfo.InvariantCulture);
             double unit = Math.Pow(10, Math.Floor(Math.Log10(figure)) - 1);
             return (Math.Round(figure / unit) * unit).ToString("N0", CultureInfo.InvariantCulture);
         }
     }
 
     [Fact]
-    public void The_readmes_gap_after_a_kill_is_the_measured_one()
+    public void The_readmes_gaps_are_the_measured_ones()
     {
-        Match killed = Regex.Match(Repository.Read("docs/performance.md"), @"(?m)^\| the leader is killed \(`kill -9`\) \| (\d+) \| (\d+) \[");
+        string kills = Measured(@"(?m)^\| the leader is killed [^|]*\| (\d+) ");
+        string killed = Measured(@"(?m)^\| the leader is killed [^|]*\| \d+ \| (\d+) \[");
+        string paused = Measured(@"(?m)^\| the leader is paused [^|]*\| \d+ \| (\d+) \[");
 
-        Assert.True(killed.Success);
-        Assert.Contains($"writes stop for {killed.Groups[2]} ms (median of {killed.Groups[1]} kills)", Repository.Read("README.md"), StringComparison.Ordinal);
-        Match paused = Regex.Match(Repository.Read("docs/performance.md"), @"(?m)^\| the leader is paused [^|]*\| \d+ \| (\d+) \[");
-        Assert.Contains($"silent, they stop for {paused.Groups[1]} ms", Repository.Read("README.md"), StringComparison.Ordinal);
+        AssertHas("README.md", $"stop for {killed} ms (median of {kills} kills). When it only falls silent, they stop for {paused} ms.");
+        AssertHas("README.zh.md", $"写入中断 {killed} ms（{kills} 次的中位数）。领导者只是失去响应时，写入中断 {paused} ms。");
+    }
+
+    private static void AssertHas(string page, string text) =>
+        Assert.True(Repository.Read(page).Contains(text, StringComparison.Ordinal), $"{page} must have this text:\n{text}");
+
+    /// <summary>Returns the first group of a pattern in the page of measurements.</summary>
+    private static string Measured(string pattern)
+    {
+        Match match = Regex.Match(Repository.Read("docs/performance.md"), pattern);
+        Assert.True(match.Success, $"docs/performance.md has nothing like {pattern}");
+        return match.Groups[1].Value;
     }
 
     private static int LinesOf(string page) => Repository.Read(page).TrimEnd('\n').Split('\n').Length;
