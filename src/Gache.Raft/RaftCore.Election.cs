@@ -27,7 +27,7 @@ public sealed partial class RaftCore
         }
 
         if (peer != leader) return;
-        silentTicks = options.MaxElectionTicks;
+        silentTicks = MaxElectionTicks;
         electionTicks = 0;
         restTicks = 0;
         electionTimeoutTicks = random.Next(0, options.MaxDisconnectTicks + 1);
@@ -42,7 +42,7 @@ public sealed partial class RaftCore
     {
         electionTicks = 0;
         restTicks = 0;
-        electionTimeoutTicks = random.Next(options.MinElectionTicks, options.MaxElectionTicks);
+        electionTimeoutTicks = random.Next(MinElectionTicks, MaxElectionTicks);
     }
 
     private bool IsUpToDate(Message candidate) =>
@@ -102,6 +102,10 @@ public sealed partial class RaftCore
     {
         if (AfterHardState != 0) return; // the vote that is being written may elect a leader
         bool isGranted = !IsLeaderHeard && message.Term > term && IsUpToDate(message);
+
+        // Two that ask at once would both stand, and split the votes. So the one with the shorter log or the lower id withdraws.
+        bool isAhead = (message.LogTerm, message.LogIndex) != (log.LastTerm, log.LastIndex) || message.From.Value > id.Value;
+        if (isGranted && isAhead && role == Role.PreCandidate && !isStanding) BecomeFollower(term, leader: default);
         Send(new Message
         {
             Kind = MessageKind.PreVoteAnswer, From = id, To = message.From, Term = isGranted ? message.Term : term, IsRejected = !isGranted,

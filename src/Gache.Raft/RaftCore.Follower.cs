@@ -28,6 +28,7 @@ public sealed partial class RaftCore
         // index that was replaced long ago. So only entries that this leader has matched count.
         if (matchedTerm == term) Commit(Math.Min(message.Commit, Math.Min(matchedIndex, log.LastIndex)));
 
+        HearRoundTrip(message.RoundTripTicks);
         restTicks = Math.Clamp(message.RestTicks, 0, options.RestTicks);
         electionTicks = silentTicks = -restTicks;
 
@@ -41,7 +42,7 @@ public sealed partial class RaftCore
         Send(new Message
         {
             Kind = MessageKind.HeartbeatAnswer, From = id, To = message.From, Term = term, Round = message.Round, LogIndex = log.LastIndex,
-            Commit = commitIndex, RestTicks = options.RestTicks, AfterWrite = AfterHardState,
+            Commit = commitIndex, RestTicks = options.RestTicks, SentTick = message.SentTick, AfterWrite = AfterHardState,
         });
     }
 

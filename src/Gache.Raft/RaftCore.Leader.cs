@@ -14,7 +14,9 @@ namespace Gache.Raft;
 /// <param name="SilentTicks">The number of ticks since the leader last heard from it.</param>
 /// <param name="NeedsSnapshot">True if the follower waits for a snapshot.</param>
 /// <param name="HasDenied">True if the follower keeps denying entries that it had acknowledged, which means that it lost data (P7).</param>
-public readonly record struct FollowerStatus(NodeId Node, ulong Match, int SilentTicks, bool NeedsSnapshot, bool HasDenied);
+/// <param name="RoundTripTicks">The time between a heartbeat and its answer.</param>
+public readonly record struct FollowerStatus(
+    NodeId Node, ulong Match, int SilentTicks, bool NeedsSnapshot, bool HasDenied, int RoundTripTicks);
 
 public sealed partial class RaftCore
 {
@@ -92,7 +94,7 @@ public sealed partial class RaftCore
         if (role != Role.Leader || IsTransferring) return false;
         if (target.IsNone)
         {
-            Progress? best = followers.Values.Where(f => configurations.Latest.Voters.Contains(f.Node) && f.SilentTicks < options.MinElectionTicks)
+            Progress? best = followers.Values.Where(f => configurations.Latest.Voters.Contains(f.Node) && f.SilentTicks < MinElectionTicks)
                 .OrderByDescending(f => f.Match).ThenBy(f => f.Node).FirstOrDefault();
             if (best is null) return false;
             target = best.Node;
@@ -116,11 +118,11 @@ public sealed partial class RaftCore
     {
         if (role != Role.Leader) return false;
         VoteResult others = Majority.Count(
-            configurations.Latest, node => followers.TryGetValue(node, out Progress? f) && f.SilentTicks < options.MaxElectionTicks);
+            configurations.Latest, node => followers.TryGetValue(node, out Progress? f) && f.SilentTicks < MaxElectionTicks);
         if (others != VoteResult.Won) return false;
         Send(new Message { Kind = MessageKind.TransferNow, From = id, To = heir, Term = term });
         BecomeFollower(term, leader: default);
-        abstainTicks = options.AbstainTicks;
+        abstainTicks = Math.Max(options.AbstainTicks, 2 * MaxElectionTicks);
         return true;
     }
 
@@ -154,7 +156,8 @@ public sealed partial class RaftCore
         if (followers.TryGetValue(follower, out Progress? progress) && progress.State == ProgressState.Snapshot) progress.BecomeProbe();
     }
 
-    private static FollowerStatus Describe(Progress p) => new(p.Node, p.Match, Math.Max(0, p.SilentTicks), p.State == ProgressState.Snapshot, p.HasDenied);
+    private static FollowerStatus Describe(Progress p) =>
+        new(p.Node, p.Match, Math.Max(0, p.SilentTicks), p.State == ProgressState.Snapshot, p.HasDenied, p.RoundTrip.Ticks);
 
     private void BecomeLeader()
     {
@@ -212,7 +215,7 @@ public sealed partial class RaftCore
         {
             if (member.Id == id || followers.ContainsKey(member.Id)) continue;
             var inflight = new InflightWindow(options.MaxInflightMessages, options.MaxInflightBytes);
-            followers.Add(member.Id, new Progress(member.Id, log.LastIndex + 1, inflight));
+            followers.Add(member.Id, new Progress(member.Id, log.LastIndex + 1, inflight, new RoundTrip(RoundTripTicks)));
         }
     }
 
@@ -225,22 +228,26 @@ public sealed partial class RaftCore
         }
 
         idleTicks++;
+        leaderTick++;
         if (++heartbeatTicks >= HeartbeatInterval)
         {
             heartbeatTicks = 0;
             RestIfIdle();
+            ChooseRoundTrip();
             SendHeartbeats();
         }
 
         // Check-quorum (thesis §6.2): a leader without answers from a majority steps down, so that clients do not wait for it.
-        VoteResult heard = Majority.Count(configurations.Latest, node => node == id || (followers.TryGetValue(node, out Progress? f) && f.SilentTicks < options.MaxElectionTicks));
+        VoteResult heard = Majority.Count(
+            configurations.Latest,
+            node => node == id || (followers.TryGetValue(node, out Progress? f) && f.SilentTicks < MaxElectionTicks));
         if (heard != VoteResult.Won)
         {
             BecomeFollower(term, leader: default);
             return;
         }
 
-        if (IsTransferring && ++transferTicks >= options.MaxElectionTicks) transferTarget = default;
+        if (IsTransferring && ++transferTicks >= MaxElectionTicks) transferTarget = default;
     }
 
     private void StepLeader(Message message)
@@ -256,6 +263,7 @@ public sealed partial class RaftCore
     {
         follower.ConfirmedRound = Math.Max(follower.ConfirmedRound, message.Round);
         follower.PatienceTicks = message.RestTicks;
+        MeasureRoundTrip(follower, message);
         if (follower.IsCheckDue) CheckForLoss(follower);
         if (follower.State == ProgressState.Snapshot && message.Commit >= follower.SnapshotFloor)
         {
@@ -389,7 +397,7 @@ public sealed partial class RaftCore
         Send(new Message
         {
             Kind = MessageKind.Heartbeat, From = id, To = follower.Node, Term = term, Commit = follower.SentCommit, Round = reads.Current,
-            HintIndex = log.LastIndex, RestTicks = restTicks,
+            HintIndex = log.LastIndex, RestTicks = restTicks, SentTick = leaderTick, RoundTripTicks = RoundTripTicks,
         });
     }
 

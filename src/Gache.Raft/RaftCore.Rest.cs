@@ -24,7 +24,7 @@ public sealed partial class RaftCore
         bool mayRest = idleTicks >= options.IdleTicks && commitIndex == log.LastIndex && !IsTransferring;
         if (mayRest)
         {
-            foreach (Progress follower in followers.Values) mayRest &= follower.SilentTicks >= options.MaxElectionTicks || LetsRest(follower);
+            foreach (Progress follower in followers.Values) mayRest &= follower.SilentTicks >= MaxElectionTicks || LetsRest(follower);
         }
 
         restTicks = mayRest ? options.RestTicks : 0;

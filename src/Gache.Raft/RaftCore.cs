@@ -120,7 +120,7 @@ public sealed partial class RaftCore
         lastWrite = durableWrite = start.LastWrite;
         durableIndex = log.LastIndex;
         persistFrom = log.LastIndex + 1;
-        silentTicks = options.MaxElectionTicks; // no leader was heard yet
+        silentTicks = MaxElectionTicks; // no leader was heard yet
         ResetElectionTimer();
         if (configurations.Latest is { IsJoint: false, Voters: [NodeId lone] } && lone == id) electionTimeoutTicks = 0; // a lone voter waits for nobody
     }
@@ -174,7 +174,7 @@ public sealed partial class RaftCore
     public ulong ConfigurationIndex => configurations.LatestIndex;
 
     /// <summary>True if the leader was heard within the shortest election timeout. Always true on the leader.</summary>
-    public bool IsLeaderHeard => role == Role.Leader || (!leader.IsNone && silentTicks < options.MinElectionTicks);
+    public bool IsLeaderHeard => role == Role.Leader || (!leader.IsNone && silentTicks < MinElectionTicks);
 
     /// <summary>Returns the term of the entry at an index, or null if the log does not have it.</summary>
     public ulong? TermAt(ulong index) => log.TermAt(index);

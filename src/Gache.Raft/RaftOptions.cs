@@ -13,15 +13,19 @@ public sealed record RaftOptions
     public int RestTicks { get; init; } = 15;
 
     /// <summary>The shortest time without a leader after which a voter asks for votes. Within this time it stays with its leader.</summary>
+    /// <remarks>On a slow network two round trips take its place, and four that of <see cref="MaxElectionTicks"/>.</remarks>
     public int MinElectionTicks { get; init; } = 20;
 
     /// <summary>The longest such time (exclusive). Also how long a leader continues without answers from a quorum.</summary>
     public int MaxElectionTicks { get; init; } = 40;
 
+    /// <summary>A longer round trip counts as this one. It comes from a link that is full, and must not delay elections further.</summary>
+    public int MaxRoundTripTicks { get; init; } = 50;
+
     /// <summary>After a lost vote, the next attempt follows after 1 to this many ticks.</summary>
     public int MaxRetryTicks { get; init; } = 10;
 
-    /// <summary>A leader that resigned does not stand for this time, unless it hears a new leader.</summary>
+    /// <summary>A leader that resigned does not stand for this time or two election timeouts, unless it hears a new leader.</summary>
     public int AbstainTicks { get; init; } = 150;
 
     /// <summary>An election waits longer if it took this node long to write its vote: by that time, but at most by this many ticks.</summary>
@@ -56,4 +60,7 @@ public sealed record RaftOptions
 
     /// <summary>The size of recent entries kept in memory, in bytes. Entries that are not durable or not applied are kept in any case.</summary>
     public long MaxCacheBytes { get; init; } = 2 << 20;
+
+    /// <summary>Returns these options with election timeouts from this time to twice as much.</summary>
+    public RaftOptions WithElectionTicks(int least) => this with { MinElectionTicks = least, MaxElectionTicks = 2 * least };
 }

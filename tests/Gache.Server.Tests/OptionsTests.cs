@@ -111,7 +111,7 @@ public sealed class OptionsTests
             ["cluster-members"] = "node7.test:9007, node8.test:9008", ["routing"] = "redirect",
             ["access-log"] = "true", ["slow-request"] = "2s", ["log-keys"] = "none", ["otlp-endpoint"] = "http://127.0.0.1:4318",
             ["cluster-key"] = "/keys/cluster.key", ["api-certificate"] = "/keys/api.pem", ["insecure-api"] = "true",
-            ["redis-mode"] = "cluster", ["redis-flush"] = "true", ["redis-notify"] = "Ex",
+            ["redis-mode"] = "cluster", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
         Assert.Equal(OptionTable.Rows.Where(row => row.IsShown).Select(row => row.Name).Order(), good.Keys.Order());
 
@@ -128,6 +128,7 @@ public sealed class OptionsTests
             Assert.Equal((new HostPort("0.0.0.0", 7007), new HostPort("node8.test", 8008)), (options.RaftListen, Assert.Single(options.RaftJoin)));
             Assert.Equal(("/data", 2 << 20, 2L << 30), (options.RaftDir, options.MaxValueBytes, options.MaxMemoryBytes));
             Assert.Equal(TimeSpan.FromMilliseconds(1_500), options.RequestTimeout);
+            Assert.Equal(TimeSpan.FromSeconds(1), options.ElectionTimeout);
             Assert.Equal(["a.test", "b.test"], options.AllowedHosts);
             Assert.Equal(["http://app.test"], options.AllowedOrigins);
             Assert.Equal((LogLevel.Debug, LogFormat.Json), (options.LogLevel, options.LogFormat));
@@ -291,6 +292,8 @@ public sealed class OptionsTests
     [InlineData("--max-value", "1MB")]
     [InlineData("--max-memory", "1MiB")]
     [InlineData("--max-memory", "99999999999GiB")]
+    [InlineData("--election-timeout", "100ms")]
+    [InlineData("--election-timeout", "500")]
     [InlineData("--request-timeout", "50ms")]
     [InlineData("--request-timeout", "6m")]
     [InlineData("--request-timeout", "-5s")]

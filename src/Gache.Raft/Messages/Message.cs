@@ -78,6 +78,12 @@ public sealed record Message
     /// <summary>Heartbeat: how many ticks later than usual the next one may come. Answer: how many the follower would wait at most. 0 from an older version.</summary>
     public int RestTicks { get; init; }
 
+    /// <summary>Heartbeat: the leader's count of ticks. Answer: that of the heartbeat. 0 from an older version.</summary>
+    public long SentTick { get; init; }
+
+    /// <summary>Heartbeat: the longest round trip between the leader and a voter, in ticks. 0 from an older version.</summary>
+    public int RoundTripTicks { get; init; }
+
     /// <summary>Vote: true if the leader itself asked for this election, so stickiness does not apply (thesis §4.2.3).</summary>
     public bool IsTransfer { get; init; }
 

@@ -16,7 +16,7 @@ internal enum ProgressState
 }
 
 /// <summary>The leader's knowledge about one follower: nextIndex and matchIndex (paper, figure 2), and what etcd added.</summary>
-internal sealed class Progress(NodeId node, ulong next, InflightWindow inflight)
+internal sealed class Progress(NodeId node, ulong next, InflightWindow inflight, RoundTrip roundTrip)
 {
     public NodeId Node { get; } = node;
 
@@ -35,6 +35,8 @@ internal sealed class Progress(NodeId node, ulong next, InflightWindow inflight)
     public bool IsFetching { get; set; }
 
     public InflightWindow Inflight { get; } = inflight;
+
+    public RoundTrip RoundTrip { get; } = roundTrip;
 
     /// <summary>Ticks since the follower first denied entries that it had acknowledged. Null if it has not, or has accepted something since.</summary>
     public int? DenyingTicks { get; set; }

@@ -9,8 +9,6 @@ namespace Gache.Replication.Membership;
 /// </summary>
 internal sealed class CatchUp
 {
-    // The longest round that counts is one election timeout. The missing entries then delay the shard no more than an election would.
-    private const int MaxRoundTicks = 40;
     private const int MaxSilentTicks = 20;
 
     private readonly Dictionary<NodeId, (ulong Target, long StartTick)> rounds = [];
@@ -18,7 +16,8 @@ internal sealed class CatchUp
     public void Restart() => rounds.Clear();
 
     /// <summary>Returns true if the learner's latest round was short enough.</summary>
-    public bool IsCaughtUp(FollowerStatus learner, ulong lastIndex, long tick)
+    /// <remarks>It may take a round trip and an election timeout: missing entries then delay the shard no more than an election.</remarks>
+    public bool IsCaughtUp(FollowerStatus learner, ulong lastIndex, long tick, int electionTicks)
     {
         if (!rounds.TryGetValue(learner.Node, out (ulong Target, long StartTick) round))
         {
@@ -27,7 +26,7 @@ internal sealed class CatchUp
         }
 
         if (learner.Match < round.Target || learner.SilentTicks > MaxSilentTicks) return false;
-        bool isShort = tick - round.StartTick <= MaxRoundTicks;
+        bool isShort = tick - round.StartTick <= electionTicks + learner.RoundTripTicks;
         if (!isShort) rounds[learner.Node] = (lastIndex, tick);
         return isShort;
     }

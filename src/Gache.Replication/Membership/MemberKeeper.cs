@@ -85,7 +85,8 @@ internal sealed class MemberKeeper
         Configuration present = core.Configuration;
         foreach (NodeId learner in present.Learners)
         {
-            if (Lost.Contains(learner) || core.FindFollower(learner) is not { } status || !catchUp.IsCaughtUp(status, core.LastIndex, tick)) continue;
+            if (Lost.Contains(learner) || core.FindFollower(learner) is not { } status) continue;
+            if (!catchUp.IsCaughtUp(status, core.LastIndex, tick, core.MaxElectionTicks)) continue;
             string address = present.Find(learner)!.RaftAddress;
             IEnumerable<NodeId> staying = present.Voters.Where(v => present.Find(v)!.RaftAddress != address);
             if (core.ProposeConfiguration(present.ChangeVoters([.. staying, learner])) == 0) return false;

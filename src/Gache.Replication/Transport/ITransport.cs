@@ -19,7 +19,7 @@ public interface ITransport : IDisposable
     /// <summary>Sets the identity that this node states in the preambles of new connections.</summary>
     void SetIdentity(PeerIdentity identity);
 
-    /// <summary>Dials an address once and returns who is there. Returns null if nobody answered within 250 ms, or if it was no gache node.</summary>
+    /// <summary>Dials an address once and returns who is there. Returns null if no gache node answered in time.</summary>
     Task<PeerIdentity?> ProbeAsync(string raftAddress);
 
     /// <summary>Returns why the last attempt to connect to a peer failed, in words for a person. Returns null if it is connected or was not dialled yet. Any thread

@@ -6,8 +6,8 @@ internal static class TransportTimes
     /// <summary>The time between two attempts to dial. It is below the promised 250 ms, so that a late wake-up stays within that.</summary>
     public static readonly TimeSpan Redial = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The limit for one connect.</summary>
-    public static readonly TimeSpan Connect = TimeSpan.FromMilliseconds(250);
+    /// <summary>The limit for one connect. It allows for a round trip around the earth.</summary>
+    public static readonly TimeSpan Connect = TimeSpan.FromMilliseconds(600);
 
     /// <summary>The limit for a probe's TLS handshake, and then for its answer. Nobody else waits for a probe, and silence is taken for an empty
     /// address. So a busy process gets time.</summary>

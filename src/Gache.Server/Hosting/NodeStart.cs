@@ -27,7 +27,7 @@ internal static class NodeStart
             RoutesOnly = ClusterPart.RoutesOnly(options),
             Slots = options.ClusterSlots,
             Replica = memory.Replica with { RequestTimeout = options.RequestTimeout },
-            Raft = memory.Raft,
+            Raft = memory.Raft.WithElectionTicks((int)(options.ElectionTimeout / ReplicaOptions.Tick)),
             Transport = (identity, events) => Connect(options, keys, identity, events, calls, log),
             JoinClient = joins,
             Loggers = log,

@@ -16,6 +16,8 @@ internal static class OptionTable
 
     public static readonly TimeSpan DefaultRequestTimeout = TimeSpan.FromSeconds(5);
     public static readonly TimeSpan ShortestRequestTimeout = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan DefaultElectionTimeout = TimeSpan.FromMilliseconds(200);
+    public static readonly TimeSpan LongestElectionTimeout = TimeSpan.FromMilliseconds(1_500); // a connection ends after 3 s of silence
     public static readonly TimeSpan DefaultSlowRequest = TimeSpan.FromMilliseconds(500);
     public static readonly TimeSpan ShortestSlowRequest = TimeSpan.FromMilliseconds(10); // the clock that requests are measured with is coarse
     public static readonly TimeSpan LongestRequestTimeout = TimeSpan.FromMinutes(5);
@@ -99,6 +101,9 @@ internal static class OptionTable
         new("max-value", "SIZE", ByteSize.Format(DefaultMaxValueBytes), "largest value, at most 8MiB", OptionValues.MaxValue),
         new("max-memory", "SIZE", "a quarter of the machine's or container's memory", "limit of the store's memory; at the limit puts get 507", OptionValues.MaxMemory),
         new("request-timeout", "TIME", "5s", "a request that takes longer is answered 503 or 504; 100ms to 5m, a plain number is seconds", OptionValues.RequestTimeout),
+        new("election-timeout", "TIME", "200ms",
+            "a leader that is silent for once to twice this time is replaced; it grows to two round trips by itself; 200ms to 1500ms",
+            OptionValues.ElectionTimeout),
     ];
 
     private static OptionRow[] LogRows() =>

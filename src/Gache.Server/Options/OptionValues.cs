@@ -192,6 +192,15 @@ internal static class OptionValues
         return null;
     }
 
+    public static string? ElectionTimeout(OptionsDraft draft, string value)
+    {
+        if (!Duration.TryParse(value, out TimeSpan time)
+            || time < OptionTable.DefaultElectionTimeout || time > OptionTable.LongestElectionTimeout)
+            return "use a time from 200ms to 1500ms, as in 1s; a plain number is seconds";
+        draft.ElectionTimeout = time;
+        return null;
+    }
+
     public static string? AllowedHosts(OptionsDraft draft, string value)
     {
         List<string> hosts = [];

@@ -71,6 +71,7 @@ internal static class OptionsCheck
             MaxValueBytes = draft.MaxValueBytes,
             MaxMemoryBytes = draft.MaxMemoryBytes,
             RequestTimeout = draft.RequestTimeout,
+            ElectionTimeout = draft.ElectionTimeout,
             ClusterKeyFile = draft.ClusterKeyFile is { } key ? Path.GetFullPath(key) : null,
             ApiCertificateFile = draft.ApiCertificateFile is { } certificate ? Path.GetFullPath(certificate) : null,
             AllowsInsecureApi = draft.AllowsInsecureApi,

@@ -43,6 +43,8 @@ internal sealed class OptionsDraft
 
     public TimeSpan RequestTimeout { get; set; } = OptionTable.DefaultRequestTimeout;
 
+    public TimeSpan ElectionTimeout { get; set; } = OptionTable.DefaultElectionTimeout;
+
     public string? ClusterKeyFile { get; set; }
 
     public string? ApiCertificateFile { get; set; }

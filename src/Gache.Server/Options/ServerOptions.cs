@@ -67,6 +67,9 @@ internal sealed record ServerOptions
     /// <summary>How long a request may take before it is answered 503 or 504.</summary>
     public required TimeSpan RequestTimeout { get; init; }
 
+    /// <summary>The least time for which a leader may be silent before an election begins.</summary>
+    public required TimeSpan ElectionTimeout { get; init; }
+
     /// <summary>The absolute path of the cluster's key; null if the cluster has none.</summary>
     public required string? ClusterKeyFile { get; init; }
 

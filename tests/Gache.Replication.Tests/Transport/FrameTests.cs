@@ -190,8 +190,10 @@ public sealed class FrameTests
                     From = From,
                     To = To,
                     Term = numbers[0],
-                    LogIndex = numbers[1],
-                    LogTerm = (MessageKind)kind == MessageKind.Heartbeat ? 0 : numbers[2],
+                    LogIndex = (MessageKind)kind == MessageKind.Heartbeat ? 0 : numbers[1],
+                    RoundTripTicks = (MessageKind)kind == MessageKind.Heartbeat ? (int)(numbers[1] % int.MaxValue) : 0,
+                    LogTerm = IsHeartbeat(kind) ? 0 : numbers[2],
+                    SentTick = IsHeartbeat(kind) ? (long)(numbers[2] >> 8) : 0,
                     Commit = numbers[3],
                     HintIndex = numbers[4],
                     HintTerm = IsHeartbeat(kind) ? 0 : numbers[5],
@@ -199,7 +201,8 @@ public sealed class FrameTests
                     Round = numbers[6],
                     IsRejected = isRejected,
                     IsTransfer = isTransfer,
-                    Entries = entries.Select((e, i) => new Entry(numbers[1] + (ulong)i + 1, e.Term, (EntryKind)e.Kind, e.Payload)).ToArray(),
+                    Entries = entries.Where(_ => !IsHeartbeat(kind))
+                        .Select((e, i) => new Entry(numbers[1] + (ulong)i + 1, e.Term, (EntryKind)e.Kind, e.Payload)).ToArray(),
                 },
             });
 

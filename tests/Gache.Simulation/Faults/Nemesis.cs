@@ -272,6 +272,7 @@ internal sealed class Nemesis
                     Loss = random.Chance(0.5) ? random.NextDouble() * 0.2 : 0,
                     Duplication = random.Chance(0.5) ? random.NextDouble() * 0.2 : 0,
                     Slow = random.Chance(0.5) ? random.NextDouble() * 0.1 : 0,
+                    LeastLatency = random.Chance(0.3) ? Short(TimeSpan.FromMilliseconds(160)) : NetworkConditions.Calm.LeastLatency,
                     LatencySpread = Short(TimeSpan.FromMilliseconds(100)),
                     KeepsOrder = random.Chance(0.5),
                 };

@@ -161,7 +161,7 @@ internal sealed class SimulatedNode : INodeThreads
         BootstrapLevel = Machine.FoundsAt,
         Replica = NodeSizes.Replica,
         Log = NodeSizes.Log,
-        Raft = NodeSizes.Core,
+        Raft = Machine == Machine.Shard.Machines[^1] ? NodeSizes.Core.WithElectionTicks(25) : NodeSizes.Core, // options may differ
         Files = Machine.Disk,
         Time = Time,
         Threads = this,

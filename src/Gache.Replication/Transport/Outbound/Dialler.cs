@@ -48,15 +48,15 @@ internal sealed class Dialler(TransportEnvironment environment)
 
     private Dialled DialOne(IPEndPoint endPoint, ClusterKey? key, Preamble preamble, TimeSpan answerWithin, CancellationToken cancel)
     {
-        var socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { Blocking = false };
-        var wire = new PeerWire(socket);
+        PeerWire? wire = null;
         bool isKept = false;
         try
         {
+            if (Connector.Connect(endPoint, environment.Time, out string? fault, cancel) is not { } socket) return new(null, null, fault);
+            wire = new PeerWire(socket);
             using CancellationTokenRegistration giveUp = cancel.Register(socket.Dispose);
             PeerIdentity? met = null;
-            string? fault = Connect(socket, endPoint)
-                ?? (key is null ? null : wire.SecureAsDialler(key, Deadline.In(environment.Time, answerWithin)))
+            fault = (key is null ? null : wire.SecureAsDialler(key, Deadline.In(environment.Time, answerWithin)))
                 ?? Exchange(wire, preamble, answerWithin, out met);
             isKept = fault is null;
             return new Dialled(isKept ? wire : null, met, fault);
@@ -69,28 +69,10 @@ internal sealed class Dialler(TransportEnvironment environment)
         {
             if (!isKept)
             {
-                socket.Dispose();
-                wire.Dispose();
+                wire?.Socket.Dispose();
+                wire?.Dispose();
             }
         }
-    }
-
-    private string? Connect(Socket socket, IPEndPoint endPoint)
-    {
-        PeerSocket.Configure(socket);
-        try
-        {
-            socket.Connect(endPoint);
-        }
-        catch (SocketException e) when (e.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
-        {
-            // This is expected of a non-blocking socket. The result is awaited below.
-        }
-
-        if (!PeerSocket.Await(socket, SelectMode.SelectWrite, Deadline.In(environment.Time, TransportTimes.Connect)))
-            return $"no connection within {TransportTimes.Connect.TotalMilliseconds} ms";
-        var error = (SocketError)(int)socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
-        return error == SocketError.Success ? null : new SocketException((int)error).Message;
     }
 
     private string? Exchange(PeerWire wire, Preamble preamble, TimeSpan answerWithin, out PeerIdentity? met)

@@ -31,11 +31,12 @@ internal static class CoreMessageBody
         writer.WriteByte((byte)((message.IsRejected ? Bits.Rejected : Bits.None) | (message.IsTransfer ? Bits.Transfer : Bits.None)
             | (report.IsSpaceLow ? Bits.SpaceLow : Bits.None)));
         writer.WriteUInt64(message.Term);
-        writer.WriteUInt64(message.LogIndex);
-        writer.WriteUInt64(message.Kind == MessageKind.Heartbeat ? (ulong)core.Condition : message.LogTerm); // earlier versions ignore it
+        // Heartbeats and their answers use places that earlier versions ignore in them.
+        writer.WriteUInt64(message.Kind == MessageKind.Heartbeat ? (ulong)message.RoundTripTicks : message.LogIndex);
+        writer.WriteUInt64(IsHeartbeat(message.Kind) ? ((ulong)message.SentTick << 8) | (byte)core.Condition : message.LogTerm);
         writer.WriteUInt64(message.Commit);
         writer.WriteUInt64(message.HintIndex);
-        writer.WriteUInt64(IsHeartbeat(message.Kind) ? (ulong)message.RestTicks : message.HintTerm); // both share one place, for compatibility with earlier versions
+        writer.WriteUInt64(IsHeartbeat(message.Kind) ? (ulong)message.RestTicks : message.HintTerm);
         writer.WriteUInt64(message.Round);
         writer.WriteUInt64(core.StoreTimeMilliseconds);
         writer.WriteUInt64(core.ShardCommitIndex);
@@ -56,7 +57,7 @@ internal static class CoreMessageBody
         ulong term = reader.ReadUInt64();
         ulong logIndex = reader.ReadUInt64();
         ulong logTerm = reader.ReadUInt64();
-        bool hasCondition = (MessageKind)kind == MessageKind.Heartbeat;
+        bool isLeadersBeat = (MessageKind)kind == MessageKind.Heartbeat;
         ulong commit = reader.ReadUInt64();
         ulong hintIndex = reader.ReadUInt64();
         ulong hintTerm = reader.ReadUInt64();
@@ -79,8 +80,8 @@ internal static class CoreMessageBody
                 From = from,
                 To = to,
                 Term = term,
-                LogIndex = logIndex,
-                LogTerm = hasCondition ? 0 : logTerm,
+                LogIndex = isLeadersBeat ? 0 : logIndex,
+                LogTerm = isHeartbeat ? 0 : logTerm,
                 Commit = commit,
                 Entries = entries,
                 IsRejected = (bits & Bits.Rejected) != 0,
@@ -88,11 +89,13 @@ internal static class CoreMessageBody
                 HintTerm = isHeartbeat ? 0 : hintTerm,
                 Round = round,
                 RestTicks = isHeartbeat ? (int)Math.Min(hintTerm, int.MaxValue) : 0,
+                SentTick = isHeartbeat ? (long)(logTerm >> 8) : 0,
+                RoundTripTicks = isLeadersBeat ? (int)Math.Min(logIndex, int.MaxValue) : 0,
                 IsTransfer = (bits & Bits.Transfer) != 0,
             },
             StoreTimeMilliseconds = storeTime,
             ShardCommitIndex = shardCommit,
-            Condition = hasCondition ? (LeaderCondition)(byte)logTerm : LeaderCondition.Serves,
+            Condition = isLeadersBeat ? (LeaderCondition)(byte)logTerm : LeaderCondition.Serves,
             Report = report,
         };
         return true;
