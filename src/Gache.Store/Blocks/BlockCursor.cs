@@ -26,6 +26,14 @@ internal unsafe struct BlockCursor
         if (!isAtEnd && path.IndexAt(0) == path.Leaf.Count) NextLeaf();
     }
 
+    /// <summary>Moves to the last record before a key. Returns false if it is not in the leaf that the key belongs to.</summary>
+    public bool TrySeekBefore(BlockForest forest, int tree, ReadOnlySpan<byte> key)
+    {
+        forest.Seek(tree, key, ref path);
+        isAtEnd = false;
+        return path.RootLevel >= 0 && TryMoveBackInLeaf();
+    }
+
     /// <summary>Moves to the record of an item tree that has this many records before it. It must exist.</summary>
     public void SeekRank(BlockForest forest, int tree, long rank)
     {

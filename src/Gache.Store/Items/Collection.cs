@@ -172,7 +172,16 @@ public sealed class Collection
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((ulong)rank, (ulong)Items, nameof(rank));
         keys.Spend(2 * WorkOfSearch);
         if (rank == 0) cursor.SeekFrom(table.Blocks, Tree, ItemKeys.Prefix(Id, stackalloc byte[ItemKeys.MaxPrefixBytes]));
-        else cursor.SeekRank(table.Blocks, Tree, FirstRank + rank);
+        else if (rank < Items - 1 || !TrySeekLast(ref cursor)) cursor.SeekRank(table.Blocks, Tree, FirstRank + rank);
+    }
+
+    /// <summary>Finds the last item by a key behind all others. A rank would add up the counts of every block on the way.</summary>
+    [SkipLocalsInit]
+    private bool TrySeekLast(ref BlockCursor cursor)
+    {
+        Span<byte> behind = stackalloc byte[ItemKeys.MaxBytes + 1];
+        behind[ItemKeys.Prefix(Id, behind).Length..].Fill(byte.MaxValue);
+        return cursor.TrySeekBefore(table.Blocks, Tree, behind);
     }
 
     private Span<byte> Stored(scoped ReadOnlySpan<byte> key, Span<byte> buffer)
