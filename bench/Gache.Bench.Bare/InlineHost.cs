@@ -1,8 +1,10 @@
+using Gache.Server.Hosting.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Gache.Bench.Bare;
 
-/// <summary>Runs Kestrel with the same thread settings as the server, so that a measurement compares only the work done.</summary>
+/// <summary>Runs Kestrel with the same sockets and threads as the server, so that a measurement compares only the work done.</summary>
 internal static class InlineHost
 {
     /// <summary>Sets how this process's sockets use threads. Call it before the first socket is made.</summary>
@@ -24,7 +26,8 @@ internal static class InlineHost
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(args);
         builder.Logging.ClearProviders();
-        builder.WebHost.UseSockets(sockets => sockets.UnsafePreferInlineScheduling = true);
+        builder.Services.RemoveAll<IConnectionListenerFactory>().AddSingleton<IConnectionListenerFactory>(services =>
+            new LoopTransport(services.GetRequiredService<IMemoryPoolFactory<byte>>().Create(), bufferBytes: 64 * 1024));
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;

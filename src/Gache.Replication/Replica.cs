@@ -27,8 +27,8 @@ namespace Gache.Replication;
 
 /// <summary>One replica of a shard. It drives the core, the log, the store and the transport. One thread at a time owns it.</summary>
 /// <remarks>Any thread queues work (requests, messages, ticks, completed log writes) and then signals. The thread that finds the replica idle runs
-/// the step for everything that is queued. It gives the answers after the step, on the same thread, so code that awaits an answer must never
-/// block.</remarks>
+/// the step for everything that is queued. After the step it gives the answers, or hands them back to their <see cref="CallerThread"/>.
+/// So code that awaits an answer must never block.</remarks>
 public sealed class Replica : ITransportEvents
 {
     private const int MaxArrivals = 8_192;
@@ -224,7 +224,7 @@ public sealed class Replica : ITransportEvents
 
     /// <summary>Proposes a command and waits until it is committed and applied here.</summary>
     /// <param name="command">Encoded by <see cref="Command"/>. Do not change it after this call: the replica stamps the time into it and keeps it as a log entry.</param>
-    /// <returns>The result or a refusal. It completes on the thread that ran the step: do not block after awaiting it.</returns>
+    /// <returns>The result or a refusal. It completes on a thread that has other work: do not block after awaiting it.</returns>
     public ValueTask<WriteAnswer> WriteAsync(byte[] command) => WriteUnlessAbandonedAsync(command, CancellationToken.None);
 
     /// <summary>Writes as <see cref="WriteAsync(byte[])"/> does, unless the caller gives up before the command is proposed.</summary>
@@ -241,7 +241,7 @@ public sealed class Replica : ITransportEvents
 
     /// <summary>Runs commands on the store, and waits until their results are committed or confirmed.</summary>
     /// <param name="request">The commands. Leave it alone until the task has completed.</param>
-    /// <returns>A task that completes on the thread that ran the step.</returns>
+    /// <returns>A task that completes on a thread that must not block.</returns>
     public ValueTask RunAsync(StoreRequest request)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -281,7 +281,7 @@ public sealed class Replica : ITransportEvents
     /// <summary>Reads a key.</summary>
     /// <param name="key">1 to 2,048 bytes. Do not change them until the answer is there.</param>
     /// <param name="level">The promise of the read.</param>
-    /// <returns>The answer; dispose it when the value has been sent. It completes on the thread that ran the step.</returns>
+    /// <returns>The answer; dispose it when the value has been sent. It completes on a thread that must not block.</returns>
     public ValueTask<ReadAnswer> ReadAsync(ReadOnlyMemory<byte> key, ReadLevel level)
     {
         ReadOperation operation = ReadOperation.Rent(key, level);
@@ -293,7 +293,7 @@ public sealed class Replica : ITransportEvents
     /// <summary>Reads several keys on one state.</summary>
     /// <param name="reads">The keys. Leave them alone until the task has completed; then each has its answer.</param>
     /// <param name="level">The promise of the reads.</param>
-    /// <returns>A task that completes on the thread that ran the step.</returns>
+    /// <returns>A task that completes on a thread that must not block.</returns>
     public ValueTask ReadAsync(KeyReads reads, ReadLevel level)
     {
         ArgumentNullException.ThrowIfNull(reads);
@@ -555,6 +555,7 @@ public sealed class Replica : ITransportEvents
     private bool Enqueue(Operation operation)
     {
         operation.DeadlineTick = state.NowTick + ReplicaOptions.InTicks(parts.Options.RequestTimeout);
+        operation.Caller = CallerThread.Current;
         bool fits = limits.TryEnter(operation);
         if (fits && !state.HasEnded)
         {

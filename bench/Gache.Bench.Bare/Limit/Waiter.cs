@@ -1,14 +1,18 @@
 using System.Threading.Tasks.Sources;
+using Gache.Replication.Requests;
 
 namespace Gache.Bench.Bare.Limit;
 
-/// <summary>A request that waits for a sync or a round that it shares with others. It continues on the thread that completes it.</summary>
-internal sealed class Waiter : IValueTaskSource<ulong>
+/// <summary>A request that waits for a sync or a round that it shares with others.</summary>
+internal sealed class Waiter : IValueTaskSource<ulong>, IAnswered
 {
     private ManualResetValueTaskSourceCore<ulong> core;
 
     /// <summary>The waiter that came before this one.</summary>
     public Waiter? Next { get; set; }
+
+    /// <inheritdoc/>
+    public CallerThread? Caller { get; } = CallerThread.Current;
 
     /// <summary>The command, if this is a write.</summary>
     public byte[] Command { get; init; } = [];
@@ -22,13 +26,13 @@ internal sealed class Waiter : IValueTaskSource<ulong>
     /// <summary>Completes this waiter and all that came before it.</summary>
     public static void CompleteAll(Waiter? newest)
     {
-        while (newest is not null)
-        {
-            Waiter next = newest;
-            newest = newest.Next; // read this first: a completed waiter may be reused
-            next.core.SetResult(next.Revision);
-        }
+        List<Waiter> all = [];
+        for (; newest is not null; newest = newest.Next) all.Add(newest);
+        CallerThread.Give(all);
     }
+
+    /// <inheritdoc/>
+    public void Complete() => core.SetResult(Revision);
 
     /// <summary>Adds this waiter to a list. Any thread may call this.</summary>
     public void PushOn(ref Waiter? newest)

@@ -114,7 +114,9 @@ internal sealed class CommandRunner
     private async Task<StepEnd[]> RunHereAsync(IShard own, Permit permit, List<CommandCall> calls, bool isLong, CancellationToken gone)
     {
         using var share = new BudgetShare(Replies);
-        StepEnd[] ends = await RequestOf(calls, share, ReadLevel.Linearizable, isLong, gone).RunAsync(own, permit).ConfigureAwait(false);
+        ShardRequest request = RequestOf(calls, share, ReadLevel.Linearizable, isLong, gone);
+        await request.RunAsync(own, permit).ConfigureAwait(false);
+        StepEnd[] ends = request.End();
         await router.Yield(); // this thread has run the replica's step, and has other requests to answer
         return ends;
     }

@@ -42,7 +42,7 @@ internal sealed class LocalRun(Router router, CommandRunner runner)
     /// <param name="level">The promise of reads.</param>
     /// <param name="copies">Grows with the values that the replica copies for plain reads.</param>
     /// <param name="maxHeldBytes">Reads stay open once the values before them have more bytes than this.</param>
-    /// <returns>A task that completes on the thread that ran the replica's step.</returns>
+    /// <returns>A task that completes on a thread that must not block.</returns>
     public ValueTask RunAsync(IShard own, List<CommandStep> steps, ReadLevel level, BudgetShare copies, int maxHeldBytes)
     {
         if (steps.TrueForAll(static step => step.Call is null && step.Command.Row.Name == "GET"))
@@ -95,7 +95,7 @@ internal sealed class LocalRun(Router router, CommandRunner runner)
             for (int i = 0; i < steps.Count; i++) writes[i] = own.WriteThroughFailoverAsync(steps[i].Permit, steps[i].Give().Command!);
 #pragma warning restore CA2012
 
-        // Answers come in the order of the log. So after the wait for the last write the others are there, too.
+        // Answers usually come in the order of the log. Then only the last write makes this method wait.
         StepEnd[]? ends = null;
         for (int i = steps.Count - 1; i >= 0; i--)
         {
@@ -122,7 +122,8 @@ internal sealed class LocalRun(Router router, CommandRunner runner)
         }
 
         ShardRequest request = runner.RequestOf(calls, replies, level, isLong: false, default);
-        StepEnd[] ends = await request.RunAsync(own, steps[0].Permit).ConfigureAwait(false);
+        await request.RunAsync(own, steps[0].Permit).ConfigureAwait(false);
+        StepEnd[] ends = request.End();
         for (int i = 0; i < ends.Length; i++)
         {
             // A request goes on after a call only if that call has ended for good. So the first one that has not is the last to look at.

@@ -53,7 +53,8 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         {
             Outdated = router.Cluster?.Outdated, Receipt = forwarded.Receipt, NoMemory = ShardWork.NoRoom, Parts = parts,
         };
-        StepEnd[] ends = await request.RunAsync(own, Grant.Forwarded).ConfigureAwait(false);
+        await request.RunAsync(own, Grant.Forwarded).ConfigureAwait(false);
+        StepEnd[] ends = request.End();
         if (share.Bytes > 0) await router.Yield();
         answer(RequestWire.Encode(ends));
     }

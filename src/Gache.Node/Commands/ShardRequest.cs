@@ -65,11 +65,16 @@ internal sealed class ShardRequest : StoreRequest
     public override int Bytes { get; }
 
     /// <summary>Runs the request at this node's replica.</summary>
-    /// <returns>A result for each call. The task completes on the thread that ran the step.</returns>
-    public async ValueTask<StepEnd[]> RunAsync(IShard own, Permit permit)
+    /// <returns>A task that completes on a thread that must not block. Call <see cref="End"/> then.</returns>
+    public ValueTask RunAsync(IShard own, Permit permit)
     {
         waits = own.ItemWaits;
-        await own.RunAsync(permit, this).ConfigureAwait(false);
+        return own.RunAsync(permit, this);
+    }
+
+    /// <summary>Ends the request that has run, and returns a result for each call.</summary>
+    public StepEnd[] End()
+    {
         if (calls[0].Options.Arrival != 0) waits?.EndTurn(calls[0].Options.Arrival);
         if (Refusal is not { } refusal) return ends;
 

@@ -79,7 +79,7 @@ internal sealed class Answers(RequestLimits limits, ReplicaCounters counters, St
             if (given.TryDequeue(out Given ready))
             {
                 limits.Leave(ready.Load);
-                foreach (Operation operation in ready.Answers) operation.Complete();
+                CallerThread.Give(ready.Answers);
                 if (ready.ArrivedAt != 0) stages.Answered(ready.AppliedAt, ready.ArrivedAt);
                 ready.Answers.Clear();
                 spare = ready.Answers;

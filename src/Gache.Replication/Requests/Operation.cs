@@ -3,10 +3,13 @@ using Gache.Replication.Waiting;
 namespace Gache.Replication.Requests;
 
 /// <summary>A request on its way through the replica. Any thread queues it, and the step's owner handles and answers it.</summary>
-internal abstract class Operation
+internal abstract class Operation : IAnswered
 {
     /// <summary>The next operation in the same queue. Read it before completing this operation, which is then reused at once.</summary>
     public Operation? Next { get; set; }
+
+    /// <inheritdoc/>
+    public CallerThread? Caller { get; set; }
 
     /// <summary>The tick after which the request is answered without a result.</summary>
     public long DeadlineTick { get; set; }
@@ -26,6 +29,6 @@ internal abstract class Operation
     /// <summary>Makes a refusal the answer. It is given after the step.</summary>
     public abstract void Refuse(Refusal refusal);
 
-    /// <summary>Gives the answer. The code that awaits it runs on this thread.</summary>
+    /// <inheritdoc/>
     public abstract void Complete();
 }

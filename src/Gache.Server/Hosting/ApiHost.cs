@@ -5,6 +5,7 @@ using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Hosting.Sockets;
 using Gache.Server.Http;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Metrics;
@@ -99,7 +100,13 @@ internal sealed class ApiHost : IAsyncDisposable
             sockets.UnsafePreferInlineScheduling = true; // no handler blocks (DESIGN.md, "Threads")
             sockets.MaxReadBufferSize = sockets.MaxWriteBufferSize = settings.BufferBytes;
         });
-        builder.Services.AddSingleton<IConnectionListenerFactory>(services => new ClientTransport(ActivatorUtilities.CreateInstance<SocketTransportFactory>(services), clients));
+        builder.Services.AddSingleton(services =>
+            new LoopTransport(services.GetRequiredService<IMemoryPoolFactory<byte>>().Create(), settings.BufferBytes));
+        builder.Services.AddSingleton<IConnectionListenerFactory>(services => new ClientTransport(
+            OperatingSystem.IsLinux()
+                ? services.GetRequiredService<LoopTransport>()
+                : ActivatorUtilities.CreateInstance<SocketTransportFactory>(services),
+            clients));
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             ApiListeners.Bound(kestrel);
@@ -179,8 +186,8 @@ internal sealed class NoLifetime : IHostLifetime
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 }
 
-/// <summary>Kestrel's sockets. <see cref="ClientConnections"/> decides about each connection before the next one is accepted. Otherwise a burst of connections would
-/// use up the files first.</summary>
+/// <summary>Lets <see cref="ClientConnections"/> decide about each connection before the next one is accepted.</summary>
+/// <remarks>Otherwise a burst of connections would use up the files first.</remarks>
 internal sealed class ClientTransport(IConnectionListenerFactory sockets, ClientConnections clients) : IConnectionListenerFactory
 {
     /// <inheritdoc/>

@@ -51,7 +51,7 @@ internal sealed class LateReplies(RespWriter reply, PipeWriter output, Func<Valu
 
     /// <summary>Records that they have ended.</summary>
     /// <returns>False if the client has already got its replies.</returns>
-    public async ValueTask<bool> EndAsync()
+    public ValueTask<bool> EndAsync()
     {
         Task<FlushResult>? sent;
         lock (gate)
@@ -61,8 +61,13 @@ internal sealed class LateReplies(RespWriter reply, PipeWriter output, Func<Valu
             (sent, sending) = (sending, null);
         }
 
-        if (sent is not null) await wait(new ValueTask<FlushResult>(sent)).ConfigureAwait(false);
-        return !isGiven;
+        return sent is null ? new(!isGiven) : WaitAsync(sent);
+
+        async ValueTask<bool> WaitAsync(Task<FlushResult> flush)
+        {
+            await wait(new ValueTask<FlushResult>(flush)).ConfigureAwait(false);
+            return !isGiven;
+        }
     }
 
     /// <summary>Sends the replies that are ready, and the errors if the commands began before the given time.</summary>

@@ -119,7 +119,12 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
                 ReadOnlySequence<byte> arrived = ReceiveMore(received.Begin(read));
                 server.Counters.CountIn(keptBytes - keptBefore + arrived.Length);
                 reply.BeginPipeline();
-                if (!await TakeAsync(arrived).ConfigureAwait(false)) break;
+                ReadOnlyMemory<byte> bytes = Join(arrived);
+                int used = await HandleAsync(bytes).ConfigureAwait(false);
+                if (used < 0) break;
+                KeepOnly(bytes.Span[used..]);
+                bytes = default; // an idle connection must not hold the buffer of a large command
+                if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
                 received.End(arrived);
             }
         }
@@ -199,30 +204,21 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         return read;
     }
 
-    /// <summary>Handles the bytes that have arrived. Returns false if the connection must end.</summary>
-    private async ValueTask<bool> TakeAsync(ReadOnlySequence<byte> arrived)
+    /// <summary>Returns the kept bytes and the new ones in one piece. Most commands arrive in one, and need no copy.</summary>
+    private ReadOnlyMemory<byte> Join(in ReadOnlySequence<byte> arrived)
     {
-        // Most commands arrive in one piece. They are read without a copy.
-        if (keptBytes == 0 && arrived.IsSingleSegment)
-        {
-            ReadOnlyMemory<byte> piece = arrived.First;
-            int used = await HandleAsync(piece).ConfigureAwait(false);
-            if (used < 0) return false;
-            Keep(piece.Span[used..]);
-        }
-        else
-        {
-            foreach (ReadOnlyMemory<byte> piece in arrived) Keep(piece.Span);
-            int used = await HandleAsync(kept.AsMemory(0, keptBytes)).ConfigureAwait(false);
-            if (used < 0) return false;
-            kept.AsSpan(used, keptBytes - used).CopyTo(kept);
-            keptBytes -= used;
-            if (keptBytes == 0) kept = [];
-        }
+        if (keptBytes == 0 && arrived.IsSingleSegment) return arrived.First;
+        foreach (ReadOnlyMemory<byte> piece in arrived) Keep(piece.Span);
+        return kept.AsMemory(0, keptBytes);
+    }
 
+    /// <summary>Keeps only the end of the joined bytes: the beginning of a command that is not complete.</summary>
+    private void KeepOnly(ReadOnlySpan<byte> rest)
+    {
+        keptBytes = 0;
+        if (rest.IsEmpty) kept = [];
+        else Keep(rest);
         MakeRoom();
-        if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
-        return true;
     }
 
     /// <summary>Takes more of a pipeline while its bytes fill the connection's buffer and there is memory.</summary>

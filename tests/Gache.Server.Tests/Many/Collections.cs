@@ -25,7 +25,8 @@ internal static class Collections
         using var share = new BudgetShare(memory);
         var runner = new CommandRunner(TestNode.LoneRouter, TimeSpan.FromMinutes(1), memory, new CommandParts(memory, NullLogger.Instance));
         ShardRequest request = runner.RequestOf([call], share, ReadLevel.Linearizable, isLong: true, default);
-        StepEnd[] ends = await request.RunAsync(shard, TestNode.Free);
+        await request.RunAsync(shard, TestNode.Free);
+        StepEnd[] ends = request.End();
         Assert.Equal((StepEndKind.Replied, null), (ends[0].Kind, Replies.ErrorOf(ends[0].Value.Span)));
     }
 

@@ -1,0 +1,69 @@
+using System.Collections.Concurrent;
+
+namespace Gache.Replication.Requests;
+
+/// <summary>A request whose answer is ready.</summary>
+public interface IAnswered
+{
+    /// <summary>The thread that has made the request; null unless it takes answers back.</summary>
+    CallerThread? Caller { get; }
+
+    /// <summary>Gives the answer. The code that awaits it runs on this thread.</summary>
+    void Complete();
+}
+
+/// <summary>A thread that makes requests for many clients, and takes their answers back.</summary>
+/// <remarks>
+/// Giving an answer includes sending it, which costs more than anything in the step. A thread that hands a batch of answers back is free
+/// for the next sync, and each connection stays in the cache of one processor.
+/// </remarks>
+public abstract class CallerThread
+{
+    /// <summary>This many answers are given at once. Waking their callers' threads would take longer.</summary>
+    private const int FewAnswers = 4;
+
+    [ThreadStatic]
+    private static CallerThread? current;
+
+    private readonly ConcurrentQueue<IAnswered> answered = new();
+
+    /// <summary>The object that stands for this thread; null on other threads. The thread sets it when it starts.</summary>
+    public static CallerThread? Current
+    {
+        get => current;
+        protected set => current = value;
+    }
+
+    /// <summary>True if answers are queued.</summary>
+    protected bool HasAnswers => !answered.IsEmpty;
+
+    /// <summary>Gives a batch of answers, or hands them back to their callers. Do not touch the requests afterwards.</summary>
+    public static void Give(IReadOnlyList<IAnswered> batch)
+    {
+        ArgumentNullException.ThrowIfNull(batch);
+        List<CallerThread>? callers = null;
+        for (int i = 0, count = batch.Count; i < count; i++)
+        {
+            IAnswered request = batch[i];
+            if (count <= FewAnswers || request.Caller is not { } caller || caller == current)
+            {
+                request.Complete();
+                continue;
+            }
+
+            caller.answered.Enqueue(request);
+            if (!(callers ??= []).Contains(caller)) callers.Add(caller);
+        }
+
+        callers?.ForEach(static caller => caller.Wake());
+    }
+
+    /// <summary>Makes the thread call <see cref="GiveAnswers"/> soon. Any thread may call it.</summary>
+    protected abstract void Wake();
+
+    /// <summary>Gives queued answers, the oldest first.</summary>
+    protected void GiveAnswers(int most)
+    {
+        for (; most > 0 && answered.TryDequeue(out IAnswered? request); most--) request.Complete();
+    }
+}

@@ -1,0 +1,97 @@
+using System.Buffers;
+using System.Globalization;
+using System.IO.Pipelines;
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+
+namespace Gache.Server.Hosting.Sockets;
+
+/// <summary>Gives Kestrel the connections of the API port on Linux, and shares them among the loops. See DESIGN.md, "Threads".</summary>
+internal sealed class LoopTransport : IConnectionListenerFactory, IDisposable
+{
+    private const int Backlog = 512;
+
+    /// <summary>More loops would only wait for the replica's step.</summary>
+    private const int MaxLoops = 8;
+
+    private readonly SocketLoop[] loops;
+    private readonly PipeOptions pipes;
+    private long accepted;
+
+    /// <summary>Starts the loops.</summary>
+    /// <param name="pool">The memory of the pipes. The transport disposes of it.</param>
+    /// <param name="bufferBytes">The bytes that a connection buffers in each direction.</param>
+    /// <exception cref="IOException">The process may open no more files.</exception>
+    public LoopTransport(MemoryPool<byte> pool, int bufferBytes)
+    {
+        pipes = new(pool, PipeScheduler.Inline, PipeScheduler.Inline, bufferBytes, bufferBytes / 2, useSynchronizationContext: false);
+        int count = Math.Min((Environment.ProcessorCount + 1) / 2, MaxLoops); // the other processors are for the log and the peers
+        loops = [.. Enumerable.Range(0, count).Select(_ => new SocketLoop())];
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
+            socket.Listen(Backlog);
+            return new(new Listener(socket, this));
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            throw new AddressInUseException(e.Message, e);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (SocketLoop loop in loops) loop.Dispose();
+        pipes.Pool.Dispose();
+    }
+
+    private LoopConnection Serve(Socket socket)
+    {
+        long number = Interlocked.Increment(ref accepted);
+        var connection = new LoopConnection(number.ToString(CultureInfo.InvariantCulture), socket, loops[number % loops.Length], pipes);
+        connection.Start();
+        return connection;
+    }
+
+    private sealed class Listener(Socket listening, LoopTransport transport) : IConnectionListener
+    {
+        public EndPoint EndPoint { get; } = listening.LocalEndPoint!;
+
+        public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
+        {
+            while (true)
+            {
+                Socket? socket = null;
+                try
+                {
+                    socket = await listening.AcceptAsync(cancellationToken).ConfigureAwait(false);
+                    return transport.Serve(socket);
+                }
+                catch (Exception e) when (e is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })
+                {
+                    return null; // the port was closed
+                }
+                catch (SocketException)
+                {
+                    socket?.Dispose(); // the client has left already
+                }
+            }
+        }
+
+        public ValueTask UnbindAsync(CancellationToken cancellationToken = default) => DisposeAsync();
+
+        public ValueTask DisposeAsync()
+        {
+            listening.Dispose();
+            return default;
+        }
+    }
+}

@@ -1,0 +1,150 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Gache.Replication.Requests;
+using Gache.Server.Hosting.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Xunit;
+
+namespace Gache.Server.Tests;
+
+/// <summary>The sockets below Kestrel lose no byte and no event, and hold only a bounded number of bytes (P10).</summary>
+public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
+{
+    private const int BufferBytes = 16 * 1024;
+
+    private readonly LoopTransport transport = new(MemoryPool<byte>.Shared, BufferBytes);
+    private readonly Socket client = new(SocketType.Stream, ProtocolType.Tcp);
+    private IConnectionListener listener = null!;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync()
+    {
+        listener = await transport.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), Cancel);
+        await client.ConnectAsync(listener.EndPoint, Cancel);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        Dispose();
+        return listener.DisposeAsync();
+    }
+
+    public void Dispose()
+    {
+        client.Dispose();
+        transport.Dispose();
+    }
+
+    [Fact]
+    public async Task An_end_that_comes_with_the_last_bytes_is_seen_and_an_answer_still_arrives()
+    {
+        await client.SendAsync("abc"u8.ToArray(), Cancel);
+        client.Shutdown(SocketShutdown.Send);
+        await using ConnectionContext connection = await AcceptAsync();
+        ReadResult read = await connection.Transport.Input.ReadAtLeastAsync(4, Cancel);
+        Assert.Equal(("abc", true), (Encoding.ASCII.GetString(read.Buffer), read.IsCompleted));
+
+        await connection.Transport.Output.WriteAsync(new byte[] { 7 }, Cancel);
+        Assert.Equal(1, await client.ReceiveAsync(new byte[8], Cancel));
+    }
+
+    [Fact]
+    public async Task More_bytes_than_all_buffers_hold_come_back_whole_before_the_end()
+    {
+        byte[] sent = new byte[24 << 20];
+        new Random(1).NextBytes(sent);
+        Task echo = EchoAsync(await AcceptAsync());
+        await using var stream = new NetworkStream(client);
+        using var returned = new MemoryStream();
+        Task reading = stream.CopyToAsync(returned, Cancel);
+        await stream.WriteAsync(sent, Cancel);
+        client.Shutdown(SocketShutdown.Send);
+        await Task.WhenAll(reading, echo);
+        Assert.True(returned.ToArray().AsSpan().SequenceEqual(sent));
+
+        static async Task EchoAsync(ConnectionContext connection)
+        {
+            await connection.Transport.Input.CopyToAsync(connection.Transport.Output, Cancel);
+            await connection.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    public async Task Bytes_that_nobody_reads_stay_with_the_kernel()
+    {
+        await client.SendAsync(new byte[3 * BufferBytes], Cancel);
+        await using ConnectionContext connection = await AcceptAsync();
+        ReadResult read;
+        do
+        {
+            await Task.Yield();
+            read = await connection.Transport.Input.ReadAsync(Cancel);
+            Assert.InRange(read.Buffer.Length, 1, 2 * BufferBytes);
+            connection.Transport.Input.AdvanceTo(read.Buffer.Start);
+        }
+        while (read.Buffer.Length < BufferBytes);
+
+        Assert.True(((LoopConnection)connection).Socket.Available > 0);
+    }
+
+    [Fact]
+    public async Task An_abort_ends_a_read_and_a_write_that_wait()
+    {
+        await using ConnectionContext connection = await AcceptAsync();
+        Task<ReadResult> read = connection.Transport.Input.ReadAsync(Cancel).AsTask();
+        Task<FlushResult> write = connection.Transport.Output.WriteAsync(new byte[32 << 20], Cancel).AsTask();
+        Assert.False(write.IsCompleted);
+
+        connection.Abort();
+        await Assert.ThrowsAsync<ConnectionAbortedException>(() => read);
+        await write;
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.Delay(Timeout.Infinite, connection.ConnectionClosed));
+    }
+
+    [Fact]
+    public async Task An_abort_without_a_reason_closes_in_order_and_may_be_repeated()
+    {
+        await using ConnectionContext connection = await AcceptAsync();
+        connection.Abort(null!);
+        connection.Abort();
+        Assert.Equal(0, await client.ReceiveAsync(new byte[1], Cancel));
+    }
+
+    [Fact]
+    public async Task A_reset_by_the_client_ends_a_read()
+    {
+        await using ConnectionContext connection = await AcceptAsync();
+        client.Close(timeout: 0);
+        await Assert.ThrowsAsync<ConnectionResetException>(async () => await connection.Transport.Input.ReadAsync(Cancel));
+        Assert.False(((LoopConnection)connection).Socket.Connected);
+    }
+
+    [Fact]
+    public async Task A_batch_of_answers_returns_to_the_loop_and_is_given_even_after_its_end()
+    {
+        using var loop = new SocketLoop();
+        Assert.All(await GiveAsync(loop), thread => Assert.Same(loop, thread));
+        loop.Dispose();
+        while ((await GiveAsync(loop))[0] is not null) await Task.Yield();
+    }
+
+    private static Task<CallerThread?[]> GiveAsync(SocketLoop loop)
+    {
+        Answered[] batch = [.. Enumerable.Range(0, 5_000).Select(_ => new Answered(loop))];
+        CallerThread.Give(batch);
+        return Task.WhenAll(batch.Select(one => one.GivenOn.Task));
+    }
+
+    private async Task<ConnectionContext> AcceptAsync() => (await listener.AcceptAsync(Cancel))!;
+
+    private sealed record Answered(CallerThread? Caller) : IAnswered
+    {
+        public TaskCompletionSource<CallerThread?> GivenOn { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public void Complete() => GivenOn.SetResult(CallerThread.Current);
+    }
+}
