@@ -107,7 +107,7 @@ public enum PlantedFault
     /// <summary>A Redis command on several keys of one slot reads them at different moments (breaks P14).</summary>
     KeysOfSlotReadApart,
 
-    /// <summary>A leader rehearses commands before it has applied its whole log.</summary>
+    /// <summary>A leader rehearses commands on a key before it has applied a plain write to it.</summary>
     RehearsedBeforeApplied,
 
     /// <summary>An entry with effects gets a later time than its rehearsal had.</summary>

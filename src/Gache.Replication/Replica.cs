@@ -862,9 +862,8 @@ public sealed class Replica : ITransportEvents
         (int Commands, long Bytes) rehearsed = default;
         if (rehearser.IsWaiting)
         {
-            // Nothing else is proposed meanwhile. Otherwise the log would never be applied as a whole.
-            if (!rehearser.IsLogApplied) return false;
             if (parts.Pacer.IsPacing || !core.TakesProposals) return true;
+            if (!rehearser.CanFollowLog()) return false;
             rehearsed = rehearser.Rehearse();
         }
 

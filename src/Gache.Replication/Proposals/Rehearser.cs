@@ -17,14 +17,24 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     private const ulong PlantedLateness = 2_000;
     private const long LeastRestTicks = 2;
 
+    /// <summary>A rehearsal may always follow pending entries with this many changes.</summary>
+    private const int FewPendingChanges = 256;
+
+    /// <summary>It may follow this many a few times in a round trip. They take some milliseconds.</summary>
+    private const int MaxPendingChanges = 8_192;
+
+    private const int RehearsalsInRoundTrip = 8;
+
     private static readonly byte[] AnyEffects = EffectsEntry.EncodeEmpty(default);
 
     private readonly RaftCore core = state.Core;
     private readonly Rehearsal rehearsal = new(state.Store, state.Log.MaxEntryBytes);
     private readonly Queue<RequestOperation> waiting = new();
-    private readonly List<RequestOperation> proposed = []; // there is one such entry at a time, because a rehearsal needs the whole log
+    private readonly List<RequestOperation> rehearsed = []; // by the present rehearsal
+    private readonly Queue<(RequestOperation Request, ulong Index, ulong Term)> proposed = new();
     private readonly Queue<RequestOperation> waitingLong = new();
-    private (ulong Index, ulong Term) entry;
+    private bool awaitsApply; // the next rehearsal begins only when the whole log is applied
+    private long rehearsedTick;
     private LongRun? lent;
     private long restsUntilTick; // other requests get at least as much time as long ones
     private long acrossSlots; // before the present rehearsal
@@ -42,8 +52,32 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     public bool IsIdle => waiting.Count + waitingLong.Count + proposed.Count == 0 && lent is null;
 
     /// <summary>True if the store has the state that the next entry will meet.</summary>
-    public bool IsLogApplied =>
-        state.AppliedIndex == core.LastIndex || (Planted.Is(PlantedFault.RehearsedBeforeApplied) && proposed.Count == 0);
+    public bool IsLogApplied => state.AppliedIndex == core.LastIndex;
+
+    /// <summary>Returns true if a rehearsal can follow the entries that are not applied yet. If not, propose nothing meanwhile.</summary>
+    public bool CanFollowLog()
+    {
+        if (awaitsApply || IsLogApplied) return IsLogApplied;
+        ulong date = state.Clock.Date;
+        bool isDue = state.Since(rehearsedTick) >= Math.Max(1, core.RoundTripTicks / RehearsalsInRoundTrip);
+        int left = isDue ? MaxPendingChanges : FewPendingChanges;
+        for (ulong index = core.LastIndex; index > state.AppliedIndex; index--)
+        {
+            int? cost = !core.TryGetCached(index, out Entry entry) ? null
+                : entry.Kind == EntryKind.Command ? Rehearsal.CostToFollow(entry.Payload.Span, date)
+                : 1;
+            if (cost <= left)
+            {
+                left -= cost.Value;
+                continue;
+            }
+
+            awaitsApply = cost is null || isDue;
+            return false;
+        }
+
+        return true;
+    }
 
     /// <summary>Queues a request. Called at the leader.</summary>
     public void Add(RequestOperation request)
@@ -58,12 +92,19 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         waiting.TryDequeue(out RequestOperation? request) || waitingLong.TryDequeue(out request) ? request : null;
 
     /// <summary>
-    /// Rehearses as many waiting requests as fit, and proposes their entry. Call this only while <see cref="IsLogApplied"/>.
+    /// Rehearses as many waiting requests as fit, and proposes their entry. Call this only if <see cref="CanFollowLog"/>.
     /// </summary>
     /// <returns>The number of their commands, and the size of the entry. Both are 0 if there is no entry.</returns>
     public (int Commands, long Bytes) Rehearse()
     {
         Refusal? noSpace = Begin(isLong: false);
+        for (ulong index = state.AppliedIndex + 1; index <= core.LastIndex; index++)
+        {
+            Invariant.Holds(core.TryGetCached(index, out Entry entry), $"a rehearsal follows entry {index}, which is not in memory");
+            if (entry.Kind == EntryKind.Command) rehearsal.Follow(entry.Payload.Span);
+        }
+
+        (rehearsedTick, awaitsApply) = (state.NowTick, false);
         while (!rehearsal.IsFull && waiting.TryPeek(out RequestOperation? next))
         {
             if (RefusalOf(next.Request) is { } refusal)
@@ -72,9 +113,14 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
                 continue;
             }
 
-            if (!TryRun(next, noSpace)) break;
+            if (!TryRun(next, noSpace))
+            {
+                awaitsApply = true; // it may need the outcome of a plain write
+                break;
+            }
+
             if (!next.HasChanged && Planted.Is(PlantedFault.UnchangedAnsweredEarly)) answers.Add(waiting.Dequeue());
-            else proposed.Add(waiting.Dequeue());
+            else rehearsed.Add(waiting.Dequeue());
         }
 
         return Propose(rehearsal.End());
@@ -116,18 +162,20 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
             return default;
         }
 
-        proposed.Add(run.Operation);
+        rehearsed.Add(run.Operation);
         return Propose(run.Effects);
     }
 
     /// <summary>Answers the requests whose outcome follows from an applied entry. This goes on after leadership is lost.</summary>
     public void Applied(in Entry applied)
     {
-        if (proposed.Count == 0 || (applied.Index < entry.Index && applied.Term <= entry.Term)) return;
-        if (applied.Index > entry.Index) RefuseProposed(Refusals.LeadershipLost); // a snapshot has passed its index
-        else if (applied.Term != entry.Term) RefuseProposed(Refusals.Superseded(applied), isSurelyNotApplied: true);
-        foreach (RequestOperation request in proposed) answers.Add(request);
-        proposed.Clear();
+        while (proposed.TryPeek(out var first) && (first.Index <= applied.Index || first.Term < applied.Term))
+        {
+            proposed.Dequeue();
+            if (first.Index < applied.Index) RefuseAsUnknown(first.Request); // a snapshot has passed its index
+            else if (first.Term != applied.Term) answers.Refuse(first.Request, Refusals.Superseded(applied));
+            else answers.Add(first.Request);
+        }
     }
 
     /// <summary>Answers the requests whose deadline has passed.</summary>
@@ -139,17 +187,16 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
                 answers.Refuse(queue.Dequeue(), Refusals.DeadlineInQueue);
         }
 
-        int late = 0;
-        for (; late < proposed.Count && proposed[late].DeadlineTick <= state.NowTick; late++)
-            answers.Refuse(proposed[late], proposed[late].HasChanged ? Refusals.TimedOut : Refusals.NoQuorum);
-
-        proposed.RemoveRange(0, late);
+        for (; proposed.TryPeek(out var late) && late.Request.DeadlineTick <= state.NowTick; proposed.Dequeue())
+            answers.Refuse(late.Request, late.Request.HasChanged ? Refusals.TimedOut : Refusals.NoQuorum);
     }
 
     /// <summary>Answers all requests, because the replica has ended.</summary>
     public void RefuseAll()
     {
-        RefuseProposed(Refusals.LeadershipLost);
+        while (proposed.TryDequeue(out var first)) RefuseAsUnknown(first.Request);
+        rehearsed.ForEach(RefuseAsUnknown); // if a fault has ended their rehearsal
+        rehearsed.Clear();
         if (lent is not null && !loan.IsOut) EndLoan(mayPropose: false);
         while (TakeWaiting() is { } request) answers.Refuse(request, Refusals.ShuttingDown);
     }
@@ -157,7 +204,6 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     /// <summary>Begins a rehearsal. Returns the refusal for commands that need memory or disk space; null while there is enough.</summary>
     private Refusal? Begin(bool isLong)
     {
-        Invariant.Holds(proposed.Count == 0, "a rehearsal begins while the entry of the last one is not decided");
         Refusal? noSpace = space.RefusalOf(AnyEffects);
         (rehearsal.HasSpace, rehearsal.HasDiskSpace, rehearsal.IsLong) = (noSpace is null, !space.IsLow, isLong);
         (rehearsal.UsedReserve, acrossSlots) = (space.UsedReserve, rehearsal.CommandsAcrossSlots);
@@ -179,17 +225,23 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         if (effects is null)
         {
             // These replies rest on the applied state alone. Like reads they wait until a quorum has confirmed this leader (P6).
-            foreach (RequestOperation request in proposed) reads.Start(request);
-            proposed.Clear();
+            foreach (RequestOperation request in rehearsed) reads.Start(request);
+            rehearsed.Clear();
             return default;
         }
 
         if (Planted.Is(PlantedFault.EffectsStampedLater)) Command.StampTime(effects, state.StoreTime + PlantedLateness);
-        entry = (core.Propose(effects), core.Term);
-        Invariant.Holds(entry.Index != 0, "the core has not taken the entry of a rehearsal");
-        if (rehearsal.HasMessages) core.AnnounceCommitOf(entry.Index); // subscribers at followers get a message when it is applied there
+        ulong index = core.Propose(effects);
+        Invariant.Holds(index != 0, "the core has not taken the entry of a rehearsal");
+        if (rehearsal.HasMessages) core.AnnounceCommitOf(index); // subscribers at followers get a message when it is applied there
         int commands = 0;
-        foreach (RequestOperation request in proposed) commands += request.Count;
+        foreach (RequestOperation request in rehearsed)
+        {
+            commands += request.Count;
+            proposed.Enqueue((request, index, core.Term));
+        }
+
+        rehearsed.Clear();
         return (Math.Max(1, commands), effects.Length);
     }
 
@@ -200,12 +252,8 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         return isOtherTerm ? Refusals.OtherTerm : state.NoWrites ?? levels.RefusalOf(AnyEffects, 0);
     }
 
-    private void RefuseProposed(Refusal why, bool isSurelyNotApplied = false)
-    {
-        foreach (RequestOperation request in proposed)
-            answers.Refuse(request, request.HasChanged || isSurelyNotApplied ? why : Refusals.OtherTerm);
-        proposed.Clear();
-    }
+    private void RefuseAsUnknown(RequestOperation request) =>
+        answers.Refuse(request, request.HasChanged ? Refusals.LeadershipLost : Refusals.OtherTerm);
 
     /// <summary>A long request, and the end of the log that its rehearsal rests on.</summary>
     private sealed record LongRun(RequestOperation Operation, ulong LastIndex, ulong Term, long BeganTick)

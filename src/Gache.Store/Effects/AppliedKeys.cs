@@ -51,7 +51,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     protected KeyValueStore Store => store;
 
     /// <summary>The moment at which all commands run.</summary>
-    protected Moment Now { get; private set; }
+    protected Moment Now { get; private protected set; }
 
     /// <summary>Begins a series of commands.</summary>
     public virtual void Begin(Moment now) => (Now, work) = (now, 0);
@@ -103,6 +103,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc/>
     public override ScanPage? Scan(ScanQuery query)
     {
+        if (IsUnsettled(query.From.Slot, query.LastSlot)) Refuse(CommandEnd.EntryFull);
         if (IsRefused) return null;
         ScanPage page = store.Scan(query with { Without = without });
         int slots = page.Next.Slot - query.From.Slot;
@@ -137,12 +138,16 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private protected virtual bool TryFind(int slot, ReadOnlyMemory<byte> key, out BlockRecord record) =>
         store.TryFind(slot, key.Span, out record);
 
+    /// <summary>Returns true if the state of these slots may not be known yet.</summary>
+    private protected virtual bool IsUnsettled(int firstSlot, int lastSlot) => false;
+
     /// <summary>Checks that the present command may use a key. This is the only way from a command to a key.</summary>
     /// <returns>False if the command is refused.</returns>
     protected bool TryReach(ReadOnlyMemory<byte> key, out int slot)
     {
         slot = Slot.Of(key.Span);
         Spend(WorkOfKey);
+        if (IsUnsettled(slot, slot)) Refuse(CommandEnd.EntryFull);
         if (slot == FirstSlot) return Verdict == CommandEnd.Done;
         SpansSlots = true;
         if (!IsServed(slot)) RefuseFor(slot);
@@ -182,7 +187,7 @@ public enum CommandEnd
     /// <summary>The command changes more than one log entry holds.</summary>
     TooLarge,
 
-    /// <summary>The command's changes do not fit beside those of earlier commands. It may run in the next rehearsal.</summary>
+    /// <summary>The command does not fit beside earlier ones, or needs a pending write's outcome. It may run later.</summary>
     EntryFull,
 
     /// <summary>The command does not make the state smaller, and memory or disk space is short.</summary>

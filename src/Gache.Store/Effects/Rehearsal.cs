@@ -15,7 +15,6 @@ namespace Gache.Store.Effects;
 /// <param name="maxEntryBytes">The size of the largest log entry.</param>
 public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : AppliedKeys(store)
 {
-    /// <summary>The most bytes of a receipt that need no reservation.</summary>
     /// <summary>A receipt can hold the reply to a pop of the largest default value. It gets only what the effects leave.</summary>
     private const int MaxReceiptBytes = 2 << 20;
 
@@ -44,6 +43,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private int reservedBytes;
     private long writtenBytes; // of the values that the present command has stored, and not replaced
     private bool hasMetExpired;
+    private bool hasReplies;
 
     /// <summary>False if memory or disk space is short. Then commands that make the state larger are refused.</summary>
     public bool HasSpace { get; set; } = true;
@@ -76,6 +76,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         base.Begin(now with { Date = Math.Max(now.Date, Store.PassedDate) });
         (capture, table.Capture) = (table.Capture, null); // a running snapshot must see none of these changes
+        unsettled.Clear();
+        (restsOnPending, hasReplies) = (false, false);
         (checksum, hasMetExpired, reservedBytes, changes, HasMessages) = (table.Checksum, false, 0, 0, false);
     }
 
@@ -147,6 +149,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         changed.Clear();
         if (isLarge) changed.TrimExcess();
         hasChanged = effects.Length > before.Effects;
+        hasReplies |= Verdict != CommandEnd.EntryFull;
         if (hasChanged) ChangingCommands++;
         if (SpansSlots && Verdict == CommandEnd.Done) CommandsAcrossSlots++;
         return Verdict;
@@ -161,7 +164,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         Invariant.Holds(table.Checksum == checksum, "a rehearsal has not taken all of its changes back");
 
         // Reads use the time of the last applied entry. Without an entry they would show a key again that a command took for expired.
-        byte[]? entry = effects.Length > 0 || hasMetExpired ? EffectsEntry.Encode(Now, changes, receipts.Written, effects.Written) : null;
+        // Replies that rest on pending effects are true only if those are committed, which an entry after them proves.
+        bool needsEntry = effects.Length > 0 || hasMetExpired || (restsOnPending && hasReplies);
+        byte[]? entry = needsEntry ? EffectsEntry.Encode(Now, changes, receipts.Written, effects.Written) : null;
         effects.ClearAndTrim(KeptBytes);
         receipts.ClearAndTrim(KeptBytes);
         Invariant.Holds(

@@ -28,6 +28,66 @@ public sealed class RehearserTests
         room.Until("all have applied it", () => room.Seats.All(seat => LengthAt(seat) == 15));
     }
 
+    [Fact]
+    public void Each_request_takes_one_round_trip_while_earlier_requests_and_writes_are_under_way()
+    {
+        using var room = Room.OfVoters(3);
+        Seat leader = room.Leader;
+        room.Delay = static (_, _) => TimeSpan.FromMilliseconds(80);
+        var requests = new List<(Grow Request, Task<Refusal?> Answer)>();
+        for (int tick = 0; tick < 100; tick++)
+        {
+            _ = leader.Replica.WriteAsync(Command.EncodeSet("other"u8, "x"u8)).AsTask();
+            var request = new Grow();
+            requests.Add((request, request.RunAtAsync(leader)));
+            room.Tick();
+            if (tick >= 18) Assert.True(requests[tick - 18].Answer.IsCompleted, $"request {tick - 18} takes longer");
+        }
+
+        Assert.All(room.Answered([.. requests.Select(one => one.Answer)]), Assert.Null);
+        Assert.Equal(Enumerable.Range(0, 100), requests.Select(one => one.Request.Seen));
+    }
+
+    [Fact]
+    public void Plain_writes_to_its_slot_that_never_pause_do_not_starve_a_request()
+    {
+        using var room = Room.OfVoters(3);
+        Seat leader = room.Leader;
+        room.Delay = static (_, _) => TimeSpan.FromMilliseconds(20);
+        var request = new Grow();
+        Task<Refusal?>? answer = null;
+        for (int tick = 0; tick < 25; tick++)
+        {
+            using (leader.Replica.Gather())
+            {
+                _ = leader.Replica.WriteAsync(Command.EncodeSet(Key, new byte[10])).AsTask();
+                if (tick == 5) answer = request.RunAtAsync(leader);
+            }
+
+            room.Tick();
+        }
+
+        Assert.True(answer!.IsCompleted);
+        Assert.Equal((null, 10), (request.Refusal, request.Seen));
+    }
+
+    [Fact]
+    public void A_reply_that_rests_on_a_pending_change_is_not_given_if_that_change_is_lost()
+    {
+        using var room = Room.OfVoters(3);
+        Seat old = room.Leader;
+        room.Tick(5);
+        room.Loses = (from, to, _) => from == old || to == old;
+        Task<Refusal?> change = new Grow().RunAtAsync(old);
+        room.Tick();
+        var look = new Grow { Changes = false };
+        Task<Refusal?> answer = look.RunAtAsync(old);
+        room.Until("another leads", () => room.Seats.Any(seat => seat != old && seat.Leads && seat.Core.HasCommittedInTerm));
+        room.Loses = static (_, _, _) => false;
+        Assert.Equal(1, look.Seen);
+        Assert.All(room.Answered([change, answer]), refusal => Assert.Equal(RefusalCode.Superseded, refusal?.Code));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -299,7 +359,7 @@ public sealed class RehearserTests
             Seen = keys.Find(Key).Value.Length;
             if (Changes) keys.Put(Key, new byte[Seen + 1], Expiry);
             if (Publishes) keys.Publish("c"u8, "hello"u8);
-            keys.EndCommand(out _);
+            if (keys.EndCommand(out _) == CommandEnd.EntryFull) return false;
             if (receipt is { } id) ((Rehearsal)keys).AddReceipt(id, [(byte)Seen]);
             return true;
         }

@@ -1,0 +1,76 @@
+using System.Runtime.CompilerServices;
+using Gache.Primitives;
+using Gache.Store.Blocks;
+using Gache.Store.Commands;
+using Gache.Store.Items;
+using Gache.Store.Slots;
+
+namespace Gache.Store.Effects;
+
+/// <summary>Entries that are proposed and not applied yet. The rehearsal's own entry will meet the state after them.</summary>
+public sealed partial class Rehearsal
+{
+    private const int BytesOfOneChange = 256;
+
+    private readonly HashSet<int> unsettled = []; // slots with a pending write whose outcome only apply knows
+    private bool restsOnPending;
+
+    /// <summary>Returns the work of <see cref="Follow"/> in changed records; null if no rehearsal can follow the command.</summary>
+    /// <param name="command">A pending command.</param>
+    /// <param name="date">The present date. A later one comes from a clock that was wrong, and must not pass from entry to entry.</param>
+    public static int? CostToFollow(ReadOnlySpan<byte> command, ulong date)
+    {
+        if (EffectsEntry.TryOpen(command, out EffectsEntry entry))
+            return entry.Date <= date ? 1 + entry.Changes + (command.Length / BytesOfOneChange) : null;
+
+        var kind = (CommandKind)command[0];
+        return kind == CommandKind.Time || kind.IsOfKey() ? 1 : null;
+    }
+
+    /// <summary>Takes a pending command into account. Call this for each in the order of the log, right after Begin.</summary>
+    /// <param name="command">A command that has a <see cref="CostToFollow"/>.</param>
+    /// <remarks>Effects are made now, and undone with the rest. The slot of a plain write is closed to this rehearsal.</remarks>
+    public void Follow(ReadOnlySpan<byte> command)
+    {
+        bool isPlainWrite = ((CommandKind)command[0]).IsOfKey();
+        if (isPlainWrite && !Planted.Is(PlantedFault.RehearsedBeforeApplied)) unsettled.Add(Command.SlotOf(command));
+        if (!EffectsEntry.TryOpen(command, out EffectsEntry entry)) return;
+        (Now, restsOnPending) = (Now with { Date = Math.Max(Now.Date, entry.Date) }, restsOnPending || entry.HasEffects);
+        while (entry.TryReadEffect(out KeyEffect effect))
+        {
+            if (effect.IsOfKey) RedoOnKey(Slot.Of(effect.Key), effect);
+            else RedoOnItems(Trees.ItemsOf(effect.Slot), effect);
+        }
+    }
+
+    /// <inheritdoc/>
+    private protected override bool IsUnsettled(int firstSlot, int lastSlot) =>
+        unsettled.Count > 0 && (firstSlot != lastSlot || unsettled.Contains(firstSlot));
+
+    private void RedoOnKey(int slot, in KeyEffect effect)
+    {
+        undo.Keep(slot, effect.Key);
+        if (effect.Kind == EffectKind.Remove) table.Remove(slot, effect.Key);
+        else if (effect.Kind == EffectKind.SetDue) table.SetDue(slot, effect.Key, effect.Due);
+        else table.Set(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due, isHead: effect.Kind == EffectKind.PutHead);
+    }
+
+    /// <summary>Dropped items stay in the table, as in the rehearsal that dropped them.</summary>
+    [SkipLocalsInit]
+    private void RedoOnItems(int tree, in KeyEffect effect)
+    {
+        if (effect.Kind == EffectKind.PutItem)
+        {
+            undo.Keep(tree, effect.Key);
+            table.Set(tree, effect.Key, ItemKeys.Revision, effect.Value);
+        }
+
+        Unsafe.SkipInit(out BlockCursor cursor);
+        for (int left = effect.Kind == EffectKind.RemoveItems ? effect.Count : 0; left > 0; left--)
+        {
+            cursor.SeekFrom(table.Blocks, tree, effect.Key);
+            Invariant.Holds(!cursor.IsAtEnd, "a pending entry removes items that are missing");
+            table.Remove(tree, undo.Keep(tree, cursor.Record));
+        }
+    }
+}
