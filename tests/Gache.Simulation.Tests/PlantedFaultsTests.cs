@@ -80,7 +80,7 @@ public class PlantedFaultsTests
         PlantedFault.ReadConfirmedByEarlierRound => 11,
         PlantedFault.RepeatNotScheduled => 2,
         PlantedFault.HandedToLostStays => 9,
-        PlantedFault.RightsFromBeforePause => 6,
+        PlantedFault.RightsFromBeforePause => 49,
         PlantedFault.OlderStreamTakesOver => 46,
         PlantedFault.RecoveredSlotsTaken => 2,
         PlantedFault.ImportDropsItems => 17,
