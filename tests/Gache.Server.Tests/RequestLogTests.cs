@@ -35,6 +35,24 @@ public sealed class RequestLogTests : IDisposable
     }
 
     [Fact]
+    public async Task An_upload_that_is_cut_off_is_logged_neither_as_a_success_nor_as_a_fault_of_the_node()
+    {
+        await using (TestNode node = await StartAsync(settings => settings with { IsAccessLogged = true }))
+        {
+            for (int sent = 1; sent <= 20; sent++)
+            {
+                using RawConnection client = await node.ConnectAsync();
+                await client.SendAsync("POST /key/cut HTTP/1.1\r\nHost: localhost\r\nContent-Length: 30\r\n\r\nabc");
+                client.CloseSending();
+                await log.UntilAsync(sent, 403);
+            }
+        }
+
+        Assert.All(log.Of(403), line => Assert.Matches(" (400|499) ", line));
+        Assert.DoesNotContain(log.All, line => line.Contains("abnormally", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task The_access_log_has_a_line_a_request_with_its_status_and_neither_query_key_nor_value()
     {
         await using TestNode node = await StartAsync(settings => settings with { IsAccessLogged = true });
@@ -183,6 +201,8 @@ public sealed class RequestLogTests : IDisposable
     private sealed class Lines : ILoggerFactory, ILogger
     {
         private readonly ConcurrentQueue<(int Event, string Line)> said = new();
+
+        public IEnumerable<string> All => said.Select(one => one.Line);
 
         public string[] Of(params int[] events) => [.. said.Where(one => events.Contains(one.Event)).Select(one => one.Line)];
 

@@ -23,6 +23,7 @@ using Gache.Server.Http.Watch;
 using Gache.Server.Metrics;
 using Gache.Server.Ui;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 
 namespace Gache.Server.Http;
 
@@ -245,7 +246,10 @@ internal sealed partial class Dispatcher
     {
         if (context.RequestAborted.IsCancellationRequested || fault is OperationCanceledException or ConnectionResetException)
         {
-            context.Abort(); // the client has gone; nobody reads an answer
+            // The client has gone, so the status is only for the log. Kestrel would try to read a further request behind a cut-off body.
+            if (!context.Response.HasStarted) context.Response.StatusCode = StatusCodes.Status499ClientClosedRequest;
+            context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+            context.Abort();
             return;
         }
 
