@@ -54,7 +54,7 @@ internal static class RateTable
         var table = new MarkdownTable(
         [
             "requests a second", .. columns.Select(static column => column.Title),
-            .. builds.Select(static build => $"{build.Title} by the peer"),
+            .. builds.Select(static build => $"{build.Title} ÷ the peer"),
             .. builds.Select(static build => $"CPU a request, us: {build.Title}"), "the peer",
         ]);
         foreach (RateRow row in rows)

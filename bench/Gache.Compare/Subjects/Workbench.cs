@@ -125,7 +125,7 @@ internal sealed class Workbench : IDisposable
             ? File.ReadLines("/proc/cpuinfo").FirstOrDefault(line => line.StartsWith("model name", StringComparison.Ordinal))?.Split(':')[1].Trim() ?? "?"
             : "?";
         string load = File.Exists("/proc/loadavg") ? File.ReadAllText("/proc/loadavg").Split(' ')[0] : "?";
-        string fileSystem = FirstLine("stat", "-f", "-c", "%T", Folder);
+        string fileSystem = FirstLine("findmnt", "--noheadings", "--output", "FSTYPE", "--target", Folder);
         return string.Create(
             CultureInfo.InvariantCulture,
             $"{TimeProvider.System.GetUtcNow():yyyy-MM-dd}, gache {FirstLine("git", "-C", Root, "rev-parse", "--short", "HEAD")}, .NET {Environment.Version}, {Environment.ProcessorCount} processors ({processor}) shared by load and servers, data on {fileSystem}, {RuntimeInformation.OSDescription}, load before the run {load}; medians of {options.Rounds} interleaved rounds of {options.Duration.TotalSeconds:0} s [least-most].");

@@ -102,7 +102,7 @@ internal static class OptionTable
         new("max-memory", "SIZE", "a quarter of the machine's or container's memory", "limit of the store's memory; at the limit puts get 507", OptionValues.MaxMemory),
         new("request-timeout", "TIME", "5s", "a request that takes longer is answered 503 or 504; 100ms to 5m, a plain number is seconds", OptionValues.RequestTimeout),
         new("election-timeout", "TIME", "200ms",
-            "a leader that is silent for once to twice this time is replaced; it grows to two round trips by itself; 200ms to 1500ms",
+            "members wait 1 to 2 times this long for a silent leader; a slow network raises it to two round trips; 200ms to 1500ms",
             OptionValues.ElectionTimeout),
     ];
 
