@@ -115,6 +115,21 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Bytes_arrive_before_and_after_a_connection_moves_to_another_loop()
+    {
+        await using ConnectionContext connection = await AcceptAsync();
+        await client.SendAsync(new byte[1], Cancel);
+        connection.Features.Get<LoopConnection>()!.Spread();
+        for (int sent = 1; sent <= 3; sent++)
+        {
+            ReadResult read = await connection.Transport.Input.ReadAsync(Cancel);
+            Assert.Equal(1, read.Buffer.Length);
+            connection.Transport.Input.AdvanceTo(read.Buffer.End);
+            await client.SendAsync(new byte[1], Cancel);
+        }
+    }
+
+    [Fact]
     public async Task A_reset_by_the_client_ends_a_read()
     {
         await using ConnectionContext connection = await AcceptAsync();

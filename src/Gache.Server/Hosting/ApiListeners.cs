@@ -1,4 +1,6 @@
 using System.Net;
+using Gache.Node.Access;
+using Gache.Server.Hosting.Sockets;
 using Gache.Server.Http.Requests;
 using Gache.Server.Metrics;
 using Gache.Server.Resp;
@@ -66,6 +68,15 @@ internal static class ApiListeners
         if (addresses.Count == 0) kestrel.ListenLocalhost(port, Set); // this also works if ::1 is missing
         foreach (IPAddress address in addresses) kestrel.Listen(address, port, Set);
 
+        Task ServeRedis(ConnectionContext connection) =>
+            redis(connection.Features.Get<ConnectionTrust>() is { IsEncrypted: true } ? Spread(connection) : connection);
+
+        static ConnectionContext Spread(ConnectionContext connection)
+        {
+            connection.Features.Get<LoopConnection>()?.Spread();
+            return connection;
+        }
+
         void Set(ListenOptions listen)
         {
             listen.Protocols = HttpProtocols.Http1; // clients use HTTP/2 only over TLS, and its many requests on one connection would evade the limits
@@ -84,7 +95,7 @@ internal static class ApiListeners
                 }
             });
             if (security is not null) ApiTls.Use(listen, security);
-            listen.Use(http => new ProtocolChoice(redis, http, kestrel.Limits.RequestHeadersTimeout).ServeAsync);
+            listen.Use(http => new ProtocolChoice(ServeRedis, c => http(Spread(c)), kestrel.Limits.RequestHeadersTimeout).ServeAsync);
             listen.Use(http => connection => HalfClose.ServeAsync(connection, http));
         }
     }

@@ -26,6 +26,7 @@ internal sealed partial class Epoll : IDisposable
     private const int MaxEvents = 256;
     private const int CloseOnExec = 0x80000;
     private const int AddOperation = 1;
+    private const int RemoveOperation = 2;
     private const int Interrupted = 4;
     private const uint EdgeTriggered = 1u << 31;
 
@@ -52,6 +53,9 @@ internal sealed partial class Epoll : IDisposable
         entry[Words - 2] = (uint)file;
         Check(Control(poller, AddOperation, file, entry));
     }
+
+    /// <summary>Stops reporting the events of a file that stays open.</summary>
+    public void Remove(int file) => _ = Control(poller, RemoveOperation, file, []);
 
     /// <summary>Takes the next events, and returns their number. Only one thread may call it.</summary>
     /// <param name="mayBlock">True to wait for the first event.</param>

@@ -16,7 +16,8 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     /// <summary>After this many receives, continue on the thread pool, so that a client that never pauses cannot hold the loop.</summary>
     private const int ReceivesInARow = 64;
 
-    private readonly SocketLoop loop;
+    private readonly Lock gate = new(); // the socket is not closed while it changes its loop
+    private readonly SocketLoop spreadLoop;
     private readonly int file;
     private readonly Pipe received;
     private readonly Pipe toSend;
@@ -24,6 +25,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     private readonly SocketSignal writable = new();
     private readonly CancellationTokenSource closed = new();
     private readonly Task pumps;
+    private SocketLoop loop;
     private Exception? closedBecause;
     private volatile bool isEndComing; // the end may have come with the last bytes, and has no event of its own then
 
@@ -31,14 +33,16 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     /// <param name="id">The name of the connection in logs.</param>
     /// <param name="socket">An accepted socket. The connection closes it.</param>
     /// <param name="loop">Reports its events.</param>
+    /// <param name="spreadLoop">Reports them after <see cref="Spread"/>.</param>
     /// <param name="pipes">The memory and the bounds of both pipes.</param>
-    public LoopConnection(string id, Socket socket, SocketLoop loop, PipeOptions pipes)
+    public LoopConnection(string id, Socket socket, SocketLoop loop, SocketLoop spreadLoop, PipeOptions pipes)
         : base(id)
     {
         (socket.Blocking, socket.NoDelay) = (false, true);
-        (Socket, this.loop, file) = (socket, loop, (int)socket.Handle);
+        (Socket, this.loop, this.spreadLoop, file) = (socket, loop, spreadLoop, (int)socket.Handle);
         (LocalEndPoint, RemoteEndPoint, ConnectionClosed) = (socket.LocalEndPoint, socket.RemoteEndPoint, closed.Token);
         (received, toSend, Transport) = (new Pipe(pipes), new Pipe(pipes), this);
+        Features.Set(this);
         Features.Set<IConnectionSocketFeature>(this);
         Features.Set<IMemoryPoolFeature>(new PoolFeature(pipes.Pool));
         pumps = Task.WhenAll(ReceiveAsync(), SendAsync());
@@ -63,6 +67,24 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         catch (IOException refused)
         {
             Abort(new ConnectionAbortedException(refused.Message, refused));
+        }
+    }
+
+    /// <summary>Moves a connection whose requests cost much processor time to its place among all loops.</summary>
+    public void Spread()
+    {
+        lock (gate)
+        {
+            if (closedBecause is not null || loop == spreadLoop) return;
+            try
+            {
+                loop.HandOver(file, this, spreadLoop);
+                loop = spreadLoop;
+            }
+            catch (IOException)
+            {
+                spreadLoop.Remove(file); // it stays where it is
+            }
         }
     }
 
@@ -167,7 +189,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     {
         Exception reason = fault ?? new ConnectionAbortedException("this node has closed the connection");
         if (Interlocked.CompareExchange(ref closedBecause, reason, null) is not null) return;
-        loop.Remove(file);
+        lock (gate) loop.Remove(file);
         try
         {
             if (fault is not null) Socket.LingerState = new LingerOption(enable: true, seconds: 0);

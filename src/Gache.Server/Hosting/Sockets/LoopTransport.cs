@@ -27,8 +27,7 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IDisposable
     public LoopTransport(MemoryPool<byte> pool, int bufferBytes)
     {
         pipes = new(pool, PipeScheduler.Inline, PipeScheduler.Inline, bufferBytes, bufferBytes / 2, useSynchronizationContext: false);
-        int count = Math.Min((Environment.ProcessorCount + 1) / 2, MaxLoops); // the other processors are for the log and the peers
-        loops = [.. Enumerable.Range(0, count).Select(_ => new SocketLoop())];
+        loops = [.. Enumerable.Range(0, Math.Min(Environment.ProcessorCount, MaxLoops)).Select(_ => new SocketLoop())];
     }
 
     /// <inheritdoc/>
@@ -56,7 +55,9 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IDisposable
     private LoopConnection Serve(Socket socket)
     {
         long number = Interlocked.Increment(ref accepted);
-        var connection = new LoopConnection(number.ToString(CultureInfo.InvariantCulture), socket, loops[number % loops.Length], pipes);
+        SocketLoop first = loops[number % ((loops.Length + 1) / 2)]; // leaves half of the processors to the log and the peers
+        var connection = new LoopConnection(
+            number.ToString(CultureInfo.InvariantCulture), socket, first, loops[number % loops.Length], pipes);
         connection.Start();
         return connection;
     }

@@ -23,12 +23,21 @@ internal sealed class SocketLoop : CallerThread, IDisposable
     /// <exception cref="IOException">The system allows no more.</exception>
     public void Add(int file, LoopConnection connection)
     {
-        connections[file] = connection;
+        connections[file] = connection; // first, because an event may come at once
         epoll.Add(file, SocketEvents.Readable | SocketEvents.Writable | SocketEvents.Ended);
     }
 
     /// <summary>Forgets a connection. Call this before its socket is closed, because the next socket gets the same number.</summary>
     public void Remove(int file) => connections.TryRemove(file, out _);
+
+    /// <summary>Passes an open socket on. The other loop reports its present state first, so no event is lost.</summary>
+    /// <exception cref="IOException">The system allows no more.</exception>
+    public void HandOver(int file, LoopConnection connection, SocketLoop to)
+    {
+        to.Add(file, connection);
+        epoll.Remove(file);
+        Remove(file);
+    }
 
     /// <summary>Ends the thread. It does not wait for that, because the caller may be running on it.</summary>
     public void Dispose()
