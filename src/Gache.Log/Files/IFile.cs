@@ -9,6 +9,12 @@ public interface IFile : IDisposable
     /// <summary>The current size in bytes.</summary>
     long Length { get; }
 
+    /// <summary>
+    /// The offset from which the file is only reserved. That part reads as zeros, also after a power failure.
+    /// It is <see cref="Length"/> if the system cannot tell.
+    /// </summary>
+    long WrittenLength { get; }
+
     /// <summary>Reads until <paramref name="into"/> is full or the file ends.</summary>
     /// <returns>How many bytes were read.</returns>
     /// <exception cref="FileFailedException">The read failed.</exception>

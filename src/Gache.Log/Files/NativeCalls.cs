@@ -17,6 +17,9 @@ internal static partial class NativeCalls
     private const int EmptyPath = 0x1000; // the file itself, not a path below it
     private const int DontNeed = 4;
     private const int LinkCount = 4;
+    private const int SeekData = 3;
+    private const int SeekHole = 4;
+    private const int NoMoreData = 6; // ENXIO
     private const nuint GetFlags = 0x80086601; // linux/fs.h, FS_IOC_GETFLAGS and others, for 64 bits
     private const nuint SetFlags = 0x40086602;
     private const long NoCopyOnWrite = 0x00800000;
@@ -88,6 +91,20 @@ internal static partial class NativeCalls
         return FControl(deleted, SetLease, NoLease) == 0;
     }
 
+    /// <summary>Returns the end of the last part of a file that is no hole; null if the system does not tell it.</summary>
+    public static long? EndOfData(SafeFileHandle file)
+    {
+        for (long end = 0; Environment.Is64BitProcess && end >= 0;)
+        {
+            long data = Seek(file, end, SeekData);
+            if (data < 0) return Marshal.GetLastPInvokeError() == NoMoreData ? end : null;
+            end = Seek(file, data, SeekHole);
+            if (end <= data) break;
+        }
+
+        return null;
+    }
+
     /// <summary>Asks the system to drop a file's clean pages from the page cache. The system may keep them.</summary>
     public static void ForgetCached(SafeFileHandle file) => _ = FAdvise(file, 0, 0, DontNeed);
 
@@ -119,6 +136,9 @@ internal static partial class NativeCalls
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int FSync(SafeFileHandle file);
+
+    [LibraryImport("libc", EntryPoint = "lseek", SetLastError = true)]
+    private static partial long Seek(SafeFileHandle file, long offset, int whence);
 
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     private static partial int FAdvise(SafeFileHandle file, long offset, long length, int advice);

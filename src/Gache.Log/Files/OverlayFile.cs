@@ -21,6 +21,8 @@ internal sealed class OverlayFile(string path, OverlayContent content, IFile? be
 
     public long Length => content.Length;
 
+    public long WrittenLength => Length;
+
     public int Read(long offset, Span<byte> into)
     {
         int length = (int)Math.Clamp(content.Length - offset, 0, into.Length);

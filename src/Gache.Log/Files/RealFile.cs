@@ -8,6 +8,8 @@ internal sealed class RealFile(string path, SafeFileHandle handle) : IFile
 
     public long Length => RandomAccess.GetLength(handle);
 
+    public long WrittenLength => (OperatingSystem.IsLinux() ? NativeCalls.EndOfData(handle) : null) ?? Length;
+
     public int Read(long offset, Span<byte> into)
     {
         try

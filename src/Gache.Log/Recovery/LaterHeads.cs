@@ -24,7 +24,7 @@ internal static class LaterHeads
         using var reader = new RecordReader(segment, WindowBytes);
         first = null;
         long end = from;
-        for (long at = from; at < segment.Size;)
+        for (long at = from, written = Math.Min(segment.Size, segment.File.WrittenLength); at < written;)
         {
             ReadOnlySpan<byte> bytes = reader.Bytes(at, WindowBytes);
             if (bytes.IsEmpty) break;

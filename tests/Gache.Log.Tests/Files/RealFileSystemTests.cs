@@ -33,6 +33,21 @@ public sealed class RealFileSystemTests : IDisposable
     }
 
     [Fact]
+    public void The_written_length_covers_every_write_before_and_after_its_sync()
+    {
+        const int Size = 8 << 20;
+        using IFile file = Files.Create(Path.Combine(folder, "a"), Size);
+        foreach (long offset in (long[])[0, 3 << 20, Size - 1])
+        {
+            file.Write(offset, [1]);
+            Assert.InRange(file.WrittenLength, offset + 1, Size);
+            file.Sync();
+            file.ForgetCached();
+            Assert.InRange(file.WrittenLength, offset + 1, Size);
+        }
+    }
+
+    [Fact]
     public void Renaming_replaces_and_listing_is_in_order()
     {
         foreach (string name in new[] { "b", "a", "c" }) Files.Create(Path.Combine(folder, name), 1).Dispose();

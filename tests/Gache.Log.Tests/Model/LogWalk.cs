@@ -33,7 +33,7 @@ internal sealed class LogWalk
     {
         dice = new Random(seed);
         writes = new RandomWrites(dice);
-        Files = new SimulatedFileSystem(new Random(dice.Next()));
+        Files = new SimulatedFileSystem(new Random(dice.Next())) { TellsWrittenLength = seed % 2 == 0 };
         options = new LogOptions
         {
             SegmentSize = 4096 * dice.Next(1, 5),

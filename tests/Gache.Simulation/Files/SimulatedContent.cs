@@ -14,6 +14,9 @@ internal sealed class SimulatedContent(long sizeBytes)
     /// <summary>The size that programs see, in bytes.</summary>
     public long Length { get; private set; } = sizeBytes;
 
+    /// <summary>The end of the last page that is cached, or has more than zeros on the disk.</summary>
+    public long WrittenLength => Math.Min(Length, (disk.Keys.Concat(cache.Keys).DefaultIfEmpty(-1).Max() + 1) * PageSize);
+
     /// <summary>The number of the simulated process that opened it last.</summary>
     public int OpenIn { get; set; }
 

@@ -21,6 +21,9 @@ public sealed class SimulatedFileSystem(Random dice) : IFileSystem
     /// <summary>The size of the volume in bytes. Creating or growing a file beyond it fails with ENOSPC.</summary>
     public long VolumeBytes { get; set; } = long.MaxValue;
 
+    /// <summary>True if files tell where their reserved space begins. Not every real file system does.</summary>
+    public bool TellsWrittenLength { get; init; }
+
     /// <summary>Called with the path of each file that was created; null if nobody needs it.</summary>
     public Action<string>? Created { get; set; }
 
@@ -284,6 +287,14 @@ public sealed class SimulatedFileSystem(Random dice) : IFileSystem
             get
             {
                 lock (system.gate) return content.Length;
+            }
+        }
+
+        public long WrittenLength
+        {
+            get
+            {
+                lock (system.gate) return system.TellsWrittenLength ? content.WrittenLength : content.Length;
             }
         }
 
