@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics;
 using Gache.Primitives;
 
 namespace Gache.Store.Blocks;
@@ -95,8 +96,8 @@ internal readonly unsafe struct Block(byte* at)
             byte* heap = Heap;
             Move(heap, heap - delta, start);
             SetHeapBytes(HeapBytes + delta);
-            byte* ends = Ends;
-            for (int j = i; j < Count; j++) AddTo(ends + 2 * j, delta);
+            byte* ends = Ends + (2 * i);
+            Shift(ends, ends, Count - i, delta);
         }
 
         return this[i];
@@ -134,7 +135,7 @@ internal readonly unsafe struct Block(byte* at)
         Move(source.Address + HeadBytes + from, at + HeadBytes + count, added);
         SetCount(count + added);
         SetHeapBytes(heapBytes + addedBytes);
-        for (int j = 0; j < added; j++) SetEnd(count + j, heapBytes + source.EndOf(from + j) - sourceStart);
+        Shift(source.Ends + (2 * from), Ends + (2 * count), added, heapBytes - sourceStart);
     }
 
     /// <summary>Writes all records of an empty block at once.</summary>
@@ -160,8 +161,15 @@ internal readonly unsafe struct Block(byte* at)
 
     private void SetHeapBytes(int bytes) => *(ushort*)(at + 6) = (ushort)bytes;
 
-    private static void AddTo(byte* end, int delta) =>
-        Unsafe.WriteUnaligned(end, (ushort)(Unsafe.ReadUnaligned<ushort>(end) + delta));
+    /// <summary>Copies end offsets, and adds <paramref name="delta"/> to each. A leaf of small items has more than a hundred.</summary>
+    private static void Shift(byte* from, byte* to, int count, int delta)
+    {
+        int at = 0;
+        for (var deltas = Vector128.Create((ushort)delta); at + Vector128<byte>.Count <= 2 * count; at += Vector128<byte>.Count)
+            Unsafe.WriteUnaligned(to + at, Unsafe.ReadUnaligned<Vector128<ushort>>(from + at) + deltas);
+
+        for (; at < 2 * count; at += 2) Unsafe.WriteUnaligned(to + at, (ushort)(Unsafe.ReadUnaligned<ushort>(from + at) + delta));
+    }
 
     private static void Move(byte* from, byte* to, int bytes) => Buffer.MemoryCopy(from, to, bytes, bytes); // the two areas may overlap
 }

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using Gache.Store.Memory;
@@ -58,6 +59,19 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
     public bool IsAbsent => (Flags & AbsentFlag) != 0;
 
     public ReadOnlySpan<byte> Key => new(at + HeadBytes, KeyLength);
+
+    /// <summary>The first eight bytes of the key as a big-endian number. Zeros fill up a shorter key.</summary>
+    public ulong KeyBeginning
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get
+        {
+            // For a short key the read ends at its last byte, because the block may end there. The head's bytes are shifted out.
+            int missing = Math.Max(0, sizeof(ulong) - KeyLength);
+            ulong bytes = BinaryPrimitives.ReadUInt64BigEndian(new ReadOnlySpan<byte>(at + HeadBytes - missing, sizeof(ulong)));
+            return bytes << (4 * missing) << (4 * missing); // one shift by 64 would do nothing
+        }
+    }
 
     public ulong Revision => Unsafe.ReadUnaligned<ulong>(at + sizeof(ushort));
 

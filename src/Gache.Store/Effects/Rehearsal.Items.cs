@@ -92,16 +92,19 @@ public sealed partial class Rehearsal
     }
 
     /// <inheritdoc/>
+    [SkipLocalsInit]
     internal override bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         Spend((WorkOfChange / 2) + (2L * value.Length));
         if (value.Length > StoreLimits.MaxValueBytes) Refuse(CommandEnd.TooLarge);
         if (!TryChange(collection)) return false;
         new KeyEffect(EffectKind.PutItem, key) { Slot = collection.Slot, Value = value }.WriteTo(effects);
-        BlockRecord? old = undo.Keep(collection.Tree, key);
+        Unsafe.SkipInit(out BlockPath path);
+        table.Blocks.Seek(collection.Tree, key, ref path);
+        BlockRecord? old = undo.Keep(collection.Tree, key, path.IsFound ? path.Record : null);
         Spend(old is null ? WorkOfChange / 2 : WorkOfKeptByte * old.Value.Length); // a new record costs more than a replaced one
         long added = old is { } replaced ? value.Length - replaced.Value.Length : CollectionHead.BytesOfItem(key.Length, value.Length);
-        table.Set(collection.Tree, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
+        table.Set(ref path, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
         Note(collection, old is null ? 1 : 0, added);
         stores = true;
         CheckEntrySize();

@@ -19,9 +19,13 @@ internal sealed class UndoLog(SlotTable table)
 
     /// <summary>Keeps a record before it changes. A large value is kept by a reference.</summary>
     /// <returns>The record; null if there is none.</returns>
-    public BlockRecord? Keep(int tree, ReadOnlySpan<byte> key)
+    public BlockRecord? Keep(int tree, ReadOnlySpan<byte> key) =>
+        Keep(tree, key, table.Blocks.TryFind(tree, key, out BlockRecord old) ? old : null);
+
+    /// <summary>Keeps the record that was found for a key, or that it has none. Returns that record.</summary>
+    public BlockRecord? Keep(int tree, ReadOnlySpan<byte> key, BlockRecord? found)
     {
-        if (table.Blocks.TryFind(tree, key, out BlockRecord old))
+        if (found is { } old)
         {
             Keep(tree, old);
             return old;

@@ -69,21 +69,34 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     [SkipLocalsInit]
     public bool Set(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> value, ulong due = 0, bool isHead = false)
     {
-        if (key.Length + value.Length <= BlockRecord.InlineBytesMax)
-            return Set(slot, new RecordDraft(key, isHead ? BlockRecord.HeadFlag : default, revision, value, due));
+        Unsafe.SkipInit(out BlockPath path);
+        Blocks.Seek(slot, key, ref path);
+        return Set(ref path, key, revision, value, due, isHead);
+    }
 
-        LargeBytes large = LargeBytes.Allocate(slot, key, value.Length, ledger);
+    /// <summary>Sets a record at the place that <see cref="BlockForest.Seek"/> has found for its key.</summary>
+    public bool Set(
+        ref BlockPath path, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> value, ulong due = 0, bool isHead = false)
+    {
+        if (key.Length + value.Length <= BlockRecord.InlineBytesMax)
+            return Set(ref path, new RecordDraft(key, isHead ? BlockRecord.HeadFlag : default, revision, value, due));
+
+        LargeBytes large = LargeBytes.Allocate(path.Slot, key, value.Length, ledger);
         value.CopyTo(large.Bytes);
         large.Seal();
-        return Set(slot, key, revision, large, due, isHead);
+        return Set(path.Slot, key, revision, large, due, isHead);
     }
 
     /// <summary>Sets a key to a large value that is already in memory. The table takes over the caller's reference.</summary>
+    [SkipLocalsInit]
     public bool Set(int slot, ReadOnlySpan<byte> key, ulong revision, LargeBytes value, ulong due = 0, bool isHead = false)
     {
+        Unsafe.SkipInit(out BlockPath path);
+        Blocks.Seek(slot, key, ref path);
         nint address = value.Address;
         var tail = MemoryMarshal.AsBytes(new ReadOnlySpan<nint>(in address));
-        return Set(slot, new RecordDraft(key, (ushort)(BlockRecord.LargeFlag | (isHead ? BlockRecord.HeadFlag : 0)), revision, tail, due));
+        ushort flags = (ushort)(BlockRecord.LargeFlag | (isHead ? BlockRecord.HeadFlag : 0));
+        return Set(ref path, new RecordDraft(key, flags, revision, tail, due));
     }
 
     /// <summary>Adds a record behind all others while a snapshot is restored.</summary>
@@ -181,11 +194,9 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         IdempotencyCount = 0;
     }
 
-    [SkipLocalsInit]
-    private bool Set(int slot, in RecordDraft draft)
+    private bool Set(ref BlockPath path, in RecordDraft draft)
     {
-        Unsafe.SkipInit(out BlockPath path);
-        Blocks.Seek(slot, draft.Key, ref path);
+        int slot = path.Slot;
         BeforeChange(slot, draft.Key, in path);
         bool existed = path.IsFound;
         if (existed) TakeOut(slot, path.Record, draft.Key);

@@ -40,6 +40,26 @@ public sealed class BlockForestTests : IDisposable
         Assert.Equal(0, forest.UsedBytes);
     }
 
+    /// <summary>A search compares the first eight bytes as a number, to which a zero looks like the end of a key.</summary>
+    [Fact]
+    public void Short_keys_and_keys_with_zeros_have_the_ranks_of_their_byte_order()
+    {
+        var random = new Random(1);
+        var model = new SortedSet<byte[]>(Comparer<byte[]>.Create(static (x, y) => x.AsSpan().SequenceCompareTo(y)));
+        int tree = Trees.ItemsOf(AnySlot);
+        var path = default(BlockPath);
+        while (model.Count < 5_000)
+        {
+            byte[] key = random.GetItems<byte>([0, 0, 1, 255], random.Next(12));
+            forest.Seek(tree, key, ref path);
+            Assert.Equal(!model.Add(key), path.IsFound);
+            forest.Put(ref path, new RecordDraft(key, 0, ulong.MaxValue, default));
+            forest.Settle();
+        }
+
+        Assert.All(model.Index(), one => Assert.Equal(one.Index, forest.RankOf(tree, one.Item)));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
