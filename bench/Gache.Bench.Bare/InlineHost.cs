@@ -22,12 +22,6 @@ internal static class InlineHost
     /// <returns>The process's exit code.</returns>
     public static int Run(string[] args, Func<ConnectionContext, Task> serve) => Run(args, static _ => Task.CompletedTask, serve);
 
-    private static Task Spread(ConnectionContext connection, ConnectionDelegate http)
-    {
-        connection.Features.Get<LoopConnection>()?.Spread();
-        return http(connection);
-    }
-
     private static int Run(string[] args, RequestDelegate answer, Func<ConnectionContext, Task>? serve)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(args);
@@ -38,7 +32,7 @@ internal static class InlineHost
         {
             kestrel.AddServerHeader = false;
             if (serve is not null) kestrel.ConfigureEndpointDefaults(endpoint => ConnectionBuilderExtensions.Run(endpoint, serve));
-            else kestrel.ConfigureEndpointDefaults(endpoint => endpoint.Use(http => connection => Spread(connection, http)));
+            else kestrel.ConfigureEndpointDefaults(endpoint => endpoint.Use(http => connection => http(LoopConnection.Spread(connection))));
         });
         WebApplication app = builder.Build();
         app.Run(answer);

@@ -119,7 +119,7 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
     {
         await using ConnectionContext connection = await AcceptAsync();
         await client.SendAsync(new byte[1], Cancel);
-        connection.Features.Get<LoopConnection>()!.Spread();
+        LoopConnection.Spread(connection);
         for (int sent = 1; sent <= 3; sent++)
         {
             ReadResult read = await connection.Transport.Input.ReadAsync(Cancel);

@@ -69,13 +69,7 @@ internal static class ApiListeners
         foreach (IPAddress address in addresses) kestrel.Listen(address, port, Set);
 
         Task ServeRedis(ConnectionContext connection) =>
-            redis(connection.Features.Get<ConnectionTrust>() is { IsEncrypted: true } ? Spread(connection) : connection);
-
-        static ConnectionContext Spread(ConnectionContext connection)
-        {
-            connection.Features.Get<LoopConnection>()?.Spread();
-            return connection;
-        }
+            redis(connection.Features.Get<ConnectionTrust>() is { IsEncrypted: true } ? LoopConnection.Spread(connection) : connection);
 
         void Set(ListenOptions listen)
         {
@@ -95,7 +89,8 @@ internal static class ApiListeners
                 }
             });
             if (security is not null) ApiTls.Use(listen, security);
-            listen.Use(http => new ProtocolChoice(ServeRedis, c => http(Spread(c)), kestrel.Limits.RequestHeadersTimeout).ServeAsync);
+            listen.Use(http =>
+                new ProtocolChoice(ServeRedis, c => http(LoopConnection.Spread(c)), kestrel.Limits.RequestHeadersTimeout).ServeAsync);
             listen.Use(http => connection => HalfClose.ServeAsync(connection, http));
         }
     }

@@ -6,7 +6,6 @@ using Gache.Node.Problems;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
-using Gache.Replication.Reads;
 using Gache.Store;
 
 namespace Gache.Server.Resp;
@@ -32,6 +31,7 @@ internal sealed class Pipeline : IDisposable
     private Script? found; // for the first command of the next plan; the cache may have no memory for it
     private long? blockingTimeout; // if the plan is one command that may wait for items
     private long latest; // the time after which no command is sent to another node
+    private bool isWatched; // the running commands have late replies
     private int waits; // how often the connection had waited for the client when the rights were checked again
 
     /// <summary>Creates the pipeline of a connection.</summary>
@@ -115,7 +115,7 @@ internal sealed class Pipeline : IDisposable
     }
 
     /// <summary>Finds the script of the command at which <see cref="Plan"/> has stopped, for the next plan.</summary>
-    public async Task FindScriptAsync(RedisCommand command, RespArgs args) =>
+    public async ValueTask FindScriptAsync(RedisCommand command, RespArgs args) =>
         found = await ScriptCommand.FindAsync(session, new Invocation(command, args)).ConfigureAwait(false);
 
     /// <summary>Executes the planned commands, and writes their replies.</summary>
@@ -126,11 +126,18 @@ internal sealed class Pipeline : IDisposable
         for (int next = 0; next < plan.Commands.Count && !session.IsEnding;) // a client that has gone may have written newer values
         {
             latest = Environment.TickCount64 + (Timeout * 13 / 16); // a little more than the wait for a leader
-            ValueTask run = ExecuteAsync();
-            if (!run.IsCompletedSuccessfully)
+            isWatched = false;
+            if (ChooseSteps() is ({ } own, { } open))
             {
-                BeginLateReplies(next);
-                await run.ConfigureAwait(false);
+                if (plan.Local.LevelOf(own, open, mayBeStale: session.ReadsStale && !plan.HasWrites) is { } level)
+                    await Watch(plan.Local.RunAsync(own, open, level, copying, MaxHeldBytes), next).ConfigureAwait(false);
+
+                if (!open[0].IsDone) await Watch(RunElsewhereAsync(own, open), next).ConfigureAwait(false);
+                HoldReplies(open);
+            }
+
+            if (isWatched)
+            {
                 await BatchStep.JudgeAsync(plan.Steps).ConfigureAwait(false);
                 if (!await late.EndAsync().ConfigureAwait(false))
                 {
@@ -181,8 +188,11 @@ internal sealed class Pipeline : IDisposable
         HoldReplies(plan.Steps);
     }
 
-    private void BeginLateReplies(int first)
+    /// <summary>Prepares the late replies of the commands from the given one on, if the run has to wait. Returns the run.</summary>
+    private ValueTask Watch(ValueTask run, int first)
     {
+        if (run.IsCompletedSuccessfully || isWatched) return run;
+        isWatched = true;
         for (int i = first; i < plan.Commands.Count; i++)
         {
             PlannedCommand one = plan.Commands[i];
@@ -192,6 +202,7 @@ internal sealed class Pipeline : IDisposable
 
         late.Begin();
         server.Watch();
+        return run;
     }
 
     /// <summary>Refuses the remaining steps whose right has ended, if the connection has waited for the client meanwhile (P13).</summary>
@@ -245,33 +256,25 @@ internal sealed class Pipeline : IDisposable
         End(one, error: null, began);
     }
 
-    /// <summary>Executes open steps, or refuses them. At least the first one is done afterwards.</summary>
-    private ValueTask ExecuteAsync()
+    /// <summary>Returns the open steps that may run next, and this node's shard; null if there are none.</summary>
+    private (IShard Own, List<CommandStep> Open)? ChooseSteps()
     {
         List<CommandStep> open = plan.Steps;
         if (open.Exists(static step => step.IsDone)) open = open.FindAll(static step => !step.IsDone);
-        if (open.Count == 0) return default;
+        if (open.Count == 0) return null;
         if (server.Shard is not { } own)
         {
             foreach (CommandStep step in open) step.Fail(ProblemTable.NotServing, "the node is starting");
-            return default;
+            return null;
         }
 
         // A replica serves all clients before any counts its copies. So the most that reads can copy is reserved before (P10).
         bool mayCopyMuch = open.Count > FewReads && !plan.HasWrites;
         if (mayCopyMuch && !copying.TryGrow((long)open.Count * MaxCopyBytes)) open = open.GetRange(0, FewReads);
-        return plan.Local.LevelOf(own, open, mayBeStale: session.ReadsStale && !plan.HasWrites) is { } level
-            ? RunHereAsync(own, open, level)
-            : RunElsewhereAsync(own, open);
+        return (own, open);
     }
 
-    private async ValueTask RunHereAsync(IShard own, List<CommandStep> open, ReadLevel level)
-    {
-        await plan.Local.RunAsync(own, open, level, copying, MaxHeldBytes).ConfigureAwait(false);
-        if (open[0].IsDone) HoldReplies(open);
-        else await RunElsewhereAsync(own, open).ConfigureAwait(false);
-    }
-
+    /// <summary>Executes open steps at their leaders, or refuses them. At least the first one is done afterwards.</summary>
     private async ValueTask RunElsewhereAsync(IShard own, List<CommandStep> open)
     {
         // Calls end shortly before LateReplies answers all commands. So a silent leader costs only its own commands their outcome.
@@ -294,8 +297,6 @@ internal sealed class Pipeline : IDisposable
                 else step.Fail(ProblemTable.Overloaded, "this node is forwarding too many large values at once");
             }
         }
-
-        HoldReplies(open);
     }
 
     /// <summary>Reserves memory for the replies until the client has read them (P10). If there is none, drops those of reads.</summary>

@@ -57,14 +57,18 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private readonly BudgetShare share;
     private readonly BudgetShare answers; // for a large reply, until the client has read it
     private readonly BudgetShare running;
+    private ReadOnlyMemory<byte> bytes; // from BeginBytes to EndBytes
+    private int at; // the first of these bytes that is not read yet
+    private int refusedBytes; // of the command after the calls, if it finds no memory to run
     private SlowClients.Sender? sender; // while a large command arrives
     private byte[] kept = []; // the beginning of a command that is not complete
     private int keptBytes;
-    private MessageSender? messages; // once the client has subscribed
-    private bool isReading; // a read of the pipe is under way while messages are sent
     private bool isSkipping;
     private string? errorAfterSkip;
     private bool mayMoreFollow; // the pipeline may have more commands than those in `calls`
+    private int next; // the first of the calls that has not begun
+    private MessageSender? messages; // once the client has subscribed
+    private bool isReading; // a read of the pipe is under way while messages are sent
     private long flushingSince; // 0 while no reply waits for the client
 
     /// <summary>Creates the connection.</summary>
@@ -102,6 +106,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     public void Abort() => connection.Abort();
 
     /// <summary>Answers commands until the client leaves, or until the node stops.</summary>
+    /// <remarks>The loops are in one method, because each further method that waits costs every command an allocation.</remarks>
     public async Task RunAsync()
     {
         CancellationToken stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
@@ -115,15 +120,28 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
                     ? await SendMessagesAndReadAsync().ConfigureAwait(false)
                     : await ReadAsync().ConfigureAwait(false);
                 if (stopping.IsCancellationRequested || (read.Buffer.IsEmpty && read.IsCompleted)) break;
-                int keptBefore = keptBytes;
-                ReadOnlySequence<byte> arrived = ReceiveMore(received.Begin(read));
-                server.Counters.CountIn(keptBytes - keptBefore + arrived.Length);
-                reply.BeginPipeline();
-                ReadOnlyMemory<byte> bytes = Join(arrived);
-                int used = await HandleAsync(bytes).ConfigureAwait(false);
-                if (used < 0) break;
-                KeepOnly(bytes.Span[used..]);
-                bytes = default; // an idle connection must not hold the buffer of a large command
+                ReadOnlySequence<byte> arrived = BeginBytes(read);
+                for (RespFound found = RespFound.Command; found != RespFound.Incomplete && !session.IsEnding; EndCalls(found))
+                {
+                    found = BeginCalls();
+                    if ((begun += calls.Count) >= Replica.MostRequestsInARow)
+                    {
+                        begun = 0;
+                        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // other clients need this thread
+                    }
+
+                    for (next = 0; next < calls.Count && !session.IsEnding;)
+                    {
+                        if (server.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
+                        await RunNextAsync().ConfigureAwait(false);
+                        if (reply.Unflushed >= server.FlushAt) await FlushAsync().ConfigureAwait(false);
+                        if (answers.Bytes > 0) answers.Become(0);
+                    }
+                }
+
+                if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
+                if (session.IsEnding) break;
+                EndBytes();
                 if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
                 received.End(arrived);
             }
@@ -204,21 +222,116 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         return read;
     }
 
+    /// <summary>Takes the bytes of a read. Returns those that the pipe still holds.</summary>
+    private ReadOnlySequence<byte> BeginBytes(in ReadResult read)
+    {
+        int keptBefore = keptBytes;
+        ReadOnlySequence<byte> arrived = ReceiveMore(received.Begin(read));
+        server.Counters.CountIn(keptBytes - keptBefore + arrived.Length);
+        reply.BeginPipeline();
+        (bytes, at) = (Join(arrived), 0);
+        return arrived;
+    }
+
+    /// <summary>Keeps only the beginning of a command that is not complete. An idle connection holds no buffer.</summary>
+    private void EndBytes()
+    {
+        keptBytes = 0;
+        if (at == bytes.Length) kept = [];
+        else Keep(bytes.Span[at..]);
+        bytes = default;
+        MakeRoom();
+    }
+
+    /// <summary>Reads the next commands into <see cref="calls"/>. Returns what follows them.</summary>
+    private RespFound BeginCalls()
+    {
+        RespFound found = Gather();
+        mayMoreFollow = at < bytes.Length || (calls.Count > 1 && at > PacketBytes);
+        if (calls is not [.., var last]) return found;
+
+        // The client has sent a whole command and waits for its reply, so it is not slow. The memory stays reserved.
+        if (sender?.TryEnd() is false) session.IsEnding = true;
+        sender = null;
+        session.LastAt = Environment.TickCount64;
+        if (last.Count <= FewWords || running.Bytes >= (long)Math.Min(last.Count, MaxWords) * WordBytes) return found;
+        refusedBytes = last.Length;
+        calls.RemoveAt(calls.Count - 1);
+        return found;
+    }
+
+    /// <summary>Forgets the calls, and refuses what follows them if that cannot run.</summary>
+    private void EndCalls(RespFound found)
+    {
+        if (refusedBytes > 0)
+        {
+            BreakTransaction(bytes.Span[(at - refusedBytes)..], RedisErrors.TooManyRunning);
+            reply.Error(RedisErrors.TooManyRunning);
+        }
+
+        if (running.Bytes > 0) running.Become(0);
+        if (calls.Count + refusedBytes > 0) reader.Release();
+        refusedBytes = 0;
+        calls.Clear();
+        if (found == RespFound.TooLarge)
+        {
+            string error = $"ERR a command has at most {server.Settings.MaxRequestBytes} bytes and {MaxWordsForOneKey} words";
+            BeginSkip(bytes.Span[at..], error);
+            reply.Error(error);
+        }
+        else if (found == RespFound.Malformed)
+        {
+            reply.Error(reader.Error);
+            session.IsEnding = true;
+        }
+    }
+
+    /// <summary>Reads the next commands, up to as many as run at once.</summary>
+    private RespFound Gather()
+    {
+        int first = at, words = 0;
+        while (true)
+        {
+            if (isSkipping)
+            {
+                RespFound end = reader.Skip(bytes.Span[at..], out int passed);
+                at += passed;
+                if (end != RespFound.Command) return end;
+                if (errorAfterSkip is not null)
+                {
+                    mayMoreFollow = at < bytes.Length;
+                    reply.Error(errorAfterSkip);
+                }
+
+                (isSkipping, errorAfterSkip) = (false, null);
+            }
+
+            at += reader.CountIgnored(bytes.Span[at..]);
+            RespFound found = reader.Next(bytes[at..], out RespArgs args);
+            if (found != RespFound.Command) return found;
+            at += args.Length;
+            calls.Add(args);
+            words += Math.Min(args.Count, MaxWords);
+            if (words > FewWords && !TryReserve(words)) return RespFound.Command;
+            if (calls.Count == ManyLimits.LinesAtOnce || at - first >= ManyLimits.BytesAtOnce) return RespFound.Command;
+        }
+    }
+
+    /// <summary>
+    /// Reserves the memory for commands with this many words, in steps that spare most commands the shared counter (P10).
+    /// </summary>
+    private bool TryReserve(int words)
+    {
+        long missing = ((long)words * WordBytes) - running.Bytes;
+        return missing <= 0 || running.TryGrow(missing + (2 * SmallBytes));
+    }
+
     /// <summary>Returns the kept bytes and the new ones in one piece. Most commands arrive in one, and need no copy.</summary>
     private ReadOnlyMemory<byte> Join(in ReadOnlySequence<byte> arrived)
     {
         if (keptBytes == 0 && arrived.IsSingleSegment) return arrived.First;
         foreach (ReadOnlyMemory<byte> piece in arrived) Keep(piece.Span);
         return kept.AsMemory(0, keptBytes);
-    }
-
-    /// <summary>Keeps only the end of the joined bytes: the beginning of a command that is not complete.</summary>
-    private void KeepOnly(ReadOnlySpan<byte> rest)
-    {
-        keptBytes = 0;
-        if (rest.IsEmpty) kept = [];
-        else Keep(rest);
-        MakeRoom();
     }
 
     /// <summary>Takes more of a pipeline while its bytes fill the connection's buffer and there is memory.</summary>
@@ -236,17 +349,17 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         return arrived;
     }
 
-    private void Keep(ReadOnlySpan<byte> bytes)
+    private void Keep(ReadOnlySpan<byte> more)
     {
-        int length = keptBytes + bytes.Length;
+        int length = keptBytes + more.Length;
         if (kept.Length < length) Array.Resize(ref kept, Math.Max(length, Math.Min(2 * kept.Length, server.Settings.MaxRequestBytes)));
-        bytes.CopyTo(kept.AsSpan(keptBytes));
+        more.CopyTo(kept.AsSpan(keptBytes));
         keptBytes = length;
     }
 
     /// <summary>
-    /// Reserves memory for the command that is arriving, before more of it is read (P10). If the budget is full, the command is refused and its bytes
-    /// are skipped.
+    /// Reserves memory for the command that is arriving, before more of it is read (P10). If the budget is full, the command is refused
+    /// and its bytes are skipped.
     /// </summary>
     private void MakeRoom()
     {
@@ -265,7 +378,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
             return;
         }
 
-        if (kept.Length > 2 * SmallBytes) Array.Resize(ref kept, keptBytes); // the beginning of a small command must not keep the buffer of a large one
+        if (kept.Length > 2 * SmallBytes) Array.Resize(ref kept, keptBytes); // a small command must not keep the buffer of a large one
         sender?.Dispose();
         sender = null;
         if (share.Bytes > 0) share.Become(0);
@@ -296,93 +409,10 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         else if (RespReader.IsWatch(beginning)) session.Watch.Lose([], error);
     }
 
-    private int Skip(ReadOnlySpan<byte> bytes)
+    private int Skip(ReadOnlySpan<byte> refused)
     {
-        isSkipping = reader.Skip(bytes, out int passed) != RespFound.Command;
+        isSkipping = reader.Skip(refused, out int passed) != RespFound.Command;
         return passed;
-    }
-
-    /// <summary>Carries out all complete commands.</summary>
-    /// <returns>The number of bytes that they had; -1 if the connection must end.</returns>
-    private async ValueTask<int> HandleAsync(ReadOnlyMemory<byte> bytes)
-    {
-        int at = 0;
-        bool isMalformed = false;
-        while (!session.IsEnding && !isMalformed)
-        {
-            RespFound found = Gather(bytes, ref at);
-            mayMoreFollow = at < bytes.Length || (calls.Count > 1 && at > PacketBytes);
-            if (calls.Count > 0)
-            {
-                if ((begun += calls.Count) >= Replica.MostRequestsInARow)
-                {
-                    begun = 0;
-                    await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // other clients need this thread
-                }
-
-                // The client has sent a whole command and waits for its reply, so it is not slow. The memory stays reserved.
-                if (sender?.TryEnd() is false) return -1;
-                sender = null;
-                RespArgs last = calls[^1];
-                bool lacksMemory = last.Count > FewWords && running.Bytes < (long)Math.Min(last.Count, MaxWords) * WordBytes;
-                if (lacksMemory) calls.RemoveAt(calls.Count - 1);
-                await CarryOutAsync().ConfigureAwait(false);
-                if (lacksMemory)
-                {
-                    BreakTransaction(bytes.Span[(at - last.Length)..], RedisErrors.TooManyRunning);
-                    reply.Error(RedisErrors.TooManyRunning);
-                }
-
-                if (running.Bytes > 0) running.Become(0);
-                calls.Clear();
-                reader.Release();
-            }
-
-            if (found == RespFound.TooLarge)
-            {
-                string error = $"ERR a command has at most {server.Settings.MaxRequestBytes} bytes and {MaxWordsForOneKey} words";
-                BeginSkip(bytes.Span[at..], error);
-                reply.Error(error);
-            }
-
-            if (found == RespFound.Incomplete) break;
-            isMalformed = found == RespFound.Malformed;
-        }
-
-        if (isMalformed) reply.Error(reader.Error);
-        if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
-        return isMalformed || session.IsEnding ? -1 : at;
-    }
-
-    /// <summary>Finds the next commands, up to as many as run at once.</summary>
-    private RespFound Gather(ReadOnlyMemory<byte> bytes, ref int at)
-    {
-        int first = at, words = 0;
-        while (true)
-        {
-            if (isSkipping)
-            {
-                RespFound end = reader.Skip(bytes.Span[at..], out int passed);
-                at += passed;
-                if (end != RespFound.Command) return end;
-                if (errorAfterSkip is not null)
-                {
-                    mayMoreFollow = at < bytes.Length;
-                    reply.Error(errorAfterSkip);
-                }
-
-                (isSkipping, errorAfterSkip) = (false, null);
-            }
-
-            at += reader.CountIgnored(bytes.Span[at..]);
-            RespFound found = reader.Next(bytes[at..], out RespArgs args);
-            if (found != RespFound.Command) return found;
-            at += args.Length;
-            calls.Add(args);
-            words += Math.Min(args.Count, MaxWords);
-            if (words > FewWords && !TryReserve(words)) return RespFound.Command;
-            if (calls.Count == ManyLimits.LinesAtOnce || at - first >= ManyLimits.BytesAtOnce) return RespFound.Command;
-        }
     }
 
     /// <summary>Returns true if a command after the first one may change keys, so that the client must not repeat all of them.</summary>
@@ -394,29 +424,14 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         return mayMoreFollow;
     }
 
-    /// <summary>
-    /// Reserves the memory for commands with this many words, in steps that spare most commands the shared counter (P10).
-    /// </summary>
-    private bool TryReserve(int words)
+    /// <summary>Begins the next commands that can run together, or else the next one alone.</summary>
+    private ValueTask RunNextAsync()
     {
-        long missing = ((long)words * WordBytes) - running.Bytes;
-        return missing <= 0 || running.TryGrow(missing + (2 * SmallBytes));
-    }
-
-    private async ValueTask CarryOutAsync()
-    {
-        session.LastAt = Environment.TickCount64;
-        for (int i = 0; i < calls.Count && !session.IsEnding;)
-        {
-            if (server.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
-            i += pipeline.Plan(calls, i);
-            if (pipeline.IsPlanned) await pipeline.RunAsync().ConfigureAwait(false);
-            else if (RedisCommands.Find(calls[i].Span(0)) is { IsOnKeys: true } ofScript && session.Queue is null)
-                await pipeline.FindScriptAsync(ofScript, calls[i]).ConfigureAwait(false);
-            else await AnswerAsync(calls[i++]).ConfigureAwait(false);
-            if (reply.Unflushed >= server.FlushAt) await FlushAsync().ConfigureAwait(false);
-            if (answers.Bytes > 0) answers.Become(0);
-        }
+        next += pipeline.Plan(calls, next);
+        if (pipeline.IsPlanned) return pipeline.RunAsync();
+        return RedisCommands.Find(calls[next].Span(0)) is { IsOnKeys: true } ofScript && session.Queue is null
+            ? pipeline.FindScriptAsync(ofScript, calls[next])
+            : AnswerAsync(calls[next++]);
     }
 
     /// <summary>Answers a command that is not on keys.</summary>

@@ -70,22 +70,11 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         }
     }
 
-    /// <summary>Moves a connection whose requests cost much processor time to its place among all loops.</summary>
-    public void Spread()
+    /// <summary>Moves a connection whose requests cost much processor time to its place among all loops, and returns it.</summary>
+    public static ConnectionContext Spread(ConnectionContext connection)
     {
-        lock (gate)
-        {
-            if (closedBecause is not null || loop == spreadLoop) return;
-            try
-            {
-                loop.HandOver(file, this, spreadLoop);
-                loop = spreadLoop;
-            }
-            catch (IOException)
-            {
-                spreadLoop.Remove(file); // it stays where it is
-            }
-        }
+        connection.Features.Get<LoopConnection>()?.MoveToSpreadLoop();
+        return connection;
     }
 
     /// <summary>Continues what has waited for these events.</summary>
@@ -113,6 +102,23 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     {
         var cause = new SocketException((int)error);
         return new ConnectionResetException(cause.Message, cause);
+    }
+
+    private void MoveToSpreadLoop()
+    {
+        lock (gate)
+        {
+            if (closedBecause is not null || loop == spreadLoop) return;
+            try
+            {
+                loop.HandOver(file, this, spreadLoop);
+                loop = spreadLoop;
+            }
+            catch (IOException)
+            {
+                spreadLoop.Remove(file); // it stays where it is
+            }
+        }
     }
 
     private async Task ReceiveAsync()
