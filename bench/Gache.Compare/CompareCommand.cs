@@ -17,12 +17,17 @@ internal static class CompareCommand
     /// <summary>Parses the command line and runs the mode.</summary>
     public static async Task<int> RunAsync(string[] args)
     {
-        Option<int?> rounds = NumberOption.Create("--rounds", "N", "number of interleaved rounds; medians and spreads are taken over them", 1, 1_000);
+        Option<int?> rounds = NumberOption.Create(
+            "--rounds", "N", "number of interleaved rounds; medians and spreads are taken over them", 1, 1_000);
         Option<int?> seconds = NumberOption.Create("--seconds", "N", "duration of each measurement, in seconds", 1, 3_600);
         Option<int?> mostKeys = NumberOption.Create(
             "--most-keys", "N", "growth, collections: the most keys or items [10000000]", 10_000, 100_000_000);
         Option<int?> mostCallers = NumberOption.Create("--most-connections", "N", "growth: the largest number of connections [10000]", 10, 10_000);
-        var only = new Option<string?>("--only") { HelpName = "NAMES", Description = "names of contestants, separated by commas (see bench/README.md)" };
+        var only = new Option<string?>("--only")
+        {
+            HelpName = "NAMES",
+            Description = "names of contestants, separated by commas (see bench/README.md)",
+        };
         var dry = new Option<bool>("--dry-run") { Description = "only prints, and changes no file in docs/" };
         var works = new Option<string?>("--works")
         {
@@ -33,7 +38,8 @@ internal static class CompareCommand
         Option<TimeSpan[]?> roundTrips = RoundTripsOption.Create();
         var other = new Argument<string?>("PROGRAM") { Description = "path of the other build's server, a file named gache" };
 
-        var compare = new Command("bench/compare", "Compares gache with etcd in interleaved rounds on this machine, and writes a table of docs/performance.md.");
+        var compare = new Command(
+            "bench/compare", "Compares gache with etcd in interleaved rounds on this machine, and writes a table of docs/performance.md.");
         CompareOptions Read(ParseResult parse, int defaultRounds, int defaultSeconds) => new()
         {
             Rounds = parse.GetValue(rounds) ?? defaultRounds,
@@ -46,7 +52,8 @@ internal static class CompareCommand
             RoundTrips = parse.GetValue(roundTrips) is { Length: > 0 } chosen ? chosen : RoundTripsOption.Default,
             IsWriting = !parse.GetValue(dry),
         };
-        Command Word(string name, string what, int defaultRounds, Func<Workbench, CompareOptions, CancellationToken, Task> run, int defaultSeconds = 5)
+        Command Word(
+            string name, string what, int defaultRounds, Func<Workbench, CompareOptions, CancellationToken, Task> run, int defaultSeconds = 5)
         {
             var word = name == "builds" ? new Command(name, what) { other, rounds, seconds } : new Command(name, what) { rounds, seconds, only, dry };
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
@@ -83,9 +90,13 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word(
             "redis", "Compares gache with Valkey and Redis, command by command.", 5, RedisServerMode.RunAsync, 1));
         compare.Subcommands.Add(Word("commands", "Measures mixed pipelines and channels.", 5, CommandsMode.RunAsync, 1));
-        compare.Subcommands.Add(Word("collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));
+        compare.Subcommands.Add(Word(
+            "collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));
         compare.Subcommands.Add(Word("growth", "Measures many keys, many connections and large values.", 3, GrowthMode.RunAsync, 2));
-        compare.Subcommands.Add(Word("failover", "Measures the longest gap between acknowledged writes when the leader of three nodes is killed, and when it is paused.", 10, FailoverMode.RunAsync, 3));
+        compare.Subcommands.Add(Word(
+            "failover",
+            "Measures the longest gap between acknowledged writes when the leader of three nodes is killed, and when it is paused.",
+            10, FailoverMode.RunAsync, 3));
         compare.Subcommands.Add(Word("queue", "Draws a job queue through a killed leader, for the README.", 5, QueueMode.RunAsync, 4));
         compare.Subcommands.Add(Word(
             "network", "Compares gache, etcd and Redis with Sentinel on three distant hosts. Needs root.", 3, NetworkMode.RunAsync, 1));
@@ -95,7 +106,8 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word("idle", "Measures the CPU use of idle nodes: nine of gache, three of gache, and three of etcd.", 5, IdleMode.RunAsync));
         compare.Subcommands.Add(Word("start", "Measures the time from exec to the first answer, the memory of an idle process, and the size on disk.", 10, StartMode.RunAsync));
         compare.Subcommands.Add(Word("consensus", "Compares proposals with DotNext.Net.Cluster: three replicas in one process, without HTTP.", 5, ConsensusMode.RunAsync));
-        compare.Subcommands.Add(Word("security", "Measures what the cluster's key costs, with clients in clear text and over HTTPS.", 7, SecurityMode.RunAsync, 1));
+        compare.Subcommands.Add(Word(
+            "security", "Measures what the cluster's key costs, with clients in clear text and over HTTPS.", 7, SecurityMode.RunAsync, 1));
         compare.Subcommands.Add(Word("builds", "Compares this gache with another build, to see what a change costs. Only prints.", 14, BuildsMode.RunAsync));
         root.Subcommands.Add(compare);
         root.Options.Add(new HelpOption("--help", "-h", "-?") { Recursive = true });

@@ -5,8 +5,8 @@ using Gache.Store.Commands;
 namespace Gache.Bench.Bare.Limit;
 
 /// <summary>
-/// The same limit for clients of Redis: each SET is in the store and in a log that was synced, and the writes of all clients share a sync. It knows only
-/// SET and GET.
+/// The same limit for clients of Redis: each SET is in the store and in a log that was synced, and the writes of all clients share a sync.
+/// It takes every command except GET for a SET of its last two words.
 /// </summary>
 internal static class LimitRedis
 {
@@ -44,14 +44,16 @@ internal static class LimitRedis
         {
             SequencePosition end = reader.Position;
             if (!BareRedis.TryNumber(ref reader, out int words)) return end;
+            bool isGet = false;
             for (int i = 0; i < words; i++)
             {
                 if (!BareRedis.TryNumber(ref reader, out int length) || reader.Remaining < length + 2) return end;
-                if (i > 0) (key, value) = (value, reader.UnreadSequence.Slice(0, length).ToArray());
+                isGet |= i == 0 && reader.IsNext("GET"u8);
+                if (i > 0 || !isGet) (key, value) = (value, reader.UnreadSequence.Slice(0, length).ToArray());
                 reader.Advance(length + 2);
             }
 
-            if (words == 3)
+            if (!isGet)
             {
 #pragma warning disable CA2012 // Each is awaited once, by the caller.
                 begun.Add(writes.WriteAsync(Command.EncodeSet(key, value)));
@@ -59,7 +61,7 @@ internal static class LimitRedis
                 continue;
             }
 
-            byte[]? found = words == 2 ? state.Read(value, out _) : null;
+            byte[]? found = state.Read(value, out _);
             if (found is null) replies.Write("$-1\r\n"u8);
             else
             {

@@ -41,11 +41,14 @@ internal static class FailoverMode
                 results.Add(result);
             }
 
-            table.Add(
-                what, results.Count.ToString(CultureInfo.InvariantCulture), Spread.Of(results.Select(result => result.LongestWriteGap.TotalMilliseconds)).Show("0"));
+            var gap = Spread.Of(results.Select(result => result.LongestWriteGap.TotalMilliseconds));
+            table.Add(what, results.Count.ToString(CultureInfo.InvariantCulture), gap.Show("0"));
         }
 
-        var text = new StringBuilder(circumstances).Append(CultureInfo.InvariantCulture, $" {Callers} callers that write, with a timeout of {ClientTimeout.TotalMilliseconds:0} ms.\n\n").Append(table);
+        var text = new StringBuilder(circumstances)
+            .Append(CultureInfo.InvariantCulture, $" {Callers} callers that write,")
+            .Append(CultureInfo.InvariantCulture, $" with a timeout of {ClientTimeout.TotalMilliseconds:0} ms.\n\n")
+            .Append(table);
         PerformancePage.Write(bench, options, "failover", text.ToString());
     }
 

@@ -69,7 +69,7 @@ internal sealed class RedisServerMode(Workbench bench, CompareOptions options)
         rows.AddRange(RedisWork.All.Where(work => Wants(work.Name)).Select(work => new RateRow(work.Title, Peers,
         [
             .. from subject in singles
-               where work.IsPlain || !PlainOnly.Contains(subject.Name)
+               where work.IsPlain || !PlainOnly.Contains(subject.Name) || (subject.Name, work.Name) is (LimitRedis, "incr")
                select new RateCell(subject.Name, subject.Processes, new RedisBenchmarkLoad(tool, subject.Addresses[0], work)),
         ])));
     }

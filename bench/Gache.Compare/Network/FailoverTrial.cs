@@ -4,7 +4,7 @@ using Gache.Compare.Network.Clusters;
 
 namespace Gache.Compare.Network;
 
-/// <summary>What happens to the leader in a <see cref="FailoverTrial"/>.</summary>
+/// <summary>The fault that the leader meets in a <see cref="FailoverTrial"/>.</summary>
 internal enum LeaderFault
 {
     Killed,

@@ -4,7 +4,7 @@ using Gache.Compare.Report;
 
 namespace Gache.Compare.Network;
 
-/// <summary>What the callers of a <see cref="SpeedTrial"/> send. All but a write and a read need the Redis protocol.</summary>
+/// <summary>The request of the callers in a <see cref="SpeedTrial"/>. All but a write and a read need the Redis protocol.</summary>
 internal enum LoadOperation
 {
     Write,

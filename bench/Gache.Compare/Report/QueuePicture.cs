@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Gache.Compare.Report;
 
-/// <summary>What the clients of a job queue saw. All times are milliseconds after the kill of the leader.</summary>
+/// <summary>A failover as the clients of a job queue saw it. All times are milliseconds after the kill of the leader.</summary>
 /// <param name="Enqueued">For each job, the time at which its push was acknowledged.</param>
 /// <param name="Done">The jobs that the worker finished, with their times.</param>
 /// <param name="Killed">The number of the killed node, from 0.</param>

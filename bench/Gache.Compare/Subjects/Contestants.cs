@@ -96,7 +96,8 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
         string version = Workbench.FirstLine(program, "--version").Split(": ")[^1];
         string members = count == 1 ? "one member" : "three members, asked at the leader";
         if (options.Wants(json)) subjects.Add(new WireSubject(json, $"etcd {version}, {members}, its JSON gateway; each put synced, each range linearizable", processes, new EtcdJsonWire(keys), keyCount, [leader]));
-        if (options.Wants(grpc)) subjects.Add(new GrpcSubject(grpc, $"etcd {version}, {members}, gRPC over four connections; each put synced, each range linearizable", processes, keys, keyCount, leader));
+        string overGrpc = $"etcd {version}, {members}, gRPC over four connections; each put synced, each range linearizable";
+        if (options.Wants(grpc)) subjects.Add(new GrpcSubject(grpc, overGrpc, processes, keys, keyCount, leader));
     }
 
     /// <summary>Starts the members of one etcd cluster and returns their client addresses.</summary>

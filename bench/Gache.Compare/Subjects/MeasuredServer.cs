@@ -55,7 +55,8 @@ internal sealed class MeasuredServer : IDisposable
         {
             string stat = File.ReadAllText($"/proc/{process.Id}/stat");
             string[] fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-            return TimeSpan.FromSeconds(fields[11..15].Sum(static ticks => double.Parse(ticks, CultureInfo.InvariantCulture)) / TicksPerSecond);
+            double ticks = fields[11..15].Sum(static text => double.Parse(text, CultureInfo.InvariantCulture));
+            return TimeSpan.FromSeconds(ticks / TicksPerSecond);
         }
     }
 

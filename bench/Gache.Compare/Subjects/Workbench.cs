@@ -39,8 +39,8 @@ internal sealed class Workbench : IDisposable
     public static string? Find(string program) => FindAll(program).FirstOrDefault();
 
     /// <summary>Returns all programs of this name, in the order of the PATH.</summary>
-    public static IEnumerable<string> FindAll(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-        .Select(folder => Path.Combine(folder, program)).Where(File.Exists);
+    public static IEnumerable<string> FindAll(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "")
+        .Split(Path.PathSeparator).Select(folder => Path.Combine(folder, program)).Where(File.Exists);
 
     /// <summary>Returns a free port.</summary>
     public int FreePort()
