@@ -68,12 +68,35 @@ public sealed class BlockingTests
         await worker.SendAsync(Encode("BRPOP jobs 0"));
         await reader.SendAsync(Encode("XREAD BLOCK 0 STREAMS events $"));
         await BlockedAsync(observer, 2);
+        await AskUntilTakenAsync(producer, "SET jobs text"); // the try at the next leader finds it, and the wait must go on
 
         await leader.Process.KillAsync();
+        await AskUntilTakenAsync(producer, "SET other text");
+        Assert.Equal("nil", await observer.AskLineAsync("BLPOP none 0.5")); // the same node has waited at the next leader meanwhile
+        await AskUntilTakenAsync(producer, "DEL jobs");
         Assert.Equal(":1", await AskUntilTakenAsync(producer, "LPUSH jobs a"));
         await AskUntilTakenAsync(producer, "XADD events 2-1 new entry");
         Assert.Equal("[\"jobs\" \"a\"]", await worker.ReadAsync());
         Assert.Equal("[[\"events\" [[\"2-1\" [\"new\" \"entry\"]]]]]", await reader.ReadAsync());
+    }
+
+    [Fact]
+    public async Task A_read_of_new_entries_that_comes_while_there_is_no_leader_waits_for_one()
+    {
+        await using Shard shard = await Shard.StartAsync(2);
+        using RespClient reader = await ConnectAsync(shard.First), producer = await ConnectAsync(shard.First);
+        await AskUntilTakenAsync(producer, "XADD events 1-1 old entry");
+        await shard.Nodes[1].Process.KillAsync();
+
+        await reader.SendAsync(Encode("XREAD BLOCK 0 COUNT 1 STREAMS events $"));
+        await BlockedAsync(producer, 1);
+        await shard.Nodes[1].StartReadyAsync();
+
+        // The read takes the last id when it finds a leader, which may be after the first of these entries.
+        Task<string> reply = reader.ReadAsync();
+        await Wait.UntilAsync("the reader has an entry", async () =>
+            await producer.AskLineAsync("XADD events * new entry") is not null && reply.IsCompleted);
+        Assert.EndsWith("[\"new\" \"entry\"]]]]]", await reply, StringComparison.Ordinal);
     }
 
     [Fact]
