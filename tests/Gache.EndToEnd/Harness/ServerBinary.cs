@@ -43,6 +43,7 @@ internal static class ServerBinary
         };
         // The `dotnet` that runs the tests sets these variables for its children. Another build must not see them.
         foreach (string variable in start.Environment.Keys.Where(IsOfAnotherBuild).ToArray()) start.Environment.Remove(variable);
+        start.Environment["UseSharedCompilation"] = "true";
         using Process script = Process.Start(start)!;
         Task<string> said = script.StandardOutput.ReadToEndAsync();
         string errors = script.StandardError.ReadToEnd();
