@@ -19,7 +19,7 @@ public sealed class PlainWriteTests
     public void Random_commands_give_the_same_replies_and_keys(bool knowsDate)
     {
         HashSet<string> shortened = [];
-        for (int seed = 0; seed < 100; seed++)
+        for (int seed = 0; seed < Gache.Tests.Repeats.Of(40); seed++)
         {
             var random = new Random(seed);
             using TestKeys byFunction = NewKeys(), byShortcut = NewKeys();

@@ -9,13 +9,13 @@ public sealed class CiScriptTests
     private const string Noise = "  failed: 7\n  succeeded: 70\n";
 
     [Theory]
-    [InlineData("  total: 12\n  failed: 0\n  succeeded: 12\n  skipped: 0\n", 0, "15 passed, 0 failed", 0)]
-    [InlineData("  total: 12\n  failed: 2\n  succeeded: 10\n  skipped: 0\n", 2, "13 passed, 2 failed", 2)]
-    [InlineData("  error: 1\n  total: 12\n  failed: 2\n  succeeded: 10\n", 2, "13 passed, 3 failed", 2)] // a test process crashed
-    [InlineData("  total: 12\n  failed: 0\n  succeeded: 12\n", 5, "15 passed, 1 failed", 5)]
-    [InlineData("  total: 0\n  failed: 0\n  succeeded: 0\n", 0, "3 passed, 1 failed", 1)] // nothing ran
-    [InlineData("  total: 2\n  failed: 1\n  succeeded: 1\n", 0, "4 passed, 1 failed", 1)]
-    [InlineData("", 1, "3 passed, 1 failed", 1)] // the build failed
+    [InlineData("  total: 12\n  failed: 0\n  succeeded: 12\n  skipped: 0\n", 0, "115 passed, 0 failed", 0)]
+    [InlineData("  total: 12\n  failed: 2\n  succeeded: 10\n  skipped: 0\n", 2, "113 passed, 2 failed", 2)]
+    [InlineData("  error: 1\n  total: 12\n  failed: 2\n  succeeded: 10\n", 2, "113 passed, 3 failed", 2)] // a test process crashed
+    [InlineData("  total: 12\n  failed: 0\n  succeeded: 12\n", 5, "115 passed, 1 failed", 5)]
+    [InlineData("  total: 0\n  failed: 0\n  succeeded: 0\n", 0, "103 passed, 1 failed", 1)] // nothing ran
+    [InlineData("  total: 2\n  failed: 1\n  succeeded: 1\n", 0, "104 passed, 1 failed", 1)]
+    [InlineData("", 1, "103 passed, 1 failed", 1)] // the build failed
     public async Task The_last_line_and_the_exit_code_tell_the_truth(string figures, int code, string last, int expectedCode)
     {
         string summary = figures.Length == 0 ? figures : $"Test run summary: ended!\n{figures}";
@@ -28,9 +28,9 @@ public sealed class CiScriptTests
     }
 
     [Theory]
-    [InlineData("  failed: 0\n  succeeded: 3\n", 0, "12 passed, 0 failed", 0)]
-    [InlineData("  failed: 1\n  succeeded: 2\n", 2, "11 passed, 1 failed", 2)]
-    [InlineData("", 1, "9 passed, 1 failed", 1)]
+    [InlineData("  failed: 0\n  succeeded: 3\n", 0, "112 passed, 0 failed", 0)]
+    [InlineData("  failed: 1\n  succeeded: 2\n", 2, "111 passed, 1 failed", 2)]
+    [InlineData("", 1, "109 passed, 1 failed", 1)]
     public async Task Tests_with_outside_programs_count_as_well(string figures, int code, string last, int expectedCode)
     {
         string summary = figures.Length == 0 ? figures : $"Test run summary: ended!\n{figures}";
@@ -69,7 +69,7 @@ public sealed class CiScriptTests
 
         (_, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
-        Assert.EndsWith("What failed:\nfailed Some.Test_with_a_reason (1s 2ms)\n  Expected 1, and it was 2\n8 passed, 1 failed\n", output, StringComparison.Ordinal);
+        Assert.EndsWith("What failed:\nfailed Some.Test_with_a_reason (1s 2ms)\n  Expected 1, and it was 2\n108 passed, 1 failed\n", output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -80,14 +80,16 @@ public sealed class CiScriptTests
 
         (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
-        Assert.EndsWith($"What failed:\n{Error}\n6 passed, 1 failed\n", output, StringComparison.Ordinal);
+        Assert.EndsWith($"What failed:\n{Error}\n106 passed, 1 failed\n", output, StringComparison.Ordinal);
         Assert.Equal(1, exit);
     }
 
-    /// <summary>Returns the script with nothing to install, and with three passed tests that need outside programs.</summary>
+    /// <summary>Returns the script with nothing to install, a hundred found faults, and three passed outside tests.</summary>
     private static ShellScript Copy(string dotnet, string build = "exit")
     {
-        ShellScript script = ShellScript.Copy(".ci/run", $"#!/bin/bash\nif [[ $1 == build ]]; then {build}; fi\n{dotnet}");
+        const string Planted = "if [[ $* == *'Simulation.Tests --explicit only' ]]; then exec cat planted; fi";
+        ShellScript script = ShellScript.Copy(".ci/run", $"#!/bin/bash\nif [[ $1 == build ]]; then {build}; fi\n{Planted}\n{dotnet}");
+        script.Write("planted", "Test run summary: Passed!\n  failed: 0\n  succeeded: 100\n");
         script.Write("tests/Gache.Outside/packages.txt", "");
         script.Write("outside", "Test run summary: Passed!\n  failed: 0\n  succeeded: 3\n");
         return script;

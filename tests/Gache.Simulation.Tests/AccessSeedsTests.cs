@@ -6,7 +6,6 @@ namespace Gache.Simulation.Tests;
 /// <summary>
 /// Rights in clusters of shards under faults (P13). Administrators change them while leaders die, their slot moves, nodes are cut off and clocks drift.
 /// </summary>
-[Collection("worlds")]
 public class AccessSeedsTests
 {
     internal const ulong DefaultCount = 1;

@@ -7,7 +7,6 @@ namespace Gache.Simulation.Tests;
 /// Shards lose all machines except one data folder, and continue from it while slots move. No data of that folder or of other shards is
 /// lost.
 /// </summary>
-[Collection("worlds")]
 public class DisasterSeedsTests
 {
     internal const ulong DefaultCount = 2;

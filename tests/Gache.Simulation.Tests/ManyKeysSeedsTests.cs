@@ -5,7 +5,6 @@ using Xunit;
 namespace Gache.Simulation.Tests;
 
 /// <summary>Transactions and scans under faults, in one shard, and in shards whose slots move.</summary>
-[Collection("worlds")]
 public class ManyKeysSeedsTests
 {
     internal const ulong CountOfOneShard = 2;

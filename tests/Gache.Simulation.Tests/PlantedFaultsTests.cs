@@ -6,8 +6,7 @@ using Xunit;
 namespace Gache.Simulation.Tests;
 
 /// <summary>Checks that the simulation finds each planted fault of the production code within a few seeds.</summary>
-/// <remarks>Faults can be planted only in a Debug build, as <c>dotnet test</c> makes it.</remarks>
-[Collection("worlds")]
+/// <remarks>Faults can be planted only in a Debug build, as <c>dotnet test</c> makes it. CI runs these explicit tests.</remarks>
 public class PlantedFaultsTests
 {
     private const ulong MostSeeds = 200;
@@ -26,7 +25,7 @@ public class PlantedFaultsTests
         ? new WorkloadOptions { Clients = 12, MostThinking = TimeSpan.FromMilliseconds(300), Mix = [20, 5, 5, 65, 5] }
         : new WorkloadOptions();
 
-    [Theory]
+    [Theory(Explicit = true)]
     [MemberData(nameof(Faults))]
     public void Planted_fault_is_found(PlantedFault fault)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Gache.Simulation.Tests.Workload;
 using Xunit;
@@ -7,18 +8,17 @@ namespace Gache.Simulation.Tests;
 /// <summary>Plays the worlds of a test. <see cref="SeedVariables"/> may choose other seeds.</summary>
 internal static class PlayedSeeds
 {
-    private static readonly Dictionary<(WorldOptions, ulong), Shared> Played = []; // tests of worlds run one at a time
+    private static readonly ConcurrentDictionary<(WorldOptions, ulong), Lazy<Shared>> Played = new();
 
     /// <summary>Plays worlds once for all tests that ask for them.</summary>
-    public static Shared Share(WorldOptions options, ulong count)
+    public static Shared Share(WorldOptions options, ulong count) => Played.GetOrAdd((options, count), new Lazy<Shared>(() =>
     {
-        if (Played.TryGetValue((options, count), out Shared? known)) return known;
         var proposed = new ProposedOptions();
         IReadOnlyList<WorldReport> reports = SeedRuns.Play(
             SeedVariables.Range(count), options with { Logged = entry => proposed.See(entry) }, Environment.ProcessorCount,
             SeedVariables.GoesOn);
-        return Played[(options, count)] = new Shared(reports, proposed.Seen);
-    }
+        return new Shared(reports, proposed.Seen);
+    })).Value;
 
     /// <summary>Plays worlds, and fails if one of them breaks a promise. The first such world is played again with its trace.</summary>
     /// <param name="options">The worlds.</param>

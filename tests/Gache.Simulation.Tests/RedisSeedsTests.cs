@@ -7,7 +7,6 @@ using Xunit;
 namespace Gache.Simulation.Tests;
 
 /// <summary>Redis clients at all nodes send commands, pipelines and transactions, under faults, moves and upgrades.</summary>
-[Collection("worlds")]
 public class RedisSeedsTests
 {
     private const ulong DefaultCount = 3;

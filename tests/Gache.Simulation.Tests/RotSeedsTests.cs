@@ -6,7 +6,6 @@ namespace Gache.Simulation.Tests;
 /// <summary>
 /// Damages bytes at one replica after the other, among kills and power failures. No data is lost, and each replica becomes whole again.
 /// </summary>
-[Collection("worlds")]
 public class RotSeedsTests
 {
     private const ulong DefaultCount = 1;

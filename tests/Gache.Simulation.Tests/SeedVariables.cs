@@ -10,6 +10,8 @@ namespace Gache.Simulation.Tests;
 /// </summary>
 internal static class SeedVariables
 {
+    private const string Run = "dotnet run --project tests/Gache.Simulation.Tests -- -explicit on";
+
     private const ulong DefaultTraceLines = 300;
 
     public static ulong? One => Number("GACHE_SEED");
@@ -30,7 +32,7 @@ internal static class SeedVariables
     /// <summary>Returns the command that plays a seed of a test again.</summary>
     public static string Replay(ulong seed, string test, PlantedFault fault = PlantedFault.None) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{(fault == PlantedFault.None ? "" : $"GACHE_FAULT={fault} ")}GACHE_SEED={seed} dotnet run --project tests/Gache.Simulation.Tests -- -method '*{test}'");
+        $"{(fault == PlantedFault.None ? "" : $"GACHE_FAULT={fault} ")}GACHE_SEED={seed} {Run} -method '*{test}'");
 
     private static ulong? Number(string name) =>
         ulong.TryParse(Environment.GetEnvironmentVariable(name), CultureInfo.InvariantCulture, out ulong value) ? value : null;

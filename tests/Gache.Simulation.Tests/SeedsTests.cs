@@ -5,7 +5,6 @@ using Xunit;
 namespace Gache.Simulation.Tests;
 
 /// <summary>Whole clusters under faults.</summary>
-[Collection("worlds")]
 public class SeedsTests
 {
     private const ulong DefaultCount = 2; // CONTRIBUTING.md has the long form

@@ -6,7 +6,6 @@ namespace Gache.Simulation.Tests;
 /// <summary>
 /// Clusters of shards under faults: founding by grants, gossip, slots that move back and forth, and calls from another cluster.
 /// </summary>
-[Collection("worlds")]
 public class ShardSeedsTests
 {
     internal const ulong DefaultCount = 1;

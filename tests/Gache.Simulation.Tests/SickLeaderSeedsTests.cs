@@ -4,7 +4,6 @@ using Xunit;
 namespace Gache.Simulation.Tests;
 
 /// <summary>Makes one machine or all of them lastingly worse. A leader must hand over exactly if it alone is sick.</summary>
-[Collection("worlds")]
 public class SickLeaderSeedsTests
 {
     private const ulong DefaultCount = 4;

@@ -5,7 +5,6 @@ namespace Gache.Simulation.Tests;
 /// <summary>
 /// Watches in clusters of shards under faults. Each reports every committed change of its keys once, and in order for each key.
 /// </summary>
-[Collection("worlds")]
 public class WatchSeedsTests
 {
     private const ulong DefaultCount = 1;

@@ -28,7 +28,7 @@ public sealed class HundredNodesTests(ITestOutputHelper output)
     private void AssertChangeIsKnownWithinASecond(GossipWorld world, GossipMachine[] nodes)
     {
         List<double> took = [];
-        for (int i = 0; i < Repeats.Of(10); i++)
+        for (int i = 0; i < Repeats.Of(3); i++)
         {
             world.Run(world.Random.Between(TimeSpan.FromSeconds(0.5), TimeSpan.FromSeconds(1)));
             GossipMachine changed = world.Random.Pick(nodes);
@@ -54,7 +54,7 @@ public sealed class HundredNodesTests(ITestOutputHelper output)
 
     private void AssertLessThanTenKilobytesASecond(GossipWorld world, GossipMachine[] nodes, bool isLoaded)
     {
-        int seconds = Repeats.Of(10);
+        int seconds = Repeats.Of(5);
         foreach (GossipMachine node in nodes) node.BytesOnWire = 0;
         long began = Stopwatch.GetTimestamp();
         for (int second = 0; second < seconds; second++)

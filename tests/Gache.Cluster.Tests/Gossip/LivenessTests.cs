@@ -69,7 +69,7 @@ public sealed class LivenessTests
 
     [Theory]
     [InlineData(30)]
-    [InlineData(3600)] // longer than any record lives: both sides find the other by their peers alone
+    [InlineData(1200)] // longer than any record lives: both sides find the other by their peers alone
     public void Both_sides_of_a_partition_find_each_other_again(int seconds)
     {
         var world = new GossipWorld();

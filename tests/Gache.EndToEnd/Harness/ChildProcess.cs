@@ -33,6 +33,9 @@ internal sealed class ChildProcess : IAsyncDisposable
 
     public int Id => process.Id;
 
+    /// <summary>True if the program starts no others. The search for those reads all processes of the machine, for each kill.</summary>
+    public bool HasNoChildren { get; init; }
+
     /// <summary>The lines of both streams, in the order of arrival.</summary>
     public ProcessLog Log { get; } = new();
 
@@ -52,6 +55,7 @@ internal sealed class ChildProcess : IAsyncDisposable
         var start = new ProcessStartInfo(file, arguments) { WorkingDirectory = folder };
         foreach (string variable in start.Environment.Keys.Where(IsOurs).ToArray()) start.Environment.Remove(variable);
         start.Environment["DOTNET_ROOT"] = DotnetRoot;
+        start.Environment["DOTNET_EnableWriteXorExecute"] = "0"; // released servers compile while they start, and this guard slows that
         return start;
     }
 
@@ -103,7 +107,7 @@ internal sealed class ChildProcess : IAsyncDisposable
 
     private void KillQuietly()
     {
-        if (!process.HasExited) process.Kill(entireProcessTree: true);
+        if (!process.HasExited) process.Kill(entireProcessTree: !HasNoChildren);
     }
 
     private async Task ReadAsync(StreamReader stream, ProcessLog log)

@@ -53,7 +53,7 @@ internal sealed class Node(string name, string folder, string? join = null, para
     {
         if (IsRunning) throw new InvalidOperationException($"{name} runs already");
         string[] line = [.. wrapper, ServerBinary.Path, .. Arguments];
-        processes.Add(new ChildProcess(name, line[0], line[1..], From));
+        processes.Add(new ChildProcess(name, line[0], line[1..], From) { HasNoChildren = wrapper.Length == 0 });
         return Process;
     }
 

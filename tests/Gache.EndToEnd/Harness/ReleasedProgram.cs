@@ -21,12 +21,13 @@ internal sealed class ReleasedProgram
     private static readonly string[] Sources =
         ["src", "Directory.Build.props", "Directory.Build.targets", "Directory.Packages.props", "global.json"];
 
-    // Only the server, for the runtime. Analyzers and native code would take most of the time, and change no format.
+    // Only the server, compiled ahead for the runtime, because tests start it often. Native code would take minutes, and change no format.
     private static readonly string[] BuildArguments =
     [
-        "build", "src/Gache.Server", "-c", "Release", "-o", "built", "-nologo", "-m:1", "-nodeReuse:false",
+        "publish", "src/Gache.Server", "-c", "Release", "-o", "built", "-nologo", "-m:1", "-nodeReuse:false",
+        "--use-current-runtime", "--no-self-contained", "-p:PublishReadyToRun=true",
         "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false", "-p:NuGetAudit=false",
-        "-p:DebugType=none", "-p:TieredPGO=false",
+        "-p:DebugType=none", "-p:TieredPGO=false", "-p:Nullable=annotations",
     ];
 
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(15);

@@ -7,7 +7,8 @@ internal static class Wait
 {
     public static readonly TimeSpan Deadline = TimeSpan.FromMinutes(2);
 
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
+    private const int LeastPauseMilliseconds = 20;
+    private const int MostPauseMilliseconds = 100;
 
     /// <summary>Polls until <paramref name="isTrue"/> returns true.</summary>
     /// <exception cref="TimeoutException">It did not in time. The message says what was waited for and what was seen last.</exception>
@@ -27,7 +28,10 @@ internal static class Wait
         {
             if (await look() is { } seen) return seen;
             if (clock.Elapsed > deadline) throw new TimeoutException($"timed out after {deadline.TotalSeconds:0.#} s, waiting until {what}");
-            await Task.Delay(Interval, TestContext.Current.CancellationToken);
+
+            // A poll may cost a node more than its work does, so a long wait polls less often.
+            int pause = (int)Math.Clamp(clock.ElapsedMilliseconds / 4, LeastPauseMilliseconds, MostPauseMilliseconds);
+            await Task.Delay(pause, TestContext.Current.CancellationToken);
         }
     }
 

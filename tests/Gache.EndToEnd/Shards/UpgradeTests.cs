@@ -19,6 +19,10 @@ public sealed partial class UpgradeTests
 
     private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(6);
 
+    /// <summary>A batch that makes a quarter of the entries between two comparisons.</summary>
+    private static readonly byte[] SmallWrites =
+        Encoding.UTF8.GetBytes(string.Join('\n', Enumerable.Repeat("""{"op":"set","key":"large-not","value":""}""", ChecksumEvery / 4)));
+
     /// <summary>How often all nodes change to the present version and back.</summary>
     private static readonly int Rounds = int.TryParse(Environment.GetEnvironmentVariable("GACHE_UPGRADES"), CultureInfo.InvariantCulture, out int rounds) ? rounds : 1;
 
@@ -248,7 +252,7 @@ public sealed partial class UpgradeTests
         ulong next = ((await FigureAsync(await shard.LeaderAsync(), "gache_raft_last_index") / ChecksumEvery) + 1) * ChecksumEvery;
         await Wait.UntilAsync($"all apply index {next}", async () =>
         {
-            await WriteLargeAsync(shard);
+            await shard.Client.FollowAsync(HttpMethod.Post, $"{shard.First.Url}/batch", SmallWrites);
             foreach (Node node in shard.Nodes) if (await FigureAsync(node, "gache_raft_applied_index") < next) return false;
             return true;
         }, LongWait);

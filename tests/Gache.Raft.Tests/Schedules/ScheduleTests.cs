@@ -58,7 +58,7 @@ public sealed class ScheduleTests(ITestOutputHelper output)
         try
         {
             // The rarest fault has a likely seed, which only saves time. The test's output names a new one.
-            int likely = fault == PlantedFault.OldTermCommittedByCounting ? 742 : 1;
+            int likely = fault == PlantedFault.OldTermCommittedByCounting ? 918 : 1;
             foreach (int seed in Enumerable.Range(1, MaxSeeds).OrderBy(seed => seed != likely))
             {
                 try

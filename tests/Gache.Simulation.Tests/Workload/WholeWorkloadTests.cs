@@ -5,7 +5,6 @@ using Xunit;
 namespace Gache.Simulation.Tests.Workload;
 
 /// <summary>The simulation cannot check what its clients never request. So they must request everything.</summary>
-[Collection("worlds")]
 public class WholeWorkloadTests
 {
     private const ulong Seeds = 3;

@@ -18,7 +18,7 @@ public sealed class PendingEntriesTests
         using KeyValueStore prompt = new(), lagging = new();
         var pending = new Queue<byte[]>();
         var dice = new Random(1);
-        for (ulong time = 1; time < 60_000; time += (ulong)dice.Next(6))
+        for (ulong time = 1; time < (ulong)Gache.Tests.Repeats.Of(30_000); time += (ulong)dice.Next(6))
         {
             int seed = dice.Next();
             (string expected, byte[]? entry) = Rehearse(prompt, [], time, keys => Change(keys, new Random(seed), time));

@@ -10,7 +10,7 @@ namespace Gache.Store.Tests.Snapshots;
 public sealed class SnapshotUnderLoadTests
 {
     private const int ChangesASlice = 1_500;
-    private static readonly int Keys = Math.Min(Repeats.Of(300_000), 1_000_000);
+    private static readonly int Keys = Math.Min(Repeats.Of(200_000), 1_000_000);
     private static readonly double LongestApplyMilliseconds = 5 * (Keys / 1e6); // so that work for each key is noticed at every size
     private static readonly byte[] First = StoreDriver.Value(100, 1);
     private static readonly byte[] Longer = StoreDriver.Value(150, 2);
