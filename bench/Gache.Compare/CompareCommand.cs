@@ -53,7 +53,8 @@ internal static class CompareCommand
             IsWriting = !parse.GetValue(dry),
         };
         Command Word(
-            string name, string what, int defaultRounds, Func<Workbench, CompareOptions, CancellationToken, Task> run, int defaultSeconds = 5)
+            string name, string what, int defaultRounds, Func<Workbench, CompareOptions, CancellationToken, Task> run,
+            int defaultSeconds = 5)
         {
             var word = name == "builds" ? new Command(name, what) { other, rounds, seconds } : new Command(name, what) { rounds, seconds, only, dry };
             if (name is "growth" or "collections") word.Options.Add(mostKeys);

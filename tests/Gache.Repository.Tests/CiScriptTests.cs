@@ -69,7 +69,9 @@ public sealed class CiScriptTests
 
         (_, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
-        Assert.EndsWith("What failed:\nfailed Some.Test_with_a_reason (1s 2ms)\n  Expected 1, and it was 2\n108 passed, 1 failed\n", output, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "What failed:\nfailed Some.Test_with_a_reason (1s 2ms)\n  Expected 1, and it was 2\n108 passed, 1 failed\n",
+            output, StringComparison.Ordinal);
     }
 
     [Fact]
