@@ -72,13 +72,11 @@ internal sealed class ApiHost : IAsyncDisposable
     /// <param name="microseconds">The clock that measures requests; null for the machine's.</param>
     /// <param name="mostConnections">The most clients that may be connected.</param>
     /// <param name="security">How the port speaks TLS; null for clear text.</param>
-    /// <exception cref="IOException">The port is in use, the address does not belong to this machine, or the process may have too few files or threads.</exception>
+    /// <exception cref="IOException">The port is in use, or the address does not belong to this machine.</exception>
     public static async Task<ApiHost> StartAsync(
         ApiSettings settings, IReadOnlyList<IPAddress> addresses, int port, ILoggerFactory log, Func<long>? microseconds = null, int mostConnections = ClientConnections.Most,
         ApiSecurity? security = null)
     {
-        LeastResources.Check();
-
         // A port with the cluster's key always checks who the client is, even if the caller of this method forgot to ask for that.
         if (security is not null && settings.Access is null) settings = settings with { Access = new AccessOptions(() => security.Keys.Current) { IsOpenAtFirst = security.AllowsNodesWithoutKey } };
         if (security is not null)

@@ -108,6 +108,8 @@ internal sealed partial class ServerProcess(
         ApiHost host;
         try
         {
+            LeastResources.Check();
+
             // Bind the port first: a second node that is started by mistake must not touch a folder.
             host = await ApiHost.StartAsync(
                 settings, options.Listen, options.Port, log, mostConnections: memory.Connections, security: security).ConfigureAwait(false);
