@@ -11,21 +11,24 @@ internal sealed class ClientSpeed
 {
     private const int HurryMilliseconds = 200;
 
-    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(40);
+    private static readonly TimeSpan Rest = TimeSpan.FromMilliseconds(150);
 
     private readonly bool isLongForm =
         TestDeadline.IsLongForm(TestContext.Current.TestCase is { Explicit: true }, Environment.GetEnvironmentVariables());
 
     private long hurriesUntil;
+    private TaskCompletionSource hurried = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Lets the clients run at full speed until <paramref name="isTrue"/> returns true.</summary>
     public Task HurryUntilAsync(string what, Func<Task<bool>> isTrue, TimeSpan? within = null) => Wait.UntilAsync(what, () =>
     {
         Volatile.Write(ref hurriesUntil, Environment.TickCount64 + HurryMilliseconds);
+        Interlocked.Exchange(ref hurried, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
         return isTrue();
     }, within);
 
     /// <summary>Rests, unless the clients have to hurry. A client calls it between two requests.</summary>
-    public Task RestAsync() =>
-        isLongForm || Environment.TickCount64 < Volatile.Read(ref hurriesUntil) ? Task.CompletedTask : Task.Delay(Rest);
+    public Task RestAsync() => isLongForm || Environment.TickCount64 < Volatile.Read(ref hurriesUntil)
+        ? Task.CompletedTask
+        : Task.WhenAny(Task.Delay(Rest), Volatile.Read(ref hurried).Task);
 }

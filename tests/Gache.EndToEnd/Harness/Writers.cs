@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Text;
 
 namespace Gache.EndToEnd.Harness;
@@ -10,11 +9,8 @@ internal sealed class Writers : IAsyncDisposable
     private readonly CancellationTokenSource stop = new();
     private readonly ClientSpeed speed = new();
     private readonly Client client;
-    private readonly Stopwatch clock = Stopwatch.StartNew();
     private readonly IReadOnlyList<Node> nodes;
     private readonly Task[] tasks;
-    private long lastAcknowledgedTicks;
-    private long longestGapTicks;
     private int attempts;
 
     public Writers(IReadOnlyList<Node> nodes, int count = 6, int valueBytes = 100, string? token = null)
@@ -38,21 +34,12 @@ internal sealed class Writers : IAsyncDisposable
 
     public int Attempts => Volatile.Read(ref attempts);
 
-    /// <summary>The longest time between two acknowledgements, over all writers.</summary>
-    public TimeSpan LongestGap => TimeSpan.FromTicks(Interlocked.Read(ref longestGapTicks));
-
     /// <summary>Waits until this many more writes are acknowledged, which shows that the system still works.</summary>
     public async Task GoOnAsync(int more = 50, TimeSpan? within = null)
     {
         int goal = Acknowledged.Count + more;
         await speed.HurryUntilAsync(
             $"{more} more writes are acknowledged", () => Task.FromResult(Acknowledged.Count >= goal), within ?? TimeSpan.FromMinutes(2));
-    }
-
-    public void ForgetGaps()
-    {
-        Interlocked.Exchange(ref lastAcknowledgedTicks, clock.Elapsed.Ticks);
-        Interlocked.Exchange(ref longestGapTicks, 0);
     }
 
     public async Task StopAsync()
@@ -145,7 +132,6 @@ internal sealed class Writers : IAsyncDisposable
             {
                 case RequestOutcome.Done:
                     Acknowledged[key] = value;
-                    NoteAcknowledged();
                     break;
                 case RequestOutcome.NotApplied:
                     NotApplied[key] = answer.ToString();
@@ -158,19 +144,6 @@ internal sealed class Writers : IAsyncDisposable
             // A stopped node refuses at once. Wait a little, so that the retries leave the processors to the others.
             if (answer.Outcome != RequestOutcome.Done) await Task.Delay(TimeSpan.FromMilliseconds(5));
             await speed.RestAsync();
-        }
-    }
-
-    private void NoteAcknowledged()
-    {
-        long now = clock.Elapsed.Ticks;
-        long gap = now - Interlocked.Exchange(ref lastAcknowledgedTicks, now);
-        long longest = Interlocked.Read(ref longestGapTicks);
-        while (gap > longest)
-        {
-            long found = Interlocked.CompareExchange(ref longestGapTicks, gap, longest);
-            if (found == longest) break;
-            longest = found;
         }
     }
 }

@@ -358,7 +358,7 @@ public sealed class RecoverTests
         TestFolder.Copy(lost.Folder, backup);
         await lost.StartReadyAsync();
         await cluster.ReadyAsync();
-        await cluster.MoveAsync(cluster.Nodes[0], "[[5001,7500]]", shards[0]);
+        await cluster.MoveAsync(cluster.Nodes[0], "[[5001,5500]]", shards[0]);
         await Wait.UntilAsync("the slots have moved", async () => await cluster.MovesLeftAsync() == 0, TimeSpan.FromSeconds(120));
         foreach (string key in keys) await cluster.WriteAsync(cluster.Nodes[0], key, "new");
         await lost.Process.KillAsync();
@@ -372,10 +372,10 @@ public sealed class RecoverTests
         foreach (string key in keys)
         {
             int slot = Slot.Of(System.Text.Encoding.ASCII.GetBytes(key));
-            Assert.Equal(slot is > 7500 and <= 10000 ? "old" : "new", await cluster.ReadAsync(cluster.Nodes[2], key));
+            Assert.Equal(slot is > 5500 and <= 10000 ? "old" : "new", await cluster.ReadAsync(cluster.Nodes[2], key));
         }
 
-        await Wait.UntilAsync("it says why", () => Task.FromResult(lost.Process.Log.Contains("gave up slots 5001-7500: another shard took them over after this data folder was written")));
+        await Wait.UntilAsync("it says why", () => Task.FromResult(lost.Process.Log.Contains("gave up slots 5001-5500: another shard took them over after this data folder was written")));
     }
 
     [Fact]

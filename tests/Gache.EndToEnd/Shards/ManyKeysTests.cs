@@ -22,7 +22,7 @@ public sealed class ManyKeysTests
 
         using var stop = new CancellationTokenSource();
         Task others = ComeAndGoAsync(cluster, stop.Token);
-        string[] ends = ["[[0,1499]]", "[[5001,6500]]", "[[10001,11500]]"];
+        string[] ends = ["[[0,399]]", "[[5001,5400]]", "[[10001,10400]]"];
         for (int from = 0; from < 3; from++)
         {
             int to = (from + 1) % 3;

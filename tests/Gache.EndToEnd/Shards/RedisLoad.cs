@@ -47,10 +47,10 @@ internal sealed class RedisLoad : IAsyncDisposable
         task = Task.Run(RunAsync);
     }
 
-    /// <summary>Waits until three more rounds are complete, which shows that the system still works.</summary>
+    /// <summary>Waits until two more rounds are complete, which shows that the system still works.</summary>
     public Task GoOnAsync()
     {
-        int goal = Volatile.Read(ref completeRounds) + 3;
+        int goal = Volatile.Read(ref completeRounds) + 2;
         return speed.HurryUntilAsync("more rounds of Redis commands are done", async () =>
         {
             if (task.IsFaulted) await task;

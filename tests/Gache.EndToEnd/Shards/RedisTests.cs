@@ -14,10 +14,20 @@ public sealed class RedisTests
     public async Task Pipelined_commands_on_one_key_keep_their_order_while_its_slot_moves()
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1);
-        await using var mover = new Mover(cluster, slotsAtOnce: 2_000);
+        string[] shards = await cluster.ShardIdsAsync();
+        IEnumerable<int> slots = Enumerable.Range(0, Keys).Select(key => Slot.Of(Encoding.ASCII.GetBytes($"k{key}")));
+        string ranges = $"[{string.Join(',', slots.Order().Select(slot => $"[{slot},{slot}]"))}]";
+        Task moving = Task.Run(async () =>
+        {
+            foreach (string shard in shards)
+            {
+                await cluster.MoveAsync(cluster.Nodes[0], ranges, shard);
+                await Wait.UntilAsync("no slot is moving", async () => await cluster.MovesLeftAsync() == 0);
+            }
+        }, TestContext.Current.CancellationToken);
         using RespClient client = await RespClient.OpenAsync(cluster.Nodes[1].Port);
         long written = 0;
-        for (int round = 0; round < 50 || mover.Slots < 4_000; round++)
+        for (int round = 0; round < 50 || !moving.IsCompleted; round++)
         {
             // Each key is written, read, changed and read in one go. A command that was surely not carried out says so, and the next one must not see it.
             byte[][] commands =
@@ -38,7 +48,7 @@ public sealed class RedisTests
             }
         }
 
-        await mover.StopAsync();
+        await moving;
         Assert.True(written > 50 * Keys / 2, $"only {written} writes were acknowledged");
     }
 

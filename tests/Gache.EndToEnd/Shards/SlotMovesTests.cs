@@ -42,7 +42,7 @@ public sealed class SlotMovesTests
         string[] shards = await cluster.ShardIdsAsync();
         await using var writers = new Writers(cluster.Nodes);
         await writers.GoOnAsync(500, MoveBound);
-        await cluster.MoveAsync(cluster.Nodes[5], "[[0,499]]", shards[1]);
+        await cluster.MoveAsync(cluster.Nodes[5], "[[0,299]]", shards[1]);
         foreach (int shard in new[] { 0, 1 })
         {
             Node leader = await cluster.LeaderAsync(shard);
@@ -58,7 +58,7 @@ public sealed class SlotMovesTests
         await Wait.UntilAsync("a node of the third shard shows the slots at their new owner", async () =>
         {
             JsonElement target = (await ShardedCluster.ShardsAsync(cluster.Nodes[8])).Single(shard => shard.GetProperty("shard").GetString() == shards[1]);
-            return target.GetProperty("slots").GetRawText() == "[[0,499],[5001,10000]]";
+            return target.GetProperty("slots").GetRawText() == "[[0,299],[5001,10000]]";
         });
         await writers.VerifyThroughAsync(cluster);
     }

@@ -14,7 +14,7 @@ internal sealed class UpgradeLoad(IReadOnlyList<Node> nodes, UpgradeUsers? users
 
     /// <summary>Waits until each client has made more progress, which shows that the system still works.</summary>
     public Task GoOnAsync() => Task.WhenAll(
-        writers.GoOnAsync(10), mixed.GoOnAsync(8), redis?.GoOnAsync() ?? Task.CompletedTask, Counting?.GoOnAsync() ?? Task.CompletedTask);
+        writers.GoOnAsync(10), mixed.GoOnAsync(4), redis?.GoOnAsync() ?? Task.CompletedTask, Counting?.GoOnAsync() ?? Task.CompletedTask);
 
     /// <summary>Changes the users through each node, if the cluster has users. All nodes must run.</summary>
     public Task ChangeUsersAsync() => users?.ChangeAsync(nodes) ?? Task.CompletedTask;

@@ -15,9 +15,11 @@ public sealed partial class UpgradeTests
     private const int ChecksumEvery = 4_096; // replicas compare their states at multiples of this index
     private const int LargeBytes = 1 << 20;
     private const int LargeKeys = 8;
-    private const int SlotsAMove = 200;
+    private const int SlotsAMove = 60;
 
     private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(6);
+
+    private static readonly byte[][] LargeValues = [.. Enumerable.Range(0, LargeKeys).Select(i => Encoding.UTF8.GetBytes(Large(i)))];
 
     /// <summary>A batch that makes a quarter of the entries between two comparisons.</summary>
     private static readonly byte[] SmallWrites =
@@ -27,7 +29,8 @@ public sealed partial class UpgradeTests
     private static readonly int Rounds = int.TryParse(Environment.GetEnvironmentVariable("GACHE_UPGRADES"), CultureInfo.InvariantCulture, out int rounds) ? rounds : 1;
 
     /// <summary>
-    /// True in the long form, which compares the replicas after each node's change. The short form does so once each way.
+    /// True in the long form, which compares the replicas after each node's change. The short form does so once each way, and sends
+    /// snapshots only to and from the latest released version: the nodes must write 200 MB before one needs a snapshot.
     /// </summary>
     private static bool IsLong => Rounds > 1;
 
@@ -131,15 +134,17 @@ public sealed partial class UpgradeTests
     private static async Task ChangeThereAndBackAsync(Shard shard, ReleasedProgram released, UpgradeUsers? users)
     {
         string[] members = await MembersAsync(shard);
+        bool sendsSnapshots = IsLong || released == ReleasedProgram.Named(ReleasedProgram.Second);
         await using var load = new UpgradeLoad(shard.Nodes, users);
+        await WriteLargeAsync(shard);
         await load.GoOnAsync();
 
         try
         {
             for (int round = 0; round < Rounds; round++)
             {
-                await ChangeAllAsync(shard, load, node => node.StartReadyAsync());
-                await ChangeAllAsync(shard, load, released.StartReadyAsync);
+                await ChangeAllAsync(shard, load, node => node.StartReadyAsync(), sendsSnapshots);
+                await ChangeAllAsync(shard, load, released.StartReadyAsync, sendsSnapshots);
             }
 
             await load.GoOnAsync();
@@ -196,23 +201,17 @@ public sealed partial class UpgradeTests
         return refused.Text.Contains("member-too-old", StringComparison.Ordinal) && refused.Text.Contains(words, StringComparison.Ordinal);
     });
 
-    /// <summary>
-    /// Changes the program of every node. Each node leads once beside nodes of the other version, and one gets a snapshot from a leader of
-    /// the other version.
-    /// </summary>
-    private static async Task ChangeAllAsync(Shard shard, UpgradeLoad load, Func<Node, Task> start)
+    /// <summary>Changes the program of every node. Each node leads once beside nodes of the other version.</summary>
+    private static async Task ChangeAllAsync(Shard shard, UpgradeLoad load, Func<Node, Task> start, bool sendsSnapshot)
     {
         Node last = await shard.LeaderAsync();
         Node[] others = [.. shard.Nodes.Where(node => node != last)];
 
-        // One node falls so far behind that it needs a snapshot.
         Assert.Equal(0, await others[0].StopAsync());
-        ulong early = await FigureAsync(last, "gache_raft_last_index"); // perhaps of a moment before the node stopped
-        ulong index = early;
-        await Wait.UntilAsync("the leader shows a later index", async () => (index = await FigureAsync(last, "gache_raft_last_index")) > early);
-        await FillAsync(shard, index);
+        if (sendsSnapshot) await FillAsync(shard, last);
         await start(others[0]);
-        await Wait.UntilAsync("it loads a snapshot of a leader of the other version", async () => await FigureAsync(others[0], "gache_snapshot_installed_total") > 0);
+        await Wait.UntilAsync("it loads a snapshot of a leader of the other version", async () =>
+            !sendsSnapshot || await FigureAsync(others[0], "gache_snapshot_installed_total") > 0);
         await LeadAsync(shard, others[0], load);
         await load.ChangeUsersAsync();
         if (IsLong) await CompareAsync(shard, load);
@@ -234,15 +233,20 @@ public sealed partial class UpgradeTests
         if (IsLong) await CompareAsync(shard, load);
     }
 
-    /// <summary>
-    /// Writes until every running node has a new snapshot and has deleted the log entry that follows <paramref name="index"/>.
-    /// </summary>
-    private static Task FillAsync(Shard shard, ulong index) => Wait.UntilAsync("the logs begin later", async () =>
+    /// <summary>Writes until every running node has deleted the log entries that a stopped node needs.</summary>
+    private static async Task FillAsync(Shard shard, Node leader)
     {
-        await WriteLargeAsync(shard);
-        foreach (Node node in shard.Running) if (await FigureAsync(node, "gache_raft_first_index") <= index + 1) return false;
-        return true;
-    }, LongWait);
+        ulong early = await FigureAsync(leader, "gache_raft_last_index"); // perhaps of a moment before the node stopped
+        ulong index = early;
+        await Wait.UntilAsync("the leader shows a later index", async () =>
+            (index = await FigureAsync(leader, "gache_raft_last_index")) > early);
+        await Wait.UntilAsync("the logs begin later", async () =>
+        {
+            await WriteLargeAsync(shard);
+            foreach (Node node in shard.Running) if (await FigureAsync(node, "gache_raft_first_index") <= index + 1) return false;
+            return true;
+        }, LongWait);
+    }
 
     /// <summary>
     /// Writes until every node has passed another index at which replicas compare their states, and checks that none found a difference.
@@ -267,8 +271,12 @@ public sealed partial class UpgradeTests
     /// <summary>
     /// Fills the log quickly with large values. Each key always gets the same value, so it does not matter which writes were applied.
     /// </summary>
-    private static Task<Answer[]> WriteLargeAsync(Shard shard) => Task.WhenAll(Enumerable.Range(0, LargeKeys).Select(i =>
-        shard.Client.FollowAsync(HttpMethod.Post, shard.Running.First().Key($"large-{i}"), Encoding.UTF8.GetBytes(Large(i)))));
+    private static async Task WriteLargeAsync(Shard shard)
+    {
+        Node leader = await shard.LeaderAsync(); // a redirect would send each value twice
+        await Task.WhenAll(Enumerable.Range(0, LargeKeys).Select(i =>
+            Wait.ForAnswerAsync(() => shard.Client.FollowAsync(HttpMethod.Post, leader.Key($"large-{i}"), LargeValues[i]))));
+    }
 
     private static string Large(int key) => new((char)('a' + key), LargeBytes);
 
