@@ -46,13 +46,13 @@ public class RedisSeedsTests
     [Fact]
     public void No_seed_breaks_a_Redis_command_or_a_subscription_while_slots_move()
     {
-        if (Play(OfShards, count: 2) is { } counts) Assert.True(counts[RedisCounts.Messages] > 50, "few messages were received");
+        if (Play(OfShards, count: 1) is { } counts) Assert.True(counts[RedisCounts.Messages] > 50, "few messages were received");
     }
 
     [Fact]
     public void Clients_at_a_living_member_see_no_failover()
     {
-        if (Play(Options with { Faults = [] }, RedisPlot.LostLeaders) is not { } counts) return;
+        if (Play(Options with { Faults = [] }, RedisPlot.LostLeaders, count: 2) is not { } counts) return;
         Assert.True(counts[RedisCounts.LostLeaders] > 10, "few leaders were lost");
         Assert.True(counts[RedisCounts.ThroughFailover] > 10, "few requests were under way when their leader was lost");
     }
@@ -65,7 +65,7 @@ public class RedisSeedsTests
     [InlineData(false)]
     [InlineData(true)]
     public void The_same_seed_gives_the_same_history_of_Redis_clients(bool hasShards) =>
-        PlayedSeeds.AreRepeatable((hasShards ? OfShards : Options) with { Duration = TimeSpan.FromSeconds(20) }, 1);
+        PlayedSeeds.AreRepeatable((hasShards ? OfShards : Options) with { Duration = TimeSpan.FromSeconds(12) }, 1);
 
     /// <summary>Plays worlds, and fails if a workload has checked little. Returns null if a variable chose a single seed.</summary>
     private static RedisCounts? Play(

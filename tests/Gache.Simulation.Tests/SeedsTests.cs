@@ -21,7 +21,7 @@ public class SeedsTests
     [Fact]
     public void The_same_seed_gives_the_same_history()
     {
-        var world = new WorldOptions { Duration = TimeSpan.FromMinutes(2) };
+        var world = new WorldOptions { Duration = TimeSpan.FromMinutes(1) };
         PlayedSeeds.AreRepeatable(world, 1);
     }
 

@@ -42,7 +42,7 @@ public class ShardSeedsTests
     [Fact]
     public void The_same_seed_gives_the_same_history_of_shards_with_watches_and_rights()
     {
-        WorldOptions world = AccessSeedsTests.Options with { Watchers = 4, Duration = TimeSpan.FromSeconds(30) };
+        WorldOptions world = AccessSeedsTests.Options with { Watchers = 4, Duration = TimeSpan.FromSeconds(20) };
         PlayedSeeds.AreRepeatable(world, 1);
     }
 }

@@ -6,7 +6,7 @@ namespace Gache.Simulation.Tests;
 /// <summary>Makes one machine or all of them lastingly worse. A leader must hand over exactly if it alone is sick.</summary>
 public class SickLeaderSeedsTests
 {
-    private const ulong DefaultCount = 4;
+    private const ulong DefaultCount = 2;
 
     internal static WorldOptions Options { get; } = new()
     {

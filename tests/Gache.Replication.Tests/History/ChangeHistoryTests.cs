@@ -74,7 +74,7 @@ public sealed class ChangeHistoryTests : IDisposable
 
             Assert.True(shard.History.Bytes <= maxHistory + shard.History.LeastBytes);
             Interlocked.Add(ref stored, shard.History.TotalBytes - shard.History.Bytes);
-        });
+        }, iter: Repeats.Of(40));
         Assert.True(wasEverCompacted);
         Assert.Equal(stores != Stores.None, stored > 0);
     }

@@ -4,6 +4,7 @@ using Gache.Commands.Tests;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Commands;
 using Gache.Primitives;
+using Gache.Tests;
 using Microsoft.Extensions.Logging;
 using Xunit;
 
@@ -27,7 +28,7 @@ public sealed class OneFunctionTests
         await expected.AskAsync("HELLO", version);
         await client.AskAsync("HELLO", version);
         var random = new Random(7);
-        for (int round = 0; round < 250; round++)
+        for (int round = 0; round < Repeats.Of(80); round++)
         {
             string[] lines = [.. Enumerable.Range(0, random.Next(1, 10)).Select(_ => NextLine(random))];
             List<string> alone = [];

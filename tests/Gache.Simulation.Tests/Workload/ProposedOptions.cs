@@ -20,6 +20,8 @@ internal sealed class ProposedOptions
 
     private readonly Dictionary<string, object?> firstValues = [];
     private readonly HashSet<string> seen = [];
+    private readonly HashSet<CommandKind> kinds = []; // these two spare most entries the making of a name
+    private readonly HashSet<WriteParts> combinations = [];
     private readonly Lock gate = new();
 
     /// <summary>Everything that a cluster could propose, as text.</summary>
@@ -36,11 +38,11 @@ internal sealed class ProposedOptions
     {
         if (entry.Kind != EntryKind.Command || !Command.TryParse(entry.Payload.Span, out CommandView view)) return;
         using Lock.Scope alone = gate.EnterScope(); // several worlds run at once
-        seen.Add(Name(view.Kind));
+        if (kinds.Add(view.Kind)) seen.Add(Name(view.Kind));
         if (WriteOptionsView.TryParse(view.Options, out WriteOptionsView options))
         {
             var parts = (WriteParts)BitConverter.ToUInt16(view.Options);
-            seen.UnionWith(Enum.GetValues<WriteParts>().Where(part => parts.HasFlag(part)).Select(Name));
+            if (combinations.Add(parts)) seen.UnionWith(Enum.GetValues<WriteParts>().Where(part => parts.HasFlag(part)).Select(Name));
             if (options.Counter is { } terms) See(terms);
         }
         else if (view.Kind == CommandKind.Txn && TxnView.TryParse(view.Value, out TxnView txn))
