@@ -42,7 +42,7 @@ public sealed class DataFolder
     /// <summary>The first line of each small file.</summary>
     internal const string Format = "gache 1";
 
-    private const ulong EntriesOfFounding = 2; // the configuration and the slots
+    private const ulong TermOfFounding = 1; // the first leader has a later one, and starts only after the identity is written
 
     private readonly IFileSystem files;
     private readonly string folder;
@@ -158,7 +158,7 @@ public sealed class DataFolder
             if (files.Exists(SnapshotsOf(node)) && files.List(SnapshotsOf(node)).Count > 0) return node;
             if (ShardRecovery.Identify(disk, new DataFolder(disk, folder), node, options) is not { } who) continue;
             using WriteAheadLog log = WriteAheadLog.Open(disk, LogOf(node), who.Shard, node, options, out Recovered recovered);
-            if (recovered.LastIndex > EntriesOfFounding) return node;
+            if (recovered.Terms is [.., { Term: > TermOfFounding }]) return node;
         }
 
         return null;

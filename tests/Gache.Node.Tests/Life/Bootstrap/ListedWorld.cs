@@ -79,6 +79,9 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     /// </summary>
     public Func<ShardId, Claimant?>? FindSuccessor { get; init; }
 
+    /// <summary>What a cluster lets a node found. The default is a world without a cluster.</summary>
+    public FoundingPermit? Permit { get; init; }
+
     /// <summary>The log lines of all nodes.</summary>
     public SaidLog Said { get; } = new();
 
@@ -119,6 +122,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
                 JoinAddresses = list, Log = SmallLog, Files = Around(node, Disk(node)), Time = new WrongTime(Time, ClockError(node)),
                 Random = new Random((seed * 1_000) + ++starts), Transport = (_, _) => new NoTransport(this),
                 JoinClient = new Line(this, node), Loggers = Said,
+                Founding = Permit is { } permit ? (_, _) => Task.FromResult(permit) : null,
                 FindSuccessor = FindSuccessor is { } find ? (shard, _) => Task.FromResult(find(shard)) : null,
             });
         }
