@@ -47,7 +47,7 @@ public sealed partial class KeyValueStore
     {
         if (effect.Kind == EffectKind.PutItem) PutItem(slot, effect.Key, effect.Value);
         else if (effect.Kind == EffectKind.DropItems) Drop(slot, effect.Key);
-        else Invariant.Holds(RemoveItems(slot, effect.Key, effect.Count, out _) == effect.Count, "an entry removes items that are missing");
+        else Invariant.Holds(RemoveItems(slot, effect.Key, effect.Count) == effect.Count, "an entry removes items that are missing");
     }
 
     /// <summary>Changes a key. If that ends a collection, an effect of its own has dropped the items.</summary>

@@ -43,8 +43,8 @@ public sealed partial class KeyValueStore
     {
         Span<byte> mark = ItemKeys.Mark(prefix, stackalloc byte[1 + ItemKeys.MaxPrefixBytes]);
         if (table.Blocks.TryFind(Trees.ItemsOf(slot), mark, out _)) return; // the head had expired, and an effect drops it again
-        RemoveItems(slot, prefix, DroppedAtOnce, out bool areMore);
-        if (!areMore) return;
+        RemoveItems(slot, prefix, DroppedAtOnce);
+        if (!HasItems(slot, prefix)) return;
         PutItem(slot, mark, default);
         sweeping.Add(slot);
     }
@@ -58,8 +58,8 @@ public sealed partial class KeyValueStore
             Invariant.Holds(TryFindDropped(slot, out BlockRecord found), $"slot {slot} is swept, but has no mark");
             int length = found.Key.Length;
             found.Key.CopyTo(mark);
-            most -= 1 + RemoveItems(slot, mark[1..length], most, out bool areMore);
-            if (areMore) return;
+            most -= 1 + RemoveItems(slot, mark[1..length], most);
+            if (HasItems(slot, mark[1..length])) return;
 
             // The mark goes with the last item, because the id is free from then on.
             table.Remove(Trees.ItemsOf(slot), mark[..length]);
@@ -80,21 +80,27 @@ public sealed partial class KeyValueStore
     /// <summary>Removes items of one collection, from a key on.</summary>
     /// <returns>Their number.</returns>
     [SkipLocalsInit]
-    private int RemoveItems(int slot, ReadOnlySpan<byte> from, int most, out bool areMore)
+    private int RemoveItems(int slot, ReadOnlySpan<byte> from, int most)
     {
         int tree = Trees.ItemsOf(slot);
         ReadOnlySpan<byte> prefix = ItemKeys.PrefixOf(from);
-        Span<byte> buffer = stackalloc byte[ItemKeys.MaxBytes];
         Unsafe.SkipInit(out BlockCursor cursor);
-        for (int removed = 0; ; removed++)
+        for (int removed = 0; removed < most; removed++)
         {
             cursor.SeekFrom(table.Blocks, tree, from);
-            areMore = !cursor.IsAtEnd && cursor.Record.Key.StartsWith(prefix);
-            if (!areMore || removed == most) return removed;
-            Span<byte> key = buffer[..cursor.Record.Key.Length];
-            cursor.Record.Key.CopyTo(key);
-            table.Remove(tree, key);
-            NoteChange(tree, key);
+            if (cursor.IsAtEnd || !cursor.Record.Key.StartsWith(prefix)) return removed;
+            NoteChange(tree, cursor.Record.Key);
+            table.Remove(ref cursor.Path);
         }
+
+        return most;
+    }
+
+    [SkipLocalsInit]
+    private bool HasItems(int slot, ReadOnlySpan<byte> prefix)
+    {
+        Unsafe.SkipInit(out BlockCursor cursor);
+        cursor.SeekFrom(table.Blocks, Trees.ItemsOf(slot), prefix);
+        return !cursor.IsAtEnd && cursor.Record.Key.StartsWith(prefix);
     }
 }

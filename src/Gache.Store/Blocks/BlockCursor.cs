@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace Gache.Store.Blocks;
 
 /// <summary>Walks the records of one tree in byte order. It is invalid after any change of the forest. To continue later, seek behind the last key.</summary>
@@ -10,6 +12,17 @@ internal unsafe struct BlockCursor
 
     /// <summary>The current record. It is valid unless <see cref="IsAtEnd"/> is true.</summary>
     public readonly BlockRecord Record => path.Record;
+
+    /// <summary>The path to the current record, so that it can be removed without a second search.</summary>
+    [UnscopedRef]
+    public ref BlockPath Path
+    {
+        get
+        {
+            path.IsFound = true;
+            return ref path;
+        }
+    }
 
     /// <summary>Moves to the first record after <paramref name="key"/>. An empty key is before all others.</summary>
     public void SeekBehind(BlockForest forest, int slot, ReadOnlySpan<byte> key)
@@ -29,9 +42,11 @@ internal unsafe struct BlockCursor
     /// <summary>Moves to the last record before a key. Returns false if it is not in the leaf that the key belongs to.</summary>
     public bool TrySeekBefore(BlockForest forest, int tree, ReadOnlySpan<byte> key)
     {
-        forest.Seek(tree, key, ref path);
+        Block leaf = forest.SeekLeaf(tree, key, ref path);
+        if (leaf.IsNone) return false;
+        path.Set(0, leaf, BlockSearch.LowerBound(leaf, key));
         isAtEnd = false;
-        return path.RootLevel >= 0 && TryMoveBackInLeaf();
+        return TryMoveBackInLeaf();
     }
 
     /// <summary>Moves to the record of an item tree that has this many records before it. It must exist.</summary>

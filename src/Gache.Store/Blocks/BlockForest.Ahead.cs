@@ -1,8 +1,13 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics.X86;
+using Gache.Store.Slots;
+
 namespace Gache.Store.Blocks;
 
 internal sealed unsafe partial class BlockForest
 {
     private const int CacheLineBytes = 64;
+    private const int UsualLeafBytes = 3 * 1024;
 
     /// <summary>
     /// Reads the memory that is needed to find these keys, level by level for all keys together. So the processor waits for many reads at the same time.
@@ -44,5 +49,17 @@ internal sealed unsafe partial class BlockForest
         }
 
         return read;
+    }
+
+    /// <summary>Returns a child of an inner block. A leaf of items is asked for at once, or its search would wait line by line.</summary>
+    /// <remarks>Nobody knows an item's key early enough for <see cref="ReadAhead"/>. The hint may name memory that does not exist.</remarks>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Block Descend(Block inner, int i)
+    {
+        byte* child = inner[i].Child;
+        if (Sse.IsSupported && inner.Level == 1 && Trees.IsOfItems(inner.Slot))
+            for (int at = 0; at < UsualLeafBytes; at += CacheLineBytes) Sse.Prefetch0(child + at);
+
+        return new Block(child);
     }
 }

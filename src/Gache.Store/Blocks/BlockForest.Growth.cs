@@ -26,10 +26,10 @@ internal sealed unsafe partial class BlockForest
         }
 
         // The block must have the room before the record grows. After the record shrank, the block may become smaller.
-        if (grown > 0) leaf = Fit(ref path, 0, leaf.Used + grown);
+        if (grown > 0) leaf = Grow(ref path, 0, leaf.Used + grown);
         BlockRecord record = leaf.Resize(i, draft.Length);
         record.Write(draft);
-        return grown < 0 ? Fit(ref path, 0, leaf.Used)[i] : record;
+        return grown < 0 ? Shrink(ref path, 0)[i] : record;
     }
 
     private BlockRecord PlantRoot(in BlockPath path, in RecordDraft draft)
@@ -46,7 +46,7 @@ internal sealed unsafe partial class BlockForest
         int needed = path.BlockAt(level).Used + Block.IndexBytes + draft.Length;
         if (needed > BlockSizes.MaxBytes) return Split(ref path, level, i, draft, fingerprint);
 
-        BlockRecord record = Fit(ref path, level, needed).Insert(i, draft.Length, fingerprint);
+        BlockRecord record = Grow(ref path, level, needed).Insert(i, draft.Length, fingerprint);
         record.Write(draft);
         return record;
     }

@@ -7,14 +7,16 @@ internal sealed unsafe partial class BlockForest
     private const int MergedBytesMax = BlockSizes.MaxBytes / 4 * 3; // not completely full, or the next insert would split the block again
 
     /// <summary>Removes the record that <see cref="Seek"/> found. The path is invalid after this call.</summary>
-    public void Remove(ref BlockPath path)
+    /// <param name="path">The path to the record.</param>
+    /// <param name="mayReturn">True if the record will probably be put back soon. Its leaf then keeps its size.</param>
+    public void Remove(ref BlockPath path, bool mayReturn = false)
     {
         CountOnPath(in path, -1);
         path.Leaf.Remove(path.IndexAt(0));
-        Shrunk(ref path, 0);
+        Shrunk(ref path, 0, keepsSize: mayReturn);
     }
 
-    private void Shrunk(ref BlockPath path, int level)
+    private void Shrunk(ref BlockPath path, int level, bool keepsSize = false)
     {
         Block block = path.BlockAt(level);
         bool isRoot = level == path.RootLevel;
@@ -25,7 +27,7 @@ internal sealed unsafe partial class BlockForest
             else RemoveChild(ref path, level + 1, path.IndexAt(level + 1));
         }
         else if (isRoot && level > 0 && block.Count == 1) DropRoot(path.Slot, block);
-        else if (isRoot || block.Used >= MergeBelowBytes || !TryMerge(ref path, level)) Fit(ref path, level, block.Used);
+        else if (!keepsSize && (isRoot || block.Used >= MergeBelowBytes || !TryMerge(ref path, level))) Shrink(ref path, level);
     }
 
     private void RemoveChild(ref BlockPath path, int level, int i)

@@ -27,7 +27,7 @@ internal sealed unsafe partial class BlockForest(NativeLedger ledger)
         var block = new Block((byte*)roots[slot]);
         if (block.IsNone) return false;
 
-        while (block.Level > 0) block = new Block(block[BlockSearch.ChildFor(block, key)].Child);
+        for (int level = block.Level; level > 0; level--) block = Descend(block, BlockSearch.ChildFor(block, key));
         int i = BlockSearch.Find(block, key, Fingerprint(key));
         if (i < 0) return false;
 
@@ -38,25 +38,29 @@ internal sealed unsafe partial class BlockForest(NativeLedger ledger)
     /// <summary>Finds the place where a key is or would be inserted.</summary>
     public void Seek(int slot, ReadOnlySpan<byte> key, ref BlockPath path)
     {
-        path.Slot = slot;
-        path.IsFound = false;
+        Block leaf = SeekLeaf(slot, key, ref path);
         path.Fingerprint = Fingerprint(key);
-        path.RootLevel = -1;
-        var block = new Block((byte*)roots[slot]);
-        if (block.IsNone) return;
+        if (leaf.IsNone) return;
 
-        path.RootLevel = block.Level;
-        for (int level = block.Level; level > 0; level--)
+        // An existing key is found by its fingerprint, without a look at the other records.
+        int found = BlockSearch.Find(leaf, key, path.Fingerprint);
+        path.IsFound = found >= 0;
+        path.Set(0, leaf, path.IsFound ? found : BlockSearch.LowerBound(leaf, key));
+    }
+
+    /// <summary>Returns the leaf that a key belongs to, and notes the path above it. An empty slot has no leaf.</summary>
+    public Block SeekLeaf(int slot, ReadOnlySpan<byte> key, ref BlockPath path)
+    {
+        var block = new Block((byte*)roots[slot]);
+        (path.Slot, path.IsFound, path.RootLevel) = (slot, false, block.IsNone ? -1 : block.Level);
+        for (int level = path.RootLevel; level > 0; level--)
         {
             int i = BlockSearch.ChildFor(block, key);
             path.Set(level, block, i);
-            block = new Block(block[i].Child);
+            block = Descend(block, i);
         }
 
-        // An existing key is found by its fingerprint, without a look at the other records.
-        int found = BlockSearch.Find(block, key, path.Fingerprint);
-        path.IsFound = found >= 0;
-        path.Set(0, block, path.IsFound ? found : BlockSearch.LowerBound(block, key));
+        return block;
     }
 
     /// <summary>Ends a change and moves blocks into the places of freed ones. All records and paths that were read before become invalid.</summary>
@@ -113,17 +117,21 @@ internal sealed unsafe partial class BlockForest(NativeLedger ledger)
         path.Set(level, block, path.IndexAt(level));
     }
 
-    /// <summary>
-    /// Moves the path's block at <paramref name="level"/> to one of a fitting size for <paramref name="bytes"/> bytes. Does nothing if its size is right or one step too
-    /// large.
-    /// </summary>
-    private Block Fit(ref BlockPath path, int level, int bytes)
+    /// <summary>Returns the path's block at a level. If it cannot hold this many bytes, it moves to a larger one first.</summary>
+    private Block Grow(ref BlockPath path, int level, int bytes) =>
+        bytes <= path.BlockAt(level).Capacity ? path.BlockAt(level) : Move(ref path, level, bytes);
+
+    /// <summary>Returns the path's block at a level. If it is much too large, it moves to a smaller one first.</summary>
+    private Block Shrink(ref BlockPath path, int level)
     {
         const int StepsOfSlack = 1; // otherwise a set and a delete in turn would copy the block each time
         Block block = path.BlockAt(level);
-        int wanted = BlockSizes.ClassOf(bytes);
-        if (wanted <= block.SizeClass && block.SizeClass <= wanted + StepsOfSlack) return block;
+        return block.SizeClass <= BlockSizes.ClassOf(block.Used) + StepsOfSlack ? block : Move(ref path, level, block.Used);
+    }
 
+    private Block Move(ref BlockPath path, int level, int bytes)
+    {
+        Block block = path.BlockAt(level);
         Block fitting = blocks.Allocate(path.Slot, level, bytes);
         fitting.Append(block, 0, block.Count);
         Replace(ref path, level, fitting);

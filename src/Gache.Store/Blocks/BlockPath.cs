@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Gache.Primitives;
 
 namespace Gache.Store.Blocks;
 
@@ -34,7 +33,6 @@ internal unsafe struct BlockPath
 
     public void Set(int level, Block block, int index)
     {
-        Invariant.Holds(level < MaxLevels, $"a slot grew {level} levels high");
         blocks[level] = (nint)block.Address;
         indexes[level] = index;
     }

@@ -125,7 +125,8 @@ public sealed partial class Rehearsal
             BlockRecord old = cursor.Record;
             Spend(WorkOfKeptByte * old.Length);
             Note(collection, -1, -CollectionHead.BytesOfItem(old.Key.Length, old.Value.Length));
-            table.Remove(collection.Tree, undo.Keep(collection.Tree, old));
+            undo.Keep(collection.Tree, old);
+            table.Remove(ref cursor.Path, mayReturn: true);
         }
 
         NoteRemoval();

@@ -70,7 +70,8 @@ public sealed partial class Rehearsal
         {
             cursor.SeekFrom(table.Blocks, tree, effect.Key);
             Invariant.Holds(!cursor.IsAtEnd, "a pending entry removes items that are missing");
-            table.Remove(tree, undo.Keep(tree, cursor.Record));
+            undo.Keep(tree, cursor.Record);
+            table.Remove(ref cursor.Path, mayReturn: true);
         }
     }
 }

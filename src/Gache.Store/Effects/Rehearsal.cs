@@ -139,7 +139,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (Verdict != CommandEnd.Done)
         {
             effects.Truncate(before.Effects);
-            undo.UndoTo(before.Undo);
+            undo.UndoTo(before.Undo, willBeApplied: false);
             changes = before.Changes;
         }
 
@@ -159,7 +159,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <returns>The entry that must be proposed before any other, or null if the commands need none.</returns>
     public byte[]? End()
     {
-        undo.UndoTo(0);
+        undo.UndoTo(0, willBeApplied: true);
         (table.Capture, capture) = (capture, null);
         Invariant.Holds(table.Checksum == checksum, "a rehearsal has not taken all of its changes back");
 

@@ -37,26 +37,26 @@ internal sealed class UndoLog(SlotTable table)
     }
 
     /// <summary>Keeps a record that was found already.</summary>
-    /// <returns>A copy of its key, which is valid until the next call.</returns>
-    public ReadOnlySpan<byte> Keep(int tree, BlockRecord old)
+    public void Keep(int tree, BlockRecord old)
     {
         int at = bytes.Length;
         records.Add(new OldRecord(tree, at, old.Key.Length, old.Revision, old.Due, old.IsLarge ? old.Large.Address : 0, old.IsHead));
         bytes.WriteBytes(old.Key);
         if (old.IsLarge) old.Large.AddReference();
         else bytes.WriteBytes(old.Value);
-        return bytes.Written.Slice(at, old.Key.Length);
     }
 
     /// <summary>Puts records back, the latest first, until this many are left.</summary>
-    public void UndoTo(int count)
+    /// <param name="count">The number of records that stay.</param>
+    /// <param name="willBeApplied">True if apply will make the same changes. Blocks that have grown then keep their size for it.</param>
+    public void UndoTo(int count, bool willBeApplied)
     {
         for (int i = records.Count - 1; i >= count; bytes.Truncate(records[i--].At))
         {
             OldRecord old = records[i];
             ReadOnlySpan<byte> key = bytes.Written.Slice(old.At, old.KeyLength);
             if (Planted.Is(PlantedFault.RemovalNotUndone) && !table.Blocks.TryFind(old.Tree, key, out _)) continue;
-            if (old.Revision == 0) table.Remove(old.Tree, key);
+            if (old.Revision == 0) table.Remove(old.Tree, key, mayReturn: willBeApplied);
             else if (old.Large != 0) table.Set(old.Tree, key, old.Revision, new LargeBytes(old.Large), old.Due, old.IsHead);
             else table.Set(old.Tree, key, old.Revision, bytes.Written[(old.At + old.KeyLength)..], old.Due, old.IsHead);
         }

@@ -133,20 +133,31 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     }
 
     /// <summary>Removes a key.</summary>
+    /// <param name="slot">Its tree.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="mayReturn">See <see cref="BlockForest.Remove"/>.</param>
     /// <returns>True if the key existed.</returns>
     [SkipLocalsInit]
-    public bool Remove(int slot, ReadOnlySpan<byte> key)
+    public bool Remove(int slot, ReadOnlySpan<byte> key, bool mayReturn = false)
     {
         Unsafe.SkipInit(out BlockPath path);
         Blocks.Seek(slot, key, ref path);
         if (!path.IsFound) return false;
-
-        BeforeChange(slot, key, in path);
-        TakeOut(slot, path.Record, key);
-        Count(slot, key, -1);
-        Blocks.Remove(ref path);
-        Blocks.Settle();
+        Remove(ref path, mayReturn);
         return true;
+    }
+
+    /// <summary>Removes the record at the end of a path.</summary>
+    /// <param name="path">The path. It is invalid afterwards.</param>
+    /// <param name="mayReturn">See <see cref="BlockForest.Remove"/>.</param>
+    public void Remove(ref BlockPath path, bool mayReturn = false)
+    {
+        ReadOnlySpan<byte> key = path.Record.Key;
+        BeforeChange(path.Slot, key, in path);
+        TakeOut(path.Slot, path.Record, key);
+        Count(path.Slot, key, -1);
+        Blocks.Remove(ref path, mayReturn);
+        Blocks.Settle();
     }
 
     /// <summary>Removes the first records of a slot.</summary>

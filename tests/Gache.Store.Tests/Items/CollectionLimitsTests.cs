@@ -26,6 +26,23 @@ public sealed class CollectionLimitsTests : IDisposable
     }
 
     [Fact]
+    public void A_refused_command_leaves_no_block_that_it_has_enlarged()
+    {
+        long before = store.ContentBytes;
+        Assert.Equal(CommandEnd.NoSpace, RunFull(keys => Open(keys, Queue).Append(1, valueBytes: 2_000), usedReserve: 1));
+        Assert.InRange(store.ContentBytes, before, before + 128);
+    }
+
+    [Fact]
+    public void Blocks_that_keep_their_size_in_a_rehearsal_shrink_when_its_entry_is_applied()
+    {
+        long before = store.ContentBytes;
+        store.Run(Queue, keys => Open(keys, Queue).Append(1_000, valueBytes: 100));
+        store.Run(Queue, keys => Open(keys, Queue).RemoveRange(20, 1_000));
+        Assert.InRange(store.ContentBytes, before, before + 128);
+    }
+
+    [Fact]
     public void Without_space_a_collection_can_be_removed_or_replaced_by_less()
     {
         store.Fill(Taken, 20);
