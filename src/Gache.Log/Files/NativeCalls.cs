@@ -94,7 +94,7 @@ internal static partial class NativeCalls
     /// <summary>Returns the end of the last part of a file that is no hole; null if the system does not tell it.</summary>
     public static long? EndOfData(SafeFileHandle file)
     {
-        for (long end = 0; Environment.Is64BitProcess && end >= 0;)
+        for (long end = 0; Environment.Is64BitProcess;)
         {
             long data = Seek(file, end, SeekData);
             if (data < 0) return Marshal.GetLastPInvokeError() == NoMoreData ? end : null;

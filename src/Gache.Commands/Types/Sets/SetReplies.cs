@@ -4,12 +4,12 @@ using Gache.Store.Items;
 namespace Gache.Commands.Types.Sets;
 
 /// <summary>A member of a set, without a copy of its bytes. It is valid until that set changes.</summary>
-/// <param name="Set">The set.</param>
-/// <param name="Rank">The rank of the member's item.</param>
-internal readonly record struct SetMember(Collection Set, long Rank)
+/// <param name="set">The set.</param>
+/// <param name="rank">The rank of the member's item.</param>
+internal readonly struct SetMember(Collection set, long rank)
 {
     /// <summary>The member's item.</summary>
-    public Item Item => Set.At(Rank);
+    public Item Item => set.At(rank);
 }
 
 /// <summary>Writes members as the elements of a reply.</summary>
