@@ -145,8 +145,8 @@ public sealed class DataFolder
     }
 
     /// <summary>
-    /// Returns the member whose data is in this folder, if its small files were deleted and the folder no longer names it. Returns null if
-    /// there is no such data, or only the remains of an unfinished founding or join.
+    /// Returns the member whose data is in a folder without an identity: its small files were deleted, or a restore was interrupted.
+    /// Returns null if there is no such data, or only the remains of an unfinished founding or join.
     /// </summary>
     public NodeId? FindOrphan(LogOptions options)
     {
@@ -154,11 +154,18 @@ public sealed class DataFolder
         var disk = new OverlayFileSystem(files); // this method must not repair anything
         foreach (string name in files.ListFolders(folder))
         {
-            if (!NodeId.TryParse(name, out NodeId node) || !HasLog(node)) continue;
+            if (!NodeId.TryParse(name, out NodeId node)) continue;
             if (files.Exists(SnapshotsOf(node)) && files.List(SnapshotsOf(node)).Count > 0) return node;
-            if (ShardRecovery.Identify(disk, new DataFolder(disk, folder), node, options) is not { } who) continue;
-            using WriteAheadLog log = WriteAheadLog.Open(disk, LogOf(node), who.Shard, node, options, out Recovered recovered);
-            if (recovered.Terms is [.., { Term: > TermOfFounding }]) return node;
+            try
+            {
+                if (ShardRecovery.Identify(disk, new DataFolder(disk, folder), node, options) is not { } who) continue;
+                using WriteAheadLog log = WriteAheadLog.Open(disk, LogOf(node), who.Shard, node, options, out Recovered recovered);
+                if (recovered.Snapshot is not null || recovered.Terms is [.., { Term: > TermOfFounding }]) return node;
+            }
+            catch (LogDamagedException)
+            {
+                return node; // the node may still join a shard
+            }
         }
 
         return null;

@@ -448,7 +448,8 @@ internal sealed class NodeLife : IAsyncDisposable
         0,
         $"the file is missing, but the folder has the data of node {node}, so no new shard is founded there. "
         + "Restore the file from a copy of the folder, "
-        + $"or make a database from that data with gache cluster recover --raft-dir {options.Folder} --apart NEW");
+        + $"or make a database from that data with gache cluster recover --raft-dir {options.Folder} --apart NEW. "
+        + "If gache restore was interrupted, empty the folder and repeat it");
 
     private List<string> WithListed(IEnumerable<string> known) => [.. options.JoinAddresses.Union(known)];
 

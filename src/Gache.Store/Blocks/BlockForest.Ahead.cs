@@ -52,7 +52,7 @@ internal sealed unsafe partial class BlockForest
     }
 
     /// <summary>Returns a child of an inner block. A leaf of items is asked for at once, or its search would wait line by line.</summary>
-    /// <remarks>Nobody knows an item's key early enough for <see cref="ReadAhead"/>. The hint may name memory that does not exist.</remarks>
+    /// <remarks>Nobody knows an item's key early enough for <see cref="ReadAhead"/>. A prefetch may pass the end of memory.</remarks>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Block Descend(Block inner, int i)
     {

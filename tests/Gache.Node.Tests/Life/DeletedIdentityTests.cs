@@ -1,7 +1,8 @@
 using Gache.Log;
+using Gache.Node.Life;
 using Gache.Node.Tests.Life.Bootstrap;
+using Gache.Primitives;
 using Gache.Replication.Node.Founding;
-using Gache.Replication.Tests.Node;
 using Gache.Simulation.Files;
 using Gache.Store.Commands;
 using Xunit;
@@ -23,7 +24,12 @@ public sealed class DeletedIdentityTests
             {
                 world.Start(1);
                 await world.UntilAsync("n1 leads or ends", () => world.Node(1).Ended.IsCompleted || world.Node(1).Status.IsLeaderHeard);
-                if (!world.Node(1).Ended.IsCompleted) return;
+                if (!world.Node(1).Ended.IsCompleted)
+                {
+                    Assert.True(operation > 20, $"a founding has ended before operation {operation}");
+                    return;
+                }
+
                 await world.CrashAsync(1);
             }
             catch (SimulatedCrashException)
@@ -42,13 +48,7 @@ public sealed class DeletedIdentityTests
     public async Task A_folder_that_has_a_log_with_data_and_no_identity_founds_no_empty_shard()
     {
         await using var world = new ListedWorld(1, seed: 1);
-        world.Start(1);
-        await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
-        Assert.Null((await world.Node(1).WriteAsync(TestPermit.Instance, Command.EncodeSet("key"u8, "v"u8))).Refusal);
-        await world.CrashAsync(1);
-        foreach (string name in world.Disk(1).List("/data").Where(name => world.Disk(1).Exists($"/data/{name}")).ToArray())
-            world.Disk(1).Delete($"/data/{name}");
-
+        await LeaveOnlyDataAsync(world, 1);
         try
         {
             world.Start(1);
@@ -62,5 +62,40 @@ public sealed class DeletedIdentityTests
         Assert.True(
             world.Node(1).Ended.IsCompleted || world.Node(1).Status.KeyCount == 1,
             "it serves an empty shard beside the log that has all data");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Nodes_with_one_list_found_no_empty_shard_if_one_of_them_has_such_a_folder(int withData)
+    {
+        await using var world = new ListedWorld(2, seed: 1);
+        await LeaveOnlyDataAsync(world, withData);
+        foreach (int node in world.All) world.Start(node, world.List);
+        await world.SaysAsync(1, "without an identity file");
+        await world.PassAsync(TimeSpan.FromSeconds(5));
+        Assert.Empty(world.Shards);
+    }
+
+    [Fact]
+    public void The_snapshot_of_an_interrupted_restore_counts_as_data()
+    {
+        var disk = new SimulatedFileSystem(new Random(1));
+        (var folder, var node) = (new DataFolder(disk, "/data"), new NodeId(7));
+        folder.CreateNodeFolders(node);
+        Assert.Null(folder.FindOrphan(new LogOptions()));
+        disk.Create($"{folder.SnapshotsOf(node)}/begun", 0).Dispose();
+        Assert.Equal(node, folder.FindOrphan(new LogOptions()));
+    }
+
+    /// <summary>Lets a node acknowledge a write, stops it, and deletes its small files.</summary>
+    private static async Task LeaveOnlyDataAsync(ListedWorld world, int node)
+    {
+        world.Start(node);
+        await world.UntilAsync($"n{node} leads", () => world.Node(node).Status.IsLeaderHeard);
+        Assert.Null(await world.WriteAsync(node));
+        await world.CrashAsync(node);
+        foreach (string name in world.Disk(node).List("/data").Where(name => world.Disk(node).Exists($"/data/{name}")).ToArray())
+            world.Disk(node).Delete($"/data/{name}");
     }
 }

@@ -22,6 +22,7 @@ internal sealed class ShardSeeker
     private readonly ListedNodes listed;
     private readonly Lock founding = new(); // held while this node agrees to a founding or founds itself, so that it never does both
     private volatile bool hasHeardOfShard;
+    private volatile string? leftData; // says that the folder has data without an identity; null if it has none
     private volatile FoundingConsent? consent;
     private volatile string? objection = "it has just started";
 
@@ -41,7 +42,7 @@ internal sealed class ShardSeeker
         hasHeardOfShard ? "this node belonged to a shard before"
         : met is { } member
             ? $"member {member.Node} of shard {member.Shard} looks for another member at this address ({options.RaftAddress})"
-        : null;
+        : leftData;
 
     /// <summary>Notes that this node is in a shard. From here on it agrees to no founding.</summary>
     public void NoteShard() => hasHeardOfShard = true;
@@ -96,6 +97,12 @@ internal sealed class ShardSeeker
         // A crash just before the identity was written left this log behind. Nobody was answered from it, and this join may lead to another
         // shard, so take a new id.
         if (!hasHeardOfShard && folder.HasLog(joining.Node)) joining = joining with { Node = NodeId.New(options.Random) };
+        if (!hasHeardOfShard && folder.FindOrphan(options.Log) is { } orphan)
+        {
+            leftData = $"{options.Folder} has data of node {orphan} without an identity file "
+                + "(put the file back, make a database of the data with gache cluster recover --apart NEW, or empty the folder)";
+        }
+
         folder.WriteJoining(joining);
         return joining;
     }
