@@ -2,13 +2,21 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
 using Gache.EndToEnd.Harness;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
 
 namespace Gache.Cli.Tests.Operate;
 
 /// <summary>A node that gives the answers that a test chose, and records the requests.</summary>
-internal sealed class CannedNode : IDisposable
+/// <remarks>It uses Kestrel, because <see cref="HttpListener"/> sometimes drops a connection without an answer.</remarks>
+internal sealed class CannedNode : IHttpApplication<IFeatureCollection>, IDisposable
 {
-    private readonly HttpListener listener = new();
+    private readonly KestrelServer server;
     private readonly ConcurrentDictionary<string, Func<(int Status, string Body)>> answers = new();
     private readonly ConcurrentQueue<string> changes = new();
 
@@ -16,9 +24,11 @@ internal sealed class CannedNode : IDisposable
     {
         int port = Ports.Free();
         At = $"127.0.0.1:{port}";
-        listener.Prefixes.Add($"http://{At}/");
-        listener.Start();
-        _ = ServeAsync();
+        var options = new KestrelServerOptions();
+        options.Listen(IPAddress.Loopback, port);
+        var sockets = new SocketTransportFactory(new OptionsWrapper<SocketTransportOptions>(new()), NullLoggerFactory.Instance);
+        server = new KestrelServer(new OptionsWrapper<KestrelServerOptions>(options), sockets, NullLoggerFactory.Instance);
+        server.StartAsync(this, CancellationToken.None).GetAwaiter().GetResult();
     }
 
     public string At { get; }
@@ -49,36 +59,25 @@ internal sealed class CannedNode : IDisposable
         return this;
     }
 
-    public void Dispose() => listener.Close();
+    public void Dispose() => server.Dispose();
 
-    private async Task ServeAsync()
+    public IFeatureCollection CreateContext(IFeatureCollection contextFeatures) => contextFeatures;
+
+    public void DisposeContext(IFeatureCollection context, Exception? exception)
     {
-        while (true)
-        {
-            HttpListenerContext context;
-            try
-            {
-                context = await listener.GetContextAsync();
-            }
-            catch (Exception over) when (over is HttpListenerException or ObjectDisposedException)
-            {
-                return;
-            }
-
-            _ = Task.Run(() => AnswerAsync(context)); // a request may wait for others
-        }
     }
 
-    private async Task AnswerAsync(HttpListenerContext context)
+    public async Task ProcessRequestAsync(IFeatureCollection context)
     {
-        using var reader = new StreamReader(context.Request.InputStream, Encoding.UTF8);
+        IHttpRequestFeature asked = context.GetRequiredFeature<IHttpRequestFeature>();
+        using var reader = new StreamReader(asked.Body, Encoding.UTF8);
         string body = await reader.ReadToEndAsync();
-        string request = $"{context.Request.HttpMethod} {context.Request.RawUrl}";
-        if (context.Request.HttpMethod != "GET") changes.Enqueue($"{request} {body}");
-        (int status, string answer) = answers.TryGetValue(request, out Func<(int, string)>? canned) ? canned() : (404, "");
-        context.Response.StatusCode = status;
-        if (Revision is not null) context.Response.Headers["Gache-Revision"] = Revision;
-        await context.Response.OutputStream.WriteAsync(Encoding.UTF8.GetBytes(answer));
-        context.Response.Close();
+        string request = $"{asked.Method} {asked.RawTarget}";
+        if (asked.Method != "GET") changes.Enqueue($"{request} {body}");
+        (int status, string answer) = answers.TryGetValue(request, out Func<(int, string)>? canned) ? await Task.Run(canned) : (404, "");
+        HttpResponse response = new DefaultHttpContext(context).Response;
+        response.StatusCode = status;
+        if (Revision is not null) response.Headers["Gache-Revision"] = Revision;
+        if (answer.Length > 0) await response.WriteAsync(answer);
     }
 }

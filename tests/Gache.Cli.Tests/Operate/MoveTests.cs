@@ -80,7 +80,9 @@ public sealed class MoveTests : IDisposable
             .Answers("GET /cluster/moves", 200, Moves(400, (7, "leaving"))) // moves of others; this command's slots may be among the 399
             .Answers(Move, 202, "{}");
 
-        Assert.Equal(0, (await TypeAsync("move", "0-1", "--to", B, "--yes")).ExitCode);
+        Said said = await TypeAsync("move", "0-1", "--to", B, "--yes");
+
+        Assert.True(said.ExitCode == 0, said.Errors);
     }
 
     [Fact]
