@@ -88,7 +88,7 @@ public sealed partial class KeyValueStore
         for (int removed = 0; removed < most; removed++)
         {
             cursor.SeekFrom(table.Blocks, tree, from);
-            if (cursor.IsAtEnd || !cursor.Record.Key.StartsWith(prefix)) return removed;
+            if (!cursor.IsAtPrefix(prefix)) return removed;
             NoteChange(tree, cursor.Record.Key);
             table.Remove(ref cursor.Path);
         }
@@ -101,6 +101,6 @@ public sealed partial class KeyValueStore
     {
         Unsafe.SkipInit(out BlockCursor cursor);
         cursor.SeekFrom(table.Blocks, Trees.ItemsOf(slot), prefix);
-        return !cursor.IsAtEnd && cursor.Record.Key.StartsWith(prefix);
+        return cursor.IsAtPrefix(prefix);
     }
 }

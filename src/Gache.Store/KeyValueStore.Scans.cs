@@ -148,7 +148,7 @@ public sealed partial class KeyValueStore
         if (ReservedKeys.IsReserved(cursor.Record.Key) && FeatureLevel >= FeatureLevels.Third && !ReservedKeys.IsReserved(prefix))
             cursor.SeekFrom(table.Blocks, slot, ReservedKeys.End);
 
-        return !cursor.IsAtEnd && cursor.Record.Key.StartsWith(prefix);
+        return cursor.IsAtPrefix(prefix);
     }
 
     /// <summary>Moves the cursor to the first key of a slot that has the prefix and comes after <paramref name="after"/>.</summary>

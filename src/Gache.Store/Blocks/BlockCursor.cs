@@ -24,6 +24,9 @@ internal unsafe struct BlockCursor
         }
     }
 
+    /// <summary>Returns true if there is a current record, and its key begins with these bytes.</summary>
+    public readonly bool IsAtPrefix(ReadOnlySpan<byte> prefix) => !isAtEnd && Record.Key.StartsWith(prefix);
+
     /// <summary>Moves to the first record after <paramref name="key"/>. An empty key is before all others.</summary>
     public void SeekBehind(BlockForest forest, int slot, ReadOnlySpan<byte> key)
     {

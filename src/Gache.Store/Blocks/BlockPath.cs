@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Gache.Primitives;
 
 namespace Gache.Store.Blocks;
 
@@ -33,6 +34,7 @@ internal unsafe struct BlockPath
 
     public void Set(int level, Block block, int index)
     {
+        Invariant.Holds(level < MaxLevels, "a slot has grown too many levels high");
         blocks[level] = (nint)block.Address;
         indexes[level] = index;
     }
