@@ -2,21 +2,19 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
 using Gache.EndToEnd.Harness;
-using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
-using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Hosting;
 
 namespace Gache.Cli.Tests.Operate;
 
 /// <summary>A node that gives the answers that a test chose, and records the requests.</summary>
 /// <remarks>It uses Kestrel, because <see cref="HttpListener"/> sometimes drops a connection without an answer.</remarks>
-internal sealed class CannedNode : IHttpApplication<IFeatureCollection>, IDisposable
+internal sealed class CannedNode : IDisposable
 {
-    private readonly KestrelServer server;
+    private readonly WebApplication app;
     private readonly ConcurrentDictionary<string, Func<(int Status, string Body)>> answers = new();
     private readonly ConcurrentQueue<string> changes = new();
 
@@ -24,11 +22,11 @@ internal sealed class CannedNode : IHttpApplication<IFeatureCollection>, IDispos
     {
         int port = Ports.Free();
         At = $"127.0.0.1:{port}";
-        var options = new KestrelServerOptions();
-        options.Listen(IPAddress.Loopback, port);
-        var sockets = new SocketTransportFactory(new OptionsWrapper<SocketTransportOptions>(new()), NullLoggerFactory.Instance);
-        server = new KestrelServer(new OptionsWrapper<KestrelServerOptions>(options), sockets, NullLoggerFactory.Instance);
-        server.StartAsync(this, CancellationToken.None).GetAwaiter().GetResult();
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port));
+        app = builder.Build();
+        app.Run(AnswerAsync);
+        app.Start();
     }
 
     public string At { get; }
@@ -59,25 +57,17 @@ internal sealed class CannedNode : IHttpApplication<IFeatureCollection>, IDispos
         return this;
     }
 
-    public void Dispose() => server.Dispose();
+    public void Dispose() => ((IDisposable)app).Dispose();
 
-    public IFeatureCollection CreateContext(IFeatureCollection contextFeatures) => contextFeatures;
-
-    public void DisposeContext(IFeatureCollection context, Exception? exception)
+    private async Task AnswerAsync(HttpContext context)
     {
-    }
-
-    public async Task ProcessRequestAsync(IFeatureCollection context)
-    {
-        IHttpRequestFeature asked = context.GetRequiredFeature<IHttpRequestFeature>();
-        using var reader = new StreamReader(asked.Body, Encoding.UTF8);
+        using var reader = new StreamReader(context.Request.Body, Encoding.UTF8);
         string body = await reader.ReadToEndAsync();
-        string request = $"{asked.Method} {asked.RawTarget}";
-        if (asked.Method != "GET") changes.Enqueue($"{request} {body}");
+        string request = $"{context.Request.Method} {context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget}";
+        if (context.Request.Method != "GET") changes.Enqueue($"{request} {body}");
         (int status, string answer) = answers.TryGetValue(request, out Func<(int, string)>? canned) ? await Task.Run(canned) : (404, "");
-        HttpResponse response = new DefaultHttpContext(context).Response;
-        response.StatusCode = status;
-        if (Revision is not null) response.Headers["Gache-Revision"] = Revision;
-        if (answer.Length > 0) await response.WriteAsync(answer);
+        context.Response.StatusCode = status;
+        if (Revision is not null) context.Response.Headers["Gache-Revision"] = Revision;
+        if (answer.Length > 0) await context.Response.WriteAsync(answer);
     }
 }

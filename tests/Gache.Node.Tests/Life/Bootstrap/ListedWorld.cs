@@ -79,7 +79,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     /// </summary>
     public Func<ShardId, Claimant?>? FindSuccessor { get; init; }
 
-    /// <summary>What a cluster lets a node found. The default is a world without a cluster.</summary>
+    /// <summary>The cluster's permit to found a shard. The default is a world without a cluster.</summary>
     public FoundingPermit? Permit { get; init; }
 
     /// <summary>The log lines of all nodes.</summary>
