@@ -1,9 +1,15 @@
 namespace Gache.Log;
 
 /// <summary>Writes and syncs a log on its own thread. Everything that arrives during a sync goes into the next write and the next sync.</summary>
-/// <remarks>The thread pool zeroes ahead and prepares segments. If it is late, the writer does this itself.</remarks>
+/// <remarks>
+/// While the thread is idle, another one may borrow the log for one batch. The thread pool zeroes ahead and prepares segments. If it is
+/// late, the writer does this itself.
+/// </remarks>
 public sealed class LogWriterThread : IDisposable
 {
+    /// <summary><see cref="RecentBatchTime"/> averages about this many batches.</summary>
+    private const int RecentBatches = 16;
+
     private readonly WriteAheadLog log;
     private readonly LogOptions options;
     private readonly TimeProvider time;
@@ -13,18 +19,21 @@ public sealed class LogWriterThread : IDisposable
     private readonly object gate = new(); // a monitor, because the writer waits on it
     private readonly WaitCallback prepare;
     private bool isWaiting;
+    private bool isLent;
     private bool isStopping;
     private bool isFailed;
     private bool isPreparing;
     private long queuedSince; // timestamp of the oldest write in the queue, or 0
     private long inFlightSince; // timestamp of the oldest write that is being synced, or 0
+    private long idleSince; // timestamp of the last sync or idle head
+    private long recentTicks;
     private ulong lastCompleted;
 
     /// <summary>Creates the thread. <see cref="Start"/> starts it.</summary>
     /// <param name="log">The log. Nobody else may write to it.</param>
     /// <param name="options">Says after what time without writes an idle head is written.</param>
     /// <param name="time">Measures ages and durations.</param>
-    /// <param name="completed">Called on the writer's thread after every sync that completes a write. Must not block.</param>
+    /// <param name="completed">Called after every sync that completes a write, on its thread. Must not block.</param>
     /// <param name="failed">Called once, on the thread that met the failure. Nothing is written or reported as complete afterwards (P3).</param>
     public LogWriterThread(WriteAheadLog log, LogOptions options, TimeProvider time, Action<Durable> completed, Action<Exception> failed)
     {
@@ -50,9 +59,13 @@ public sealed class LogWriterThread : IDisposable
         }
     }
 
+    /// <summary>The mean time that the last batches took to write and sync. Any thread may read it.</summary>
+    public TimeSpan RecentBatchTime => new(Volatile.Read(ref recentTicks));
+
     /// <summary>Starts the thread.</summary>
     public void Start()
     {
+        idleSince = time.GetTimestamp();
         thread.Start();
         PrepareIfNeeded();
     }
@@ -65,9 +78,34 @@ public sealed class LogWriterThread : IDisposable
         {
             log.Submit(write);
             if (queuedSince == 0) queuedSince = Math.Max(1, time.GetTimestamp());
-            if (!isWaiting) return;
-            isWaiting = false;
-            Monitor.Pulse(gate);
+            if (!isLent) WakeWriter();
+        }
+    }
+
+    /// <summary>Lets the calling thread write the next batch, if the writer's own thread is idle.</summary>
+    /// <returns>True if the caller must call <see cref="SyncAndReturn"/> soon. All writes wait for that.</returns>
+    public bool TryBorrow()
+    {
+        lock (gate) return isWaiting && !isLent && !isStopping && !isFailed && (isLent = true);
+    }
+
+    /// <summary>Writes and syncs one batch on the calling thread, if one waits. Leaves further writes to the writer's own thread.</summary>
+    public void SyncAndReturn()
+    {
+        try
+        {
+            if (TryTake(out LogBatch batch)) Carry(batch);
+            PrepareIfNeeded();
+        }
+        catch (Exception e)
+        {
+            Fail(e);
+        }
+
+        lock (gate)
+        {
+            isLent = false;
+            if (log.EntriesWaiting > 0 || isStopping || isFailed) WakeWriter();
         }
     }
 
@@ -83,6 +121,13 @@ public sealed class LogWriterThread : IDisposable
         if (!thread.ThreadState.HasFlag(ThreadState.Unstarted)) thread.Join();
         AwaitPreparation();
         log.Dispose();
+    }
+
+    private void WakeWriter()
+    {
+        if (!isWaiting) return;
+        isWaiting = false;
+        Monitor.Pulse(gate);
     }
 
     private void Run()
@@ -109,14 +154,17 @@ public sealed class LogWriterThread : IDisposable
     {
         int entries = batch.Entries;
         int bytes = batch.Bytes;
+        long began = time.GetTimestamp();
         log.Write(batch);
-        long started = time.GetTimestamp();
+        long written = time.GetTimestamp();
         Durable durable = log.Sync(batch);
-        Counters.Syncs.Add(started, time.GetTimestamp());
+        long synced = time.GetTimestamp();
+        Counters.Syncs.Add(written, synced);
+        Volatile.Write(ref recentTicks, recentTicks + ((time.GetElapsedTime(began, synced).Ticks - recentTicks) / RecentBatches));
         Counters.Add(entries, bytes);
         lock (gate)
         {
-            inFlightSince = 0;
+            (inFlightSince, idleSince) = (0, synced);
             if (isFailed) return; // P3: nothing is acknowledged after a failure, whichever thread met it
         }
 
@@ -141,14 +189,23 @@ public sealed class LogWriterThread : IDisposable
         {
             while (true)
             {
-                if (isFailed) return Wake.Stop;
-                if (log.EntriesWaiting > 0) return Wake.Write;
-                if (isStopping) return Wake.Stop;
+                TimeSpan left = options.IdleHeadAfter - time.GetElapsedTime(idleSince);
+                if (!isLent)
+                {
+                    if (isFailed) return Wake.Stop;
+                    if (log.EntriesWaiting > 0) return Wake.Write;
+                    if (isStopping) return Wake.Stop;
+                    if (left <= TimeSpan.Zero) break;
+                }
+
+                // Round up, because a wait is cut to whole milliseconds, and a wait of 0 would spin.
                 isWaiting = true;
-                bool isPulsed = Monitor.Wait(gate, options.IdleHeadAfter);
+                Monitor.Wait(gate, (int)Math.Ceiling((left > TimeSpan.Zero ? left : options.IdleHeadAfter).TotalMilliseconds));
                 isWaiting = false;
-                if (!isPulsed && log.EntriesWaiting == 0) return Wake.Idle;
             }
+
+            idleSince = time.GetTimestamp();
+            return Wake.Idle;
         }
     }
 

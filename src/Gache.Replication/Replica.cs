@@ -50,7 +50,7 @@ public sealed class Replica : ITransportEvents
     private readonly ConcurrentQueue<Action<bool>> inspections = new();
     private readonly TaskCompletionSource closed = new();
     private int ticks;
-    private volatile bool holdsWrites; // a sync is running, or the log writer waits for more writes: its end takes the queued ones, so a new write need not signal
+    private volatile bool holdsWrites; // a sync is running, or writes gather: its end takes the queued ones, so a new write need not signal
     private volatile bool holdsReads; // a read round runs, or waits for more reads: its end or a tick takes the queued reads, so a new read need not signal
 
     // The parts of the step, each with its own state.
@@ -250,8 +250,8 @@ public sealed class Replica : ITransportEvents
         (bool isWrite, int count) = (operation.IsWrite, operation.Count);
         bool isLinearizable = operation.Level == ReadLevel.Linearizable;
         if (!Enqueue(operation)) return answer;
-        if (isWrite) parts.Pacer.Arrived(count);
-        if (!(isWrite ? holdsWrites : holdsReads && isLinearizable && !reads.AreGathered(default))) guard.Signal();
+        if (isWrite) SignalWrites(count);
+        else if (!(holdsReads && isLinearizable && !reads.AreGathered(default))) guard.Signal();
         return answer;
     }
 
@@ -463,14 +463,14 @@ public sealed class Replica : ITransportEvents
         if (reads.Gathering.IsOver && !state.HasEnded) guard.Signal(giveAnswersElsewhere);
     }
 
-    /// <summary>Records that a write to the log is durable. Called on the log writer's thread, by <see cref="Pacer"/>.</summary>
+    /// <summary>Records that a write to the log is durable. Called by <see cref="Pacer"/>.</summary>
     public void LogCompleted(Durable durable)
     {
         durables.Enqueue(durable);
         guard.Signal();
     }
 
-    /// <summary>Proposes the writes that have gathered. Called by the log writer.</summary>
+    /// <summary>Proposes the writes that have gathered. Called by <see cref="Pacer"/>.</summary>
     internal void ProposeNow() => guard.Signal();
 
     /// <summary>Ends the node because a write or sync failed: nothing more is acknowledged (P3). Called by the log writer.</summary>
@@ -540,10 +540,15 @@ public sealed class Replica : ITransportEvents
         WriteOperation operation = WriteOperation.Rent(command, Command.NeedsSpace(command));
         (operation.Abandoned, operation.OutlastsLeadership) = (abandoned, outlastsLeadership);
         ValueTask<WriteAnswer> answer = operation.AsValueTask();
-        if (!Enqueue(operation)) return answer;
-        parts.Pacer.Arrived(1);
-        if (!holdsWrites) guard.Signal();
+        if (Enqueue(operation)) SignalWrites(1);
         return answer;
+    }
+
+    /// <summary>Starts a step for writes that were queued, unless a later step takes them anyway.</summary>
+    private void SignalWrites(int count)
+    {
+        parts.Pacer.Arrived(count);
+        if (!holdsWrites && !parts.Pacer.TryLeaveToCaller()) guard.Signal();
     }
 
     private Task<T> Signal<T>(Task<T> answer)
@@ -556,6 +561,7 @@ public sealed class Replica : ITransportEvents
     {
         operation.DeadlineTick = state.NowTick + ReplicaOptions.InTicks(parts.Options.RequestTimeout);
         operation.Caller = CallerThread.Current;
+        parts.Pacer.Writer.Count(operation.Count, operation.IsWrite ? operation.Caller : null);
         bool fits = limits.TryEnter(operation);
         if (fits && !state.HasEnded)
         {
@@ -677,6 +683,7 @@ public sealed class Replica : ITransportEvents
         {
             state.Tick();
             if (!members.Own.IsMute) core.Tick();
+            if (left == 1) parts.Pacer.Tick();
         }
     }
 

@@ -50,7 +50,7 @@ public sealed record ReplicaParts
     /// <summary>Creates the file for the older part of the history of changes. If null, the whole history stays in memory.</summary>
     public Func<IFile>? CreateHistoryFile { get; init; }
 
-    /// <summary>Lets the log writer wait for the next batch to gather. Nothing waits if no log writer uses it.</summary>
+    /// <summary>Decides when the next batch is proposed. Nothing waits if no log writer uses it.</summary>
     internal Pacer Pacer { get; init; } = new();
 
     /// <summary>Returns the free bytes on the data folder's disk.</summary>

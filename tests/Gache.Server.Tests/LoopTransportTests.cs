@@ -147,6 +147,91 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
         while ((await GiveAsync(loop))[0] is not null) await Task.Yield();
     }
 
+    [Fact]
+    public async Task A_loop_that_is_stuck_in_deferred_work_goes_on_with_another_thread()
+    {
+        await using ConnectionContext connection = await AcceptAsync();
+        using var goesOn = new ManualResetEventSlim();
+        Task<CallerThread?> reading = ReadByteAsync(connection);
+        await client.SendAsync(new byte[1], Cancel);
+        CallerThread loop = (await reading)!;
+        var stuck = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
+        loop.Defer(() =>
+        {
+            stuck.SetResult(Thread.CurrentThread);
+            goesOn.Wait(Cancel);
+        });
+        Thread old = await stuck.Task;
+
+        reading = ReadByteAsync(connection);
+        await client.SendAsync(new byte[1], Cancel);
+        loop.ReplaceIfStuck();
+        Assert.False(reading.IsCompleted);
+        loop.ReplaceIfStuck();
+        Assert.Same(loop, await reading);
+        goesOn.Set();
+        await Polling.UntilAsync(() => !old.IsAlive);
+    }
+
+    [Fact]
+    public async Task A_read_waits_for_bytes_that_it_has_not_examined_and_a_cancelled_one_loses_none()
+    {
+        await using ConnectionContext connection = await AcceptAsync();
+        PipeReader input = connection.Transport.Input;
+        await client.SendAsync("ab"u8.ToArray(), Cancel);
+        ReadOnlySequence<byte> first = (await input.ReadAsync(Cancel)).Buffer;
+        input.AdvanceTo(first.GetPosition(1), first.End);
+
+        using var gone = new CancellationTokenSource();
+        Task<ReadResult> abandoned = input.ReadAsync(gone.Token).AsTask();
+        await gone.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => abandoned);
+
+        Task<ReadResult> ended = input.ReadAsync(Cancel).AsTask();
+        input.CancelPendingRead();
+        ReadResult read = await ended;
+        Assert.Equal(("b", true), (Encoding.ASCII.GetString(read.Buffer), read.IsCanceled));
+        input.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+
+        Assert.False(input.TryRead(out _));
+        await client.SendAsync("c"u8.ToArray(), Cancel);
+        Assert.Equal("bc", Encoding.ASCII.GetString((await input.ReadAsync(Cancel)).Buffer));
+    }
+
+    [Fact]
+    public async Task Small_answers_keep_their_place_among_large_ones_that_wait_for_the_client()
+    {
+        var random = new Random(2);
+        byte[] sent = new byte[12 << 20];
+        random.NextBytes(sent);
+        await using var stream = new NetworkStream(client);
+        using var arrived = new MemoryStream();
+        Task? reading = null;
+        await using (ConnectionContext connection = await AcceptAsync())
+        {
+            for (int at = 0, count; at < sent.Length; at += count)
+            {
+                count = Math.Min(sent.Length - at, 1 + random.Next(random.Next(8) == 0 ? BufferBytes : 600));
+                ValueTask<FlushResult> flush = connection.Transport.Output.WriteAsync(sent.AsMemory(at, count), Cancel);
+                if (!flush.IsCompleted) reading ??= stream.CopyToAsync(arrived, Cancel);
+                await flush;
+            }
+        }
+
+        await reading!;
+        Assert.True(arrived.ToArray().AsSpan().SequenceEqual(sent));
+    }
+
+    /// <summary>Reads a byte that has not arrived yet, and returns the loop that has received it.</summary>
+    private static async Task<CallerThread?> ReadByteAsync(ConnectionContext connection)
+    {
+        ReadResult read = await connection.Transport.Input.ReadAsync(Cancel);
+        connection.Transport.Input.AdvanceTo(read.Buffer.End);
+        CallerThread? loop = CallerThread.Current;
+        await Task.Yield();
+        return loop;
+    }
+
     private static Task<CallerThread?[]> GiveAsync(SocketLoop loop)
     {
         Answered[] batch = [.. Enumerable.Range(0, 5_000).Select(_ => new Answered(loop))];

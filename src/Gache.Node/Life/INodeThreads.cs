@@ -23,7 +23,7 @@ internal interface IMemberThreads : IDisposable
     /// <summary>Runs work that waits for the disk.</summary>
     IBackground Background { get; }
 
-    /// <summary>Lets the log writer wait for the next batch.</summary>
+    /// <summary>Decides when the next batch is proposed, and which thread syncs it.</summary>
     Pacer Pacer { get; }
 
     /// <summary>The counters of the log writer; null if it keeps none.</summary>

@@ -32,8 +32,7 @@ internal sealed class SystemThreads : INodeThreads
         public MemberThreads(WriteAheadLog log, ShardNodeOptions options)
         {
             time = options.Time;
-            writer = new LogWriterThread(
-                log, options.Log, time, durable => Pacer.Complete(driven!, durable), failure => driven?.LogFailed(failure));
+            writer = new LogWriterThread(log, options.Log, time, Pacer.Complete, failure => driven?.LogFailed(failure));
         }
 
         public IBackground Background => background;
@@ -49,6 +48,7 @@ internal sealed class SystemThreads : INodeThreads
         public void Start(Replica replica)
         {
             driven = replica;
+            Pacer.Start(replica, writer);
             writer.Start();
             ticker = new Ticker("gache ticker", replica.TickBriefly, () => replica.QuietTicks, ReplicaOptions.Tick, time)
             {

@@ -1,9 +1,9 @@
 using Gache.Log;
+using Gache.Replication.Requests;
 
 namespace Gache.Replication.Proposals;
 
-/// <summary>Lets the log writer wait briefly after a sync, until enough writes have gathered for the next batch.</summary>
-/// <remarks>Clients that were answered together come back together, and one sync for all of them is worth a short wait. A lone client never waits.</remarks>
+/// <summary>Decides when the next batch of writes is proposed, and which thread syncs it. See DESIGN.md, "Writes".</summary>
 internal sealed class Pacer
 {
     private const int Plenty = 256; // with so many writes a sync costs each of them little, and a longer wait would leave the disk idle
@@ -11,14 +11,32 @@ internal sealed class Pacer
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(1);
 
     private readonly object gate = new(); // a monitor: nothing to dispose
+    private readonly Action syncOnCaller;
+    private Replica? replica;
+    private LogWriterThread? log;
     private volatile int lastBatch;
-    private volatile bool isPacing;
+    private volatile bool isCompleting; // from the end of a sync until the next batch has gathered
+    private volatile CallerThread? syncing; // the last one that has borrowed the log
+    private bool isLeftToCaller;
     private bool isGathered;
     private int waiting; // writes queued and not proposed
     private int wakeAt;  // the log writer waits for this many writes; 0 while it does not wait
 
-    /// <summary>True while the log writer waits. The next batch is proposed after that. Any thread may read it.</summary>
-    public bool IsPacing => isPacing;
+    /// <summary>Creates a pacer that holds no write back before <see cref="Start"/>.</summary>
+    public Pacer() => syncOnCaller = SyncOnCaller;
+
+    /// <summary>True while writes gather. A step follows that proposes them. Any thread may read it.</summary>
+    public bool IsPacing => isCompleting || Volatile.Read(ref isLeftToCaller);
+
+    /// <summary>Must be told of every request. Its lead is longer than any batch that a caller syncs.</summary>
+    public MainWriter Writer { get; } = new(Plenty);
+
+    /// <summary>The caller that should sync the next batch; null for the log's own thread. Large batches need both threads.</summary>
+    private CallerThread? SyncingCaller =>
+        log?.RecentBatchTime < LongestWait && Math.Max(lastBatch, Volatile.Read(ref waiting)) < Plenty ? Writer.Caller : null;
+
+    /// <summary>Begins to pace the writes of a replica to its log.</summary>
+    public void Start(Replica paced, LogWriterThread writer) => (replica, log) = (paced, writer);
 
     /// <summary>Records that writes were queued. Any thread may call it.</summary>
     public void Arrived(int count)
@@ -33,6 +51,15 @@ internal sealed class Pacer
         }
     }
 
+    /// <summary>Leaves the queued writes to a caller's thread, which proposes and syncs them after it has polled its sockets.</summary>
+    /// <returns>False if they need a step now.</returns>
+    public bool TryLeaveToCaller()
+    {
+        if (SyncingCaller is not { } caller) return false;
+        if (!Interlocked.Exchange(ref isLeftToCaller, true)) caller.Defer(syncOnCaller);
+        return true;
+    }
+
     /// <summary>Records that a batch was proposed.</summary>
     /// <param name="left">How many writes are still queued.</param>
     /// <param name="batch">How many writes the batch has.</param>
@@ -45,14 +72,26 @@ internal sealed class Pacer
     /// <summary>Forgets the last batch. Nothing waits before there is another one.</summary>
     public void Rest() => lastBatch = 0;
 
-    /// <summary>Tells the replica that a write to the log is durable, and waits for the next batch to gather. Called by the log writer, on its thread.</summary>
-    public void Complete(Replica replica, Durable durable)
+    /// <summary>Lets another thread serve the sockets of a caller whose sync hangs. Call this once in a tick.</summary>
+    public void Tick() => syncing?.ReplaceIfStuck();
+
+    /// <summary>Tells the replica that a write to the log is durable, and begins the next batch. Called after each sync.</summary>
+    public void Complete(Durable durable)
     {
-        isPacing = true;
-        replica.LogCompleted(durable);
-        Wait(enough: Math.Min(lastBatch * 7 / 8, Plenty));
-        isPacing = false;
-        replica.ProposeNow();
+        isCompleting = true;
+        replica!.LogCompleted(durable);
+        if (CallerThread.Current is null && SyncingCaller is null) Wait(enough: Math.Min(lastBatch * 7 / 8, Plenty));
+        isCompleting = false;
+        if (!TryLeaveToCaller()) replica.ProposeNow();
+    }
+
+    private void SyncOnCaller()
+    {
+        bool hasLog = CallerThread.Current is not null && SyncingCaller is not null && log!.TryBorrow();
+        if (hasLog) syncing = CallerThread.Current;
+        Interlocked.Exchange(ref isLeftToCaller, false);
+        replica!.ProposeNow();
+        if (hasLog) log!.SyncAndReturn();
     }
 
     private void Wait(int enough)

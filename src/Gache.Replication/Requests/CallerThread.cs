@@ -26,6 +26,7 @@ public abstract class CallerThread
     private static CallerThread? current;
 
     private readonly ConcurrentQueue<IAnswered> answered = new();
+    private readonly ConcurrentQueue<Action> deferred = new();
 
     /// <summary>The object that stands for this thread; null on other threads. The thread sets it when it starts.</summary>
     public static CallerThread? Current
@@ -36,6 +37,9 @@ public abstract class CallerThread
 
     /// <summary>True if answers are queued.</summary>
     protected bool HasAnswers => !answered.IsEmpty;
+
+    /// <summary>True if deferred work is queued.</summary>
+    protected bool HasDeferred => !deferred.IsEmpty;
 
     /// <summary>Gives a batch of answers, or hands them back to their callers. Do not touch the requests afterwards.</summary>
     public static void Give(IReadOnlyList<IAnswered> batch)
@@ -58,8 +62,22 @@ public abstract class CallerThread
         callers?.ForEach(static caller => caller.Wake());
     }
 
-    /// <summary>Makes the thread call <see cref="GiveAnswers"/> soon. Any thread may call it.</summary>
+    /// <summary>Lets the thread do some work after it has made the requests that have arrived. Any thread may call it.</summary>
+    /// <param name="work">It may block, if its owner calls <see cref="ReplaceIfStuck"/> at intervals meanwhile.</param>
+    public void Defer(Action work)
+    {
+        deferred.Enqueue(work);
+        if (current != this) Wake();
+    }
+
+    /// <summary>Lets a new thread take this one's place, if it has been in the same deferred work since the last call.</summary>
+    public abstract void ReplaceIfStuck();
+
+    /// <summary>Makes the thread give its answers and do its deferred work soon. Any thread may call it.</summary>
     protected abstract void Wake();
+
+    /// <summary>Takes the oldest deferred work, or returns null.</summary>
+    protected Action? TakeDeferred() => deferred.TryDequeue(out Action? work) ? work : null;
 
     /// <summary>Gives queued answers, the oldest first.</summary>
     protected void GiveAnswers(int most)

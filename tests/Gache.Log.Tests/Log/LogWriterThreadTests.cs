@@ -66,11 +66,15 @@ public class LogWriterThreadTests
         Assert.Empty(failed);
     }
 
-    [Fact]
-    public void P4_An_idle_writer_proves_its_last_batch()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void P4_An_idle_writer_proves_its_last_batch(bool isBorrowed)
     {
         LogWriterThread writer = Started(TestLog.Options with { IdleHeadAfter = TimeSpan.FromMilliseconds(2) });
+        if (isBorrowed) Assert.True(SpinWait.SpinUntil(writer.TryBorrow, Patience));
         writer.Submit(new LogWrite { Number = 1, Entries = new[] { TestLog.Entry(1) } });
+        if (isBorrowed) writer.SyncAndReturn();
         Assert.Equal(1UL, Next(completed).Write);
         int entry = 0;
         Assert.True(SpinWait.SpinUntil(() => HasHeadBehindEntry(TestLog.PathOf(1), out entry), Patience));
@@ -97,6 +101,49 @@ public class LogWriterThreadTests
 
         Assert.InRange(writer.Counters.Syncs.Count, Rounds, (Clients * Rounds) - 1);
         Assert.Equal(Clients * Rounds, writer.Counters.Entries);
+    }
+
+    [Fact]
+    public void A_borrower_syncs_one_batch_and_leaves_the_rest_to_the_writer()
+    {
+        List<Thread> threads = [];
+        using var writer = new LogWriterThread(test.Log, TestLog.Options, TimeProvider.System, Complete, failed.Add);
+        writer.Start();
+        Assert.True(SpinWait.SpinUntil(writer.TryBorrow, Patience));
+        Assert.False(writer.TryBorrow());
+        ulong last = (ulong)TestLog.Options.MaxBatchEntries + 1;
+        for (ulong i = 1; i <= last; i++) writer.Submit(new LogWrite { Number = i, Entries = new[] { TestLog.Entry(i) } });
+        writer.SyncAndReturn();
+        while (Next(completed).Write < last)
+        {
+        }
+
+        Assert.Same(Thread.CurrentThread, threads[0]);
+        Assert.NotEmpty(threads[1..]);
+        Assert.DoesNotContain(Thread.CurrentThread, threads[1..]);
+
+        void Complete(Durable durable)
+        {
+            threads.Add(Thread.CurrentThread);
+            completed.Add(durable);
+        }
+    }
+
+    [Fact]
+    public void A_stop_waits_for_a_borrower_and_closes_the_log_after_its_batch()
+    {
+        LogWriterThread writer = Started(TestLog.Options);
+        Assert.True(SpinWait.SpinUntil(writer.TryBorrow, Patience));
+        writer.Submit(new LogWrite { Number = 1, Entries = new[] { TestLog.Entry(1) } });
+        var stopping = new Thread(writer.Dispose);
+        stopping.Start();
+        Assert.True(SpinWait.SpinUntil(() => stopping.ThreadState == ThreadState.WaitSleepJoin, Patience));
+        Assert.Empty(completed);
+        writer.SyncAndReturn();
+        Assert.True(stopping.Join(Patience));
+        test.Files.Crash();
+        test.Open();
+        Assert.Equal((1UL, null), (test.Recovered.LastIndex, test.Recovered.Cut));
     }
 
     private LogWriterThread Started(LogOptions options)

@@ -1,0 +1,196 @@
+using System.IO.Pipelines;
+using System.Net.Sockets;
+using System.Threading.Tasks.Sources;
+
+namespace Gache.Server.Hosting.Sockets;
+
+/// <summary>Receives a client's bytes. It behaves like the reader of a pipe, and touches far less memory for each request.</summary>
+/// <remarks>A reader that waits continues on the thread that ends its wait, so it must never block.</remarks>
+/// <param name="socket">A socket that does not block.</param>
+/// <param name="bufferBytes">Further bytes stay with the kernel while the reader has not examined this many (P10).</param>
+internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, IValueTaskSource<ReadResult>
+{
+    private const int MaxReceiveBytes = 16 * 1024;
+
+    /// <summary>Each so many refills, one is left to the thread pool. So a client that never pauses cannot hold the loop.</summary>
+    private const int RefillsInARow = 8;
+
+    [ThreadStatic]
+    private static byte[]? scratch;
+
+    private readonly Lock gate = new();
+    private readonly TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private ManualResetValueTaskSourceCore<ReadResult> wait;
+    private CancellationTokenRegistration cancellation; // of the read that waits
+    private ReceivedBytes bytes;
+    private Exception? fault;
+    private uint refills;
+    private bool isWaiting;
+    private bool isCancelled; // the next read ends at once
+    private bool isFull; // the kernel may have more bytes, and reports them no second time
+    private bool isEndComing; // the end may have come with the last bytes, and has no event of its own then
+    private bool hasEnded;
+
+    /// <summary>Completes when no further byte will come.</summary>
+    public Task Ended => ended.Task;
+
+    private bool HasResult => bytes.Unexamined > 0 || isCancelled || hasEnded;
+
+    /// <summary>Receives the bytes that have arrived, and continues a read that waits. Any thread may call it.</summary>
+    /// <param name="mayEnd">True if the system has reported an error, or the end of the client's bytes.</param>
+    public void Receive(bool mayEnd)
+    {
+        gate.Enter();
+        try
+        {
+            isEndComing |= mayEnd;
+            Fill();
+        }
+        finally
+        {
+            ExitAndContinue();
+        }
+    }
+
+    /// <summary>Lets all reads fail, unless the client's bytes have ended already.</summary>
+    public void Fail(Exception reason)
+    {
+        gate.Enter();
+        if (!hasEnded) (hasEnded, fault) = (true, reason);
+        ExitAndContinue();
+    }
+
+    /// <inheritdoc/>
+    public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        if (cancellationToken.IsCancellationRequested) return ValueTask.FromCanceled<ReadResult>(cancellationToken);
+        lock (gate)
+        {
+            if (isWaiting) throw new InvalidOperationException("a connection is read twice at once");
+            if (HasResult) return fault is null ? new(TakeResult()) : ValueTask.FromException<ReadResult>(fault);
+            wait.Reset();
+            isWaiting = true;
+        }
+
+        cancellation = cancellationToken.UnsafeRegister(static (input, token) => ((SocketInput)input!).Abandon(token), this);
+        return new ValueTask<ReadResult>(this, wait.Version);
+    }
+
+    /// <inheritdoc/>
+    public override bool TryRead(out ReadResult result)
+    {
+        lock (gate)
+        {
+            if (fault is not null) throw fault;
+            bool hasResult = HasResult;
+            result = hasResult ? TakeResult() : default;
+            return hasResult;
+        }
+    }
+
+    /// <inheritdoc/>
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
+
+    /// <inheritdoc/>
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        lock (gate)
+        {
+            bytes.Advance(consumed, examined);
+            if (!isFull || bytes.Unexamined > bufferBytes / 2) return;
+            isFull = false;
+        }
+
+        if (++refills % RefillsInARow != 0) Receive(mayEnd: false);
+        else ThreadPool.UnsafeQueueUserWorkItem(static input => input.Receive(mayEnd: false), this, preferLocal: false);
+    }
+
+    /// <inheritdoc/>
+    public override void CancelPendingRead()
+    {
+        gate.Enter();
+        isCancelled = true;
+        ExitAndContinue();
+    }
+
+    /// <summary>Does nothing. The connection is closed next, and takes at most a full buffer until then.</summary>
+    public override void Complete(Exception? exception = null)
+    {
+    }
+
+    ReadResult IValueTaskSource<ReadResult>.GetResult(short token)
+    {
+        cancellation.Dispose(); // waits for a running callback, which could otherwise end the next read
+        cancellation = default;
+        try
+        {
+            return wait.GetResult(token);
+        }
+        finally
+        {
+            wait.Reset(); // an idle connection holds no bytes
+        }
+    }
+
+    ValueTaskSourceStatus IValueTaskSource<ReadResult>.GetStatus(short token) => wait.GetStatus(token);
+
+    void IValueTaskSource<ReadResult>.OnCompleted(
+        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        wait.OnCompleted(continuation, state, token, flags & ~ValueTaskSourceOnCompletedFlags.UseSchedulingContext);
+
+    /// <summary>A receive that does not fill its buffer has taken all bytes. So a request costs one receive.</summary>
+    private void Fill()
+    {
+        try
+        {
+            while (!hasEnded && !(isFull = bytes.Unexamined >= bufferBytes))
+            {
+                Span<byte> buffer = scratch ??= new byte[MaxReceiveBytes];
+                buffer = buffer[..(int)Math.Min(buffer.Length, bufferBytes - bytes.Unexamined)];
+                int count = socket.Receive(buffer, SocketFlags.None, out SocketError error);
+                if (error == SocketError.WouldBlock) return;
+                if (count == 0) (hasEnded, fault) = (true, error == SocketError.Success ? null : LoopConnection.Broken(error));
+                bytes.Add(buffer[..count]);
+                if (count < buffer.Length && !isEndComing) return;
+            }
+        }
+        catch (ObjectDisposedException)
+        {
+            // This node has closed the socket, and tells the reason next.
+        }
+        catch (OutOfMemoryException e)
+        {
+            (hasEnded, fault) = (true, e); // bytes are lost, but the loop must go on
+        }
+    }
+
+    private ReadResult TakeResult()
+    {
+        var result = new ReadResult(bytes.All, isCancelled, hasEnded);
+        isCancelled = false;
+        return result;
+    }
+
+    /// <summary>Leaves the lock, and then continues a read whose result has come.</summary>
+    private void ExitAndContinue()
+    {
+        (bool continues, bool isOver, Exception? failure) = (isWaiting && HasResult, hasEnded, fault);
+        ReadResult result = continues ? TakeResult() : default;
+        isWaiting &= !continues;
+        gate.Exit();
+        if (continues && failure is null) wait.SetResult(result);
+        else if (continues) wait.SetException(failure!);
+        if (isOver) ended.TrySetResult();
+    }
+
+    private void Abandon(CancellationToken token)
+    {
+        lock (gate)
+        {
+            if (!isWaiting) return;
+            isWaiting = false;
+        }
+
+        wait.SetException(new OperationCanceledException(token));
+    }
+}

@@ -1,0 +1,155 @@
+using System.Globalization;
+using System.Text;
+using Gache.Log.Files;
+using Gache.Node.Life;
+using Gache.Replication;
+using Gache.Replication.Proposals;
+using Gache.Replication.Reads;
+using Gache.Replication.Requests;
+using Gache.Server.Hosting;
+using Gache.Server.Hosting.Sockets;
+using Gache.Store.Commands;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Gache.Server.Tests;
+
+/// <summary>A socket loop syncs the log itself. It still answers only after the sync (P1, P3), and a bad disk does not stop it.</summary>
+public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
+{
+    private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("gache-loop-");
+    private readonly SocketLoop loop = new();
+    private readonly ManualResetEventSlim diskGoesOn = new();
+    private readonly ShardNode node;
+    private Action? nextSyncOnLoop;
+    private int syncsOnLoop;
+    private int written;
+
+    public SyncOnLoopTests() => node = new ShardNode(new ShardNodeOptions
+    {
+        Folder = folder.FullName,
+        RaftAddress = null,
+        ApiAddress = "127.0.0.1:1",
+        Replica = new ReplicaOptions { RequestTimeout = TimeSpan.FromMinutes(5) },
+        Files = new WatchedDisk(Sync),
+        Transport = (_, _) => new NoPeers(),
+        JoinClient = null!,
+        Loggers = NullLoggerFactory.Instance,
+    });
+
+    public async ValueTask InitializeAsync()
+    {
+        node.Start();
+        await Polling.UntilAsync(() => node.Status.Role == ReplicaRole.Leader);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        diskGoesOn.Set();
+        await node.DisposeAsync();
+        Dispose();
+        folder.Delete(recursive: true);
+    }
+
+    public void Dispose()
+    {
+        loop.Dispose();
+        diskGoesOn.Dispose();
+    }
+
+    [Fact]
+    public async Task A_sync_that_hangs_holds_back_its_answer_but_no_read_and_later_syncs_leave_the_loop()
+    {
+        Task<WriteAnswer> held = await WriteUntilLoopSyncsAsync(diskGoesOn.Wait);
+        string before = (written - 1).ToString(CultureInfo.InvariantCulture);
+        Task<WriteAnswer> behind = WriteAsync();
+        Assert.Equal(before, await ReadAsync());
+        Assert.False(held.IsCompleted || behind.IsCompleted);
+
+        await Polling.UntilAsync(() => node.LogCounters!.OldestUnsyncedAge > TimeSpan.FromMilliseconds(50));
+        int syncs = syncsOnLoop;
+        diskGoesOn.Set();
+        Assert.Equal((null, null), ((await held).Refusal, (await behind).Refusal));
+        Assert.Null((await WriteAsync()).Refusal);
+        Assert.Equal((written.ToString(CultureInfo.InvariantCulture), syncs), (await ReadAsync(), syncsOnLoop));
+
+        Assert.Null((await await WriteUntilLoopSyncsAsync(() => { })).Refusal); // the disk is quick again
+    }
+
+    [Fact]
+    public async Task A_sync_that_fails_is_not_acknowledged_and_ends_the_node()
+    {
+        var fault = new FileFailedException(FileOperation.Sync, "log", ErrorNumbers.InputOutput, "the disk is gone");
+        Task<WriteAnswer> lost = await WriteUntilLoopSyncsAsync(() => throw fault);
+        Assert.NotNull((await lost).Refusal);
+        Assert.Equal(NodeEndReason.DiskFailed, (await node.Ended).Reason);
+    }
+
+    [Fact]
+    public async Task A_loop_that_also_reads_leaves_the_syncs_to_the_thread_of_the_log()
+    {
+        for (int i = 0; i < 600; i++)
+        {
+            await WriteAsync();
+            if (i % 2 == 0) await ReadAsync();
+        }
+
+        Assert.Equal(0, syncsOnLoop);
+    }
+
+    [Fact]
+    public async Task Two_loops_that_write_in_turn_leave_the_syncs_to_the_thread_of_the_log()
+    {
+        using var other = new SocketLoop();
+        for (int i = 0; i < 600; i++) await WriteAsync(i / 100 % 2 == 0 ? loop : other);
+        Assert.Equal(0, syncsOnLoop);
+    }
+
+    private static Task<T> RunAsync<T>(SocketLoop on, Func<ValueTask<T>> request)
+    {
+        var begun = new TaskCompletionSource<Task<T>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        on.Defer(() => begun.SetResult(AwaitAsync()));
+        return begun.Task.Unwrap();
+
+        async Task<T> AwaitAsync()
+        {
+            T answer = await request();
+            await Task.Yield(); // the test may block, and the thread that answers must not
+            return answer;
+        }
+    }
+
+    private void Sync()
+    {
+        if (CallerThread.Current is null) return;
+        Interlocked.Increment(ref syncsOnLoop);
+        Interlocked.Exchange(ref nextSyncOnLoop, null)?.Invoke();
+    }
+
+    /// <summary>Writes until the loop syncs, and does something in that sync. Returns the write of that sync.</summary>
+    private async Task<Task<WriteAnswer>> WriteUntilLoopSyncsAsync(Action inSync)
+    {
+        var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Volatile.Write(ref nextSyncOnLoop, begun.SetResult + inSync);
+        for (int i = 0; i < 20_000; i++)
+        {
+            Task<WriteAnswer> write = WriteAsync();
+            await Task.WhenAny(write, begun.Task);
+            if (begun.Task.IsCompleted) return write;
+        }
+
+        throw new InvalidOperationException("the loop never syncs");
+    }
+
+    private Task<WriteAnswer> WriteAsync(SocketLoop? on = null)
+    {
+        byte[] command = Command.EncodePut("k"u8, Encoding.ASCII.GetBytes((++written).ToString(CultureInfo.InvariantCulture)));
+        return RunAsync(on ?? loop, () => node.Replica!.WriteAsync(command));
+    }
+
+    private async Task<string> ReadAsync()
+    {
+        using ReadAnswer read = await RunAsync(loop, () => node.Replica!.ReadAsync("k"u8.ToArray(), ReadLevel.Linearizable));
+        return Encoding.ASCII.GetString(read.Value.Span);
+    }
+}
