@@ -33,7 +33,7 @@ public sealed class LogWriterThread : IDisposable
     /// <param name="log">The log. Nobody else may write to it.</param>
     /// <param name="options">Says after what time without writes an idle head is written.</param>
     /// <param name="time">Measures ages and durations.</param>
-    /// <param name="completed">Called after every sync that completes a write, on its thread. Must not block.</param>
+    /// <param name="completed">Called after every sync that completes a write, on the thread that has synced. Must not block.</param>
     /// <param name="failed">Called once, on the thread that met the failure. Nothing is written or reported as complete afterwards (P3).</param>
     public LogWriterThread(WriteAheadLog log, LogOptions options, TimeProvider time, Action<Durable> completed, Action<Exception> failed)
     {

@@ -473,7 +473,7 @@ public sealed class Replica : ITransportEvents
     /// <summary>Proposes the writes that have gathered. Called by <see cref="Pacer"/>.</summary>
     internal void ProposeNow() => guard.Signal();
 
-    /// <summary>Ends the node because a write or sync failed: nothing more is acknowledged (P3). Called by the log writer.</summary>
+    /// <summary>Ends the node because a write or sync failed: nothing more is acknowledged (P3). Any thread may call it.</summary>
     public void LogFailed(Exception failure) => Post(() => Fail(failure));
 
     /// <inheritdoc/>

@@ -165,9 +165,8 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
 
         reading = ReadByteAsync(connection);
         await client.SendAsync(new byte[1], Cancel);
-        loop.ReplaceIfStuck();
         Assert.False(reading.IsCompleted);
-        loop.ReplaceIfStuck();
+        loop.Replace();
         Assert.Same(loop, await reading);
         goesOn.Set();
         await Polling.UntilAsync(() => !old.IsAlive);
@@ -220,6 +219,30 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
 
         await reading!;
         Assert.True(arrived.ToArray().AsSpan().SequenceEqual(sent));
+    }
+
+    [Fact]
+    public async Task A_client_that_never_pauses_cannot_hold_a_thread_and_an_old_read_keeps_none_of_its_later_bytes()
+    {
+        await using ConnectionContext connection = await AcceptAsync();
+        PipeReader input = connection.Transport.Input;
+        byte[] sent = new byte[32 << 20];
+        Task sending = client.SendAsync(sent, Cancel).AsTask();
+        ReadOnlySequenceSegment<byte>? first = null;
+        bool hasYielded = false;
+        for (long left = sent.Length - 1; left > 0;)
+        {
+            ValueTask<ReadResult> reading = input.ReadAsync(Cancel);
+            hasYielded |= first is not null && !reading.IsCompleted; // one byte is always there to read
+            ReadOnlySequence<byte> bytes = (await reading).Buffer;
+            first ??= (ReadOnlySequenceSegment<byte>)bytes.Start.GetObject()!;
+            left -= bytes.Length - 1;
+            input.AdvanceTo(bytes.GetPosition(bytes.Length - 1));
+        }
+
+        await sending;
+        Assert.True(hasYielded);
+        Assert.Null(first!.Next);
     }
 
     /// <summary>Reads a byte that has not arrived yet, and returns the loop that has received it.</summary>

@@ -86,6 +86,26 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_node_that_stops_during_a_sync_that_hangs_leaves_the_loop_running()
+    {
+        await WriteUntilLoopSyncsAsync(() =>
+        {
+            node.Replica!.LogFailed(new IOException("another file has failed"));
+            diskGoesOn.Wait();
+        });
+        Assert.Same(loop, await RunAsync(loop, () => ValueTask.FromResult(CallerThread.Current)));
+    }
+
+    [Fact]
+    public async Task A_loop_that_does_not_come_to_its_batch_holds_no_write_back()
+    {
+        await await WriteUntilLoopSyncsAsync(() => { });
+        loop.Defer(diskGoesOn.Wait);
+        Task<WriteAnswer> write = node.Replica!.WriteAsync(Command.EncodePut("other"u8, "1"u8)).AsTask();
+        Assert.Null((await write.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken)).Refusal);
+    }
+
+    [Fact]
     public async Task A_loop_that_also_reads_leaves_the_syncs_to_the_thread_of_the_log()
     {
         for (int i = 0; i < 600; i++)

@@ -16,6 +16,9 @@ internal sealed class MainWriter(int leastLead)
     /// <summary>The caller; null if there is none.</summary>
     public CallerThread? Caller => lead >= leastLead ? candidate : null;
 
+    /// <summary>Begins the vote anew.</summary>
+    public void Forget() => lead = 0;
+
     /// <summary>Counts requests.</summary>
     /// <param name="count">Their number.</param>
     /// <param name="writer">The caller that has made them, if they are writes. Otherwise null.</param>

@@ -16,7 +16,8 @@ internal sealed class Pacer
     private LogWriterThread? log;
     private volatile int lastBatch;
     private volatile bool isCompleting; // from the end of a sync until the next batch has gathered
-    private volatile CallerThread? syncing; // the last one that has borrowed the log
+    private CallerThread? syncing; // while it has borrowed the log
+    private int callerTicks; // since a caller was left the last batch
     private bool isLeftToCaller;
     private bool isGathered;
     private int waiting; // writes queued and not proposed
@@ -28,7 +29,7 @@ internal sealed class Pacer
     /// <summary>True while writes gather. A step follows that proposes them. Any thread may read it.</summary>
     public bool IsPacing => isCompleting || Volatile.Read(ref isLeftToCaller);
 
-    /// <summary>Must be told of every request. Its lead is longer than any batch that a caller syncs.</summary>
+    /// <summary>Counts all requests. A caller needs a lead of more writes than one batch has.</summary>
     public MainWriter Writer { get; } = new(Plenty);
 
     /// <summary>The caller that should sync the next batch; null for the log's own thread. Large batches need both threads.</summary>
@@ -56,7 +57,9 @@ internal sealed class Pacer
     public bool TryLeaveToCaller()
     {
         if (SyncingCaller is not { } caller) return false;
-        if (!Interlocked.Exchange(ref isLeftToCaller, true)) caller.Defer(syncOnCaller);
+        if (Interlocked.Exchange(ref isLeftToCaller, true)) return true;
+        callerTicks = 0;
+        caller.Defer(syncOnCaller);
         return true;
     }
 
@@ -69,11 +72,20 @@ internal sealed class Pacer
         lastBatch = batch;
     }
 
-    /// <summary>Forgets the last batch. Nothing waits before there is another one.</summary>
-    public void Rest() => lastBatch = 0;
+    /// <summary>Forgets the last batch and its caller, and frees a caller that is syncing. Called by the step.</summary>
+    public void Rest()
+    {
+        lastBatch = 0;
+        Writer.Forget();
+        Interlocked.Exchange(ref isLeftToCaller, false);
+        Volatile.Read(ref syncing)?.Replace();
+    }
 
-    /// <summary>Lets another thread serve the sockets of a caller whose sync hangs. Call this once in a tick.</summary>
-    public void Tick() => syncing?.ReplaceIfStuck();
+    /// <summary>Does <see cref="Rest"/> if a caller has not begun its batch, or has not ended its sync, for a whole tick.</summary>
+    public void Tick()
+    {
+        if ((Volatile.Read(ref isLeftToCaller) || Volatile.Read(ref syncing) is not null) && ++callerTicks > 1) Rest();
+    }
 
     /// <summary>Tells the replica that a write to the log is durable, and begins the next batch. Called after each sync.</summary>
     public void Complete(Durable durable)
@@ -87,11 +99,14 @@ internal sealed class Pacer
 
     private void SyncOnCaller()
     {
-        bool hasLog = CallerThread.Current is not null && SyncingCaller is not null && log!.TryBorrow();
-        if (hasLog) syncing = CallerThread.Current;
+        CallerThread? caller = CallerThread.Current;
+        bool hasLog = caller is not null && caller == SyncingCaller && log!.TryBorrow();
+        if (hasLog) Volatile.Write(ref syncing, caller);
         Interlocked.Exchange(ref isLeftToCaller, false);
         replica!.ProposeNow();
-        if (hasLog) log!.SyncAndReturn();
+        if (!hasLog) return;
+        log!.SyncAndReturn();
+        Interlocked.CompareExchange(ref syncing, null, caller);
     }
 
     private void Wait(int enough)

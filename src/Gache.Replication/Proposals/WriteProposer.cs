@@ -132,7 +132,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
 
         while (state.HasEnded && inherited.TryDequeue(out WriteOperation? write)) answers.Refuse(write, Refusals.LeadershipLost);
         writes.ForgetBatches();
-        pacer.Rest(); // a follower's log writer does not wait for clients to come back
+        pacer.Rest(); // a follower's log does not wait for clients, and after the end no tick would free a caller
     }
 
     private Refusal? RefusalOf(WriteOperation write, ulong time, bool isShort)

@@ -63,15 +63,15 @@ public abstract class CallerThread
     }
 
     /// <summary>Lets the thread do some work after it has made the requests that have arrived. Any thread may call it.</summary>
-    /// <param name="work">It may block, if its owner calls <see cref="ReplaceIfStuck"/> at intervals meanwhile.</param>
+    /// <param name="work">It may block. Its owner must call <see cref="Replace"/> if that lasts.</param>
     public void Defer(Action work)
     {
         deferred.Enqueue(work);
         if (current != this) Wake();
     }
 
-    /// <summary>Lets a new thread take this one's place, if it has been in the same deferred work since the last call.</summary>
-    public abstract void ReplaceIfStuck();
+    /// <summary>Lets a new thread take this one's place, if this one is in deferred work. Any thread may call it.</summary>
+    public abstract void Replace();
 
     /// <summary>Makes the thread give its answers and do its deferred work soon. Any thread may call it.</summary>
     protected abstract void Wake();

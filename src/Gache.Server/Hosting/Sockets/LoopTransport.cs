@@ -21,7 +21,7 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IDisposable
     private long accepted;
 
     /// <summary>Starts the loops.</summary>
-    /// <param name="pool">The memory of the pipes. The transport disposes of it.</param>
+    /// <param name="pool">The memory for bytes that wait to be sent. The transport disposes of it.</param>
     /// <param name="bufferBytes">The bytes that a connection buffers in each direction.</param>
     /// <exception cref="IOException">The process may open no more files.</exception>
     public LoopTransport(MemoryPool<byte> pool, int bufferBytes)

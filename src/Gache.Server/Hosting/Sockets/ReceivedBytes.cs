@@ -38,7 +38,7 @@ internal struct ReceivedBytes
     {
         consumed = Math.Max(consumed, OffsetOf(consumedTo));
         examined = Math.Max(consumed, OffsetOf(examinedTo));
-        while (first is not null && first.RunningIndex + first.Memory.Length <= consumed) first = (Piece?)first.Next;
+        while (first is not null && first.RunningIndex + first.Memory.Length <= consumed) first = first.Unlink();
         if (first is null) last = null;
     }
 
@@ -55,6 +55,14 @@ internal struct ReceivedBytes
             (array, RunningIndex) = (GC.AllocateUninitializedArray<byte>(capacity), offset);
             Memory = array.AsMemory(0, 0);
             before?.Next = this;
+        }
+
+        /// <summary>Returns the next piece and forgets it. Otherwise an old result of a read would keep all later bytes (P10).</summary>
+        public Piece? Unlink()
+        {
+            var next = (Piece?)Next;
+            Next = null;
+            return next;
         }
 
         /// <summary>Appends as many bytes as fit, and returns the others.</summary>

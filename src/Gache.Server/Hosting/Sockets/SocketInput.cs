@@ -12,7 +12,7 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
 {
     private const int MaxReceiveBytes = 16 * 1024;
 
-    /// <summary>Each so many refills, one is left to the thread pool. So a client that never pauses cannot hold the loop.</summary>
+    /// <summary>After this many refills, continue on the thread pool, so that a client that never pauses cannot hold the loop.</summary>
     private const int RefillsInARow = 8;
 
     [ThreadStatic]
@@ -24,7 +24,7 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
     private CancellationTokenRegistration cancellation; // of the read that waits
     private ReceivedBytes bytes;
     private Exception? fault;
-    private uint refills;
+    private int refills; // since a read has waited
     private bool isWaiting;
     private bool isCancelled; // the next read ends at once
     private bool isFull; // the kernel may have more bytes, and reports them no second time
@@ -64,15 +64,17 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         if (cancellationToken.IsCancellationRequested) return ValueTask.FromCanceled<ReadResult>(cancellationToken);
+        bool mustYield;
         lock (gate)
         {
             if (isWaiting) throw new InvalidOperationException("a connection is read twice at once");
-            if (HasResult) return fault is null ? new(TakeResult()) : ValueTask.FromException<ReadResult>(fault);
+            if (HasResult && refills < RefillsInARow) return fault is null ? new(TakeResult()) : ValueTask.FromException<ReadResult>(fault);
             wait.Reset();
-            isWaiting = true;
+            (isWaiting, mustYield, refills) = (true, HasResult, 0);
         }
 
         cancellation = cancellationToken.UnsafeRegister(static (input, token) => ((SocketInput)input!).Abandon(token), this);
+        if (mustYield) ThreadPool.UnsafeQueueUserWorkItem(static input => input.Receive(mayEnd: false), this, preferLocal: false);
         return new ValueTask<ReadResult>(this, wait.Version);
     }
 
@@ -98,11 +100,10 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
         {
             bytes.Advance(consumed, examined);
             if (!isFull || bytes.Unexamined > bufferBytes / 2) return;
-            isFull = false;
+            refills++;
         }
 
-        if (++refills % RefillsInARow != 0) Receive(mayEnd: false);
-        else ThreadPool.UnsafeQueueUserWorkItem(static input => input.Receive(mayEnd: false), this, preferLocal: false);
+        Receive(mayEnd: false);
     }
 
     /// <inheritdoc/>

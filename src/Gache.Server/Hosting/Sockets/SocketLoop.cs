@@ -9,21 +9,19 @@ internal sealed class SocketLoop : CallerThread, IDisposable
     /// <summary>After this many answers the loop polls its sockets again.</summary>
     private const int AnswersInARow = 1_024;
 
-    /// <summary>Before deferred work the loop polls at most this often, while it finds events. Their writes share the next sync.</summary>
-    private const int PollsBeforeWork = 4;
+    /// <summary>Before deferred work the loop polls up to this many times, while it finds events. Their writes share a sync.</summary>
+    private const int PollsBeforeWork = 8;
 
     private readonly Epoll epoll = new();
     private readonly ConcurrentDictionary<int, LoopConnection> connections = new(); // by the number of their file
     private readonly Lock gate = new(); // nobody wakes a loop that has closed its files
-    private long works; // the number of deferred works that have begun
-    private long running; // the number of the one that the loop's thread is in; 0 for none
-    private long seenRunning;
+    private Thread? worker; // the loop's thread, while it is in deferred work
     private bool isStopping;
     private bool hasEnded;
 
     /// <summary>Starts the thread.</summary>
     /// <exception cref="IOException">The process may open no more files.</exception>
-    public SocketLoop() => StartThread();
+    public SocketLoop() => Start(Run);
 
     /// <summary>Reports the events of a socket to its connection, until <see cref="Remove"/>.</summary>
     /// <exception cref="IOException">The system allows no more.</exception>
@@ -46,10 +44,20 @@ internal sealed class SocketLoop : CallerThread, IDisposable
     }
 
     /// <inheritdoc/>
-    public override void ReplaceIfStuck()
+    public override void Replace()
     {
-        long work = Volatile.Read(ref running);
-        if (work != 0 && Interlocked.Exchange(ref seenRunning, work) == work && TryEnd(work)) StartThread();
+        if (Volatile.Read(ref worker) is not { } stuck) return;
+        try
+        {
+            Start(() =>
+            {
+                if (TryTakeLoopFrom(stuck)) Run();
+            });
+        }
+        catch (OutOfMemoryException)
+        {
+            // The process may start no more threads. The loop goes on when its work ends.
+        }
     }
 
     /// <summary>Ends the thread. It does not wait for that, because the caller may be running on it.</summary>
@@ -69,7 +77,7 @@ internal sealed class SocketLoop : CallerThread, IDisposable
         }
     }
 
-    private void StartThread() => new Thread(Run) { Name = "gache sockets", IsBackground = true }.UnsafeStart();
+    private static void Start(ThreadStart run) => new Thread(run) { Name = "gache sockets", IsBackground = true }.UnsafeStart();
 
     private void Run()
     {
@@ -80,10 +88,9 @@ internal sealed class SocketLoop : CallerThread, IDisposable
             for (int polls = 1; hasEvents && HasDeferred && polls < PollsBeforeWork; polls++) hasEvents = Poll(mayBlock: false);
             GiveAnswers(AnswersInARow);
             if (TakeDeferred() is not { } work) continue;
-            long number = ++works;
-            Volatile.Write(ref running, number);
+            Volatile.Write(ref worker, Thread.CurrentThread);
             work();
-            if (TryEnd(number)) continue;
+            if (TryTakeLoopFrom(Thread.CurrentThread)) continue;
             Wake(); // another thread runs the loop now, and has not heard of the work that this one has deferred
             return;
         }
@@ -108,8 +115,8 @@ internal sealed class SocketLoop : CallerThread, IDisposable
         return count > 0;
     }
 
-    /// <summary>Returns true for only one caller, which must then see to it that the loop goes on.</summary>
-    private bool TryEnd(long work) => Interlocked.CompareExchange(ref running, 0, work) == work;
+    /// <summary>Returns true if the calling thread must run the loop. Only one caller gets that for each deferred work.</summary>
+    private bool TryTakeLoopFrom(Thread thread) => Interlocked.CompareExchange(ref worker, null, thread) == thread;
 
     private void DoTheRest()
     {

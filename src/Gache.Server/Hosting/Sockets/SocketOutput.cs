@@ -19,7 +19,7 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     private int smallBytes;
     private bool isInPipe; // the bytes since the last flush are in the pipe
     private long waitingBytes; // in the pipe, and not sent
-    private volatile bool needsPipe; // only the pipe knows what a flush must return
+    private volatile bool needsPipe; // after a cancellation or the end, only the pipe knows what a flush must return
 
     /// <inheritdoc/>
     public override bool CanGetUnflushedBytes => true;
@@ -91,7 +91,8 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     /// <inheritdoc/>
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
-        bool isDirect = smallBytes > 0 && Volatile.Read(ref waitingBytes) == 0 && !needsPipe && !cancellationToken.IsCancellationRequested;
+        if (cancellationToken.IsCancellationRequested) return ValueTask.FromCanceled<FlushResult>(cancellationToken);
+        bool isDirect = smallBytes > 0 && Volatile.Read(ref waitingBytes) == 0 && !needsPipe;
         int sent = isDirect ? TrySendSmall() : 0;
         if (isDirect && sent == smallBytes)
         {
