@@ -1,20 +1,26 @@
-using System.Net;
-using System.Text;
 using Gache.EndToEnd.Harness;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Hosting;
 
 namespace Gache.Outside;
 
 /// <summary>A page on a site of its own. It keeps what the page's script posts.</summary>
 internal sealed class ServedPage : IDisposable
 {
-    private readonly HttpListener listener = new();
+    private readonly WebApplication app;
+    private readonly Lock gate = new();
 
     public ServedPage()
     {
-        Origin = $"http://localhost:{Ports.Free()}"; // browsers treat localhost as another site than 127.0.0.1
-        listener.Prefixes.Add($"{Origin}/");
-        listener.Start();
-        _ = ServeAsync();
+        int port = Ports.Free();
+        Origin = $"http://localhost:{port}"; // browsers treat localhost as another site than 127.0.0.1
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.ListenLocalhost(port));
+        app = builder.Build();
+        app.Run(AnswerAsync);
+        app.Start();
     }
 
     public string Origin { get; }
@@ -24,29 +30,18 @@ internal sealed class ServedPage : IDisposable
     /// <summary>The longest posted text. Posts may arrive out of order, and each contains all earlier text.</summary>
     public string? Posted { get; private set; }
 
-    public void Dispose() => listener.Close();
+    public void Dispose() => ((IDisposable)app).Dispose();
 
-    private async Task ServeAsync()
+    private async Task AnswerAsync(HttpContext context)
     {
-        try
+        using var reader = new StreamReader(context.Request.Body);
+        string text = await reader.ReadToEndAsync();
+        lock (gate)
         {
-            while (true)
-            {
-                HttpListenerContext asked = await listener.GetContextAsync();
-                if (asked.Request.HttpMethod == "POST")
-                {
-                    using var reader = new StreamReader(asked.Request.InputStream);
-                    string text = await reader.ReadToEndAsync();
-                    if (text.Length > (Posted?.Length ?? 0)) Posted = text;
-                }
+            if (text.Length > (Posted?.Length ?? 0)) Posted = text;
+        }
 
-                asked.Response.ContentType = "text/html";
-                asked.Response.Close(Encoding.UTF8.GetBytes(Html), willBlock: false);
-            }
-        }
-        catch (Exception closed) when (closed is HttpListenerException or ObjectDisposedException or InvalidOperationException)
-        {
-            // The test is over.
-        }
+        context.Response.ContentType = "text/html";
+        await context.Response.WriteAsync(Html);
     }
 }
