@@ -8,7 +8,7 @@ namespace Gache.Compare.Network;
 /// <summary>Compares gache, etcd and Redis with Sentinel on three hosts with a delay between them.</summary>
 internal static class NetworkMode
 {
-    /// <summary>So many clusters may fail over at the same time. They are almost idle, and the default run needs this many.</summary>
+    /// <summary>So many clusters may fail over at the same time. The default run needs this many.</summary>
     private const int MaxClustersAtOnce = 12;
 
     private static readonly TimeSpan WarmUp = TimeSpan.FromMilliseconds(300);

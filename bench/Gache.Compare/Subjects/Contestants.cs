@@ -45,7 +45,7 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
 
         // Only redis-benchmark can ask these two.
         if (options.Only?.Contains(BareRedis) is true) subjects.Add(await StartBareRedisAsync(BareRedis, "Kestrel's connections alone, as gache uses them: one value in memory, nothing stored", stop, "redis").ConfigureAwait(false));
-        if (options.Only?.Contains(LimitRedis) is true) subjects.Add(await StartBareRedisAsync(LimitRedis, "the highest speed that gache's way to serve can reach: the same connections, gache's store, and one log file; each SET synced", stop, "limit-redis", Path.Combine(bench.Folder, $"{LimitRedis}.log")).ConfigureAwait(false));
+        if (options.Only?.Contains(LimitRedis) is true) subjects.Add(await StartBareRedisAsync(LimitRedis, "the same connections, gache's store, and one log file with a thread of its own; each SET synced", stop, "limit-redis", Path.Combine(bench.Folder, $"{LimitRedis}.log")).ConfigureAwait(false));
         return subjects;
     }
 

@@ -127,7 +127,7 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
         (smallBytes, isInPipe) = (0, true);
     }
 
-    /// <summary>Returns the number of bytes that the kernel has taken. <see cref="RunAsync"/> meets an error again, and handles it.</summary>
+    /// <summary>Returns how many bytes the kernel has taken. <see cref="RunAsync"/> meets an error again, and handles it.</summary>
     private int TrySendSmall()
     {
         try
