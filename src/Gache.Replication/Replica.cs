@@ -633,8 +633,10 @@ public sealed class Replica : ITransportEvents
         }
 
         more |= Publish();
+        bool answersFirst = more && answers.Count >= Answers.Many;
+        if (answersFirst) answers.AfterStep(guard.Signal);
         answers.HandOver();
-        return more && !isLent; // the end of the loan starts the next step
+        return more && !answersFirst && !isLent; // the end of the loan starts the next step
     }
 
     /// <summary>The step while another thread has the store. Requests, events and committed entries wait.</summary>

@@ -48,7 +48,8 @@ internal sealed class Applier(
         {
             long began = writes.NoteCommitted(Math.Min(limit, state.AppliedIndex + MaxPerStep), answers);
             long lastChange = store.RecordChanges + MaxChangesInStep; // time entries delete many records, too
-            for (int left = MaxPerStep; state.AppliedIndex < limit && left > 0 && store.RecordChanges < lastChange;)
+            int lastAnswer = answers.Count + Answers.Many;
+            for (int left = MaxPerStep; state.AppliedIndex < limit && left > 0;)
             {
                 for (ulong index = state.AppliedIndex + 1; index <= limit && left > 0 && !next.IsFull; index++)
                 {
@@ -67,6 +68,7 @@ internal sealed class Applier(
                 if (next.Entries.Length > 1) store.Expect(next.Keys, areWritten: true);
                 foreach (Entry entry in next.Entries) Apply(entry);
                 next.Clear();
+                if (store.RecordChanges >= lastChange || answers.Count >= lastAnswer) break;
             }
 
             long ended = stages.Now();

@@ -7,6 +7,9 @@ namespace Gache.Replication.Requests;
 /// <remarks>The step's owner collects. Any thread may give the answers that were handed over, but only one thread at a time.</remarks>
 internal sealed class Answers(RequestLimits limits, ReplicaCounters counters, StageTimes stages)
 {
+    /// <summary>This many answers are given before the replica goes on, so that other threads can send them meanwhile.</summary>
+    public const int Many = 128;
+
     [ThreadStatic]
     private static Answers? giving;
 
@@ -21,6 +24,9 @@ internal sealed class Answers(RequestLimits limits, ReplicaCounters counters, St
 
     /// <summary>The amount that the collected answers still count in the limits.</summary>
     public RequestLoad Load { get; private set; }
+
+    /// <summary>The number of collected answers.</summary>
+    public int Count => answers.Count;
 
     /// <summary>True if something was handed over and not given yet.</summary>
     public bool AreAny => !given.IsEmpty || !afterStep.IsEmpty;
