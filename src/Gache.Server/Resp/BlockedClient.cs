@@ -34,8 +34,9 @@ internal sealed class BlockedClient : IDisposable
         bool isEmpty = step.Error is null && Replies.IsNull(step.Result.Value.Span);
         if (client.End() && isEmpty) step.EndWith(StepEnd.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
 
-        // A node that stops still sends an item that it has taken. Otherwise it closes the connection, so that the client goes elsewhere.
-        session.IsEnding |= gone.IsCancellationRequested || (isEmpty && connection.Stopping.IsCancellationRequested);
+        // An item that was taken is always sent. Without one, a node that stops closes the connection, so that the client goes elsewhere.
+        session.IsEnding |= gone.IsCancellationRequested && (isEmpty || step.Error is not null);
+        session.IsEnding |= isEmpty && connection.Stopping.IsCancellationRequested;
 
         CancellationToken BeginWaiting() => (session.Blocked = client).unblocked.Token;
     }

@@ -69,6 +69,9 @@ internal sealed class RespClient : IDisposable
         return await NextAsync(late.Token);
     }
 
+    /// <summary>Closes the sending side. Replies can still be read.</summary>
+    public void EndSending() => tcp.Client.Shutdown(SocketShutdown.Send);
+
     /// <summary>Returns true if the server closes the connection without sending anything more.</summary>
     public async Task<bool> IsClosedAsync()
     {

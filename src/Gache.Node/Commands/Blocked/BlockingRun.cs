@@ -19,6 +19,9 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <summary>The time between two tries if the command cannot wait at a leader.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>A try goes on for this time after its client has stopped sending. The client may still read the item.</summary>
+    private static readonly TimeSpan LastTry = TimeSpan.FromSeconds(2);
+
     private long lastArrival;
 
     /// <summary>The leader's reply to a first try if older commands wait for the items. No client gets it.</summary>
@@ -33,6 +36,8 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     public async Task RunAsync(IShard own, CommandStep step, long timeout, Func<CancellationToken> beginWaiting, CancellationToken gone)
     {
         long began = router.Time.GetTimestamp(), arrival = NextArrival();
+        using var late = new CancellationTokenSource(Timeout.InfiniteTimeSpan, router.Time);
+        using CancellationTokenRegistration leaving = gone.Register(() => late.CancelAfter(LastTry));
         CancellationToken unblocked = default;
         bool Stays() => !gone.IsCancellationRequested;
         TimeSpan Left() => timeout == 0 ? LongestWait
@@ -46,14 +51,14 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             await Task.Delay(Pause, router.Time, CancellationToken.None).ConfigureAwait(false);
         }
 
-        await runner.RunAsync(own, [step], Stays, gone).ConfigureAwait(false);
+        await runner.RunAsync(own, [step], Stays, late.Token).ConfigureAwait(false);
         if (step is { IsDone: true, Error: null } && step.Result.Value.Span.SequenceEqual(InLine))
         {
             // The older commands get one turn. This try has not looked at the keys, so another one follows even after the timeout.
             CommandCall call = NextTry();
             await WaitAsync(own, step, call, Left() < Pause ? Left() : Pause, [gone]).ConfigureAwait(false);
             step.Retry(call);
-            await runner.RunAsync(own, [step], Stays, gone).ConfigureAwait(false);
+            if (Stays()) await runner.RunAsync(own, [step], Stays, late.Token).ConfigureAwait(false);
         }
 
         if (step.IsDone && !HasFoundNothing(step)) return;
@@ -76,7 +81,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             }
 
             step.Retry(call);
-            await runner.RunAsync(own, [step], MayGoOn, gone).ConfigureAwait(false);
+            await runner.RunAsync(own, [step], MayGoOn, late.Token).ConfigureAwait(false);
 
             // As in Redis, a value of another type that comes during the wait does not end it.
             if (wasEmpty && !isWoken && step is { IsDone: true, Error: CommandErrors.WrongType }) step.EndWith(nothing);
