@@ -19,7 +19,7 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
 {
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("gache-loop-");
     private readonly SocketLoop loop = new();
-    private readonly ManualResetEventSlim diskGoesOn = new();
+    private readonly TaskCompletionSource diskGoesOn = new();
     private readonly ShardNode node;
     private Action? nextSyncOnLoop;
     private int syncsOnLoop;
@@ -45,22 +45,18 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
 
     public async ValueTask DisposeAsync()
     {
-        diskGoesOn.Set();
+        diskGoesOn.TrySetResult();
         await node.DisposeAsync();
         Dispose();
         folder.Delete(recursive: true);
     }
 
-    public void Dispose()
-    {
-        loop.Dispose();
-        diskGoesOn.Dispose();
-    }
+    public void Dispose() => loop.Dispose();
 
     [Fact]
     public async Task A_sync_that_hangs_holds_back_its_answer_but_no_read_and_later_syncs_leave_the_loop()
     {
-        Task<WriteAnswer> held = await WriteUntilLoopSyncsAsync(diskGoesOn.Wait);
+        Task<WriteAnswer> held = await WriteUntilLoopSyncsAsync(Hang);
         string before = (written - 1).ToString(CultureInfo.InvariantCulture);
         Task<WriteAnswer> behind = WriteAsync();
         Assert.Equal(before, await ReadAsync());
@@ -68,7 +64,7 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
 
         await Polling.UntilAsync(() => node.LogCounters!.OldestUnsyncedAge > TimeSpan.FromMilliseconds(50));
         int syncs = syncsOnLoop;
-        diskGoesOn.Set();
+        diskGoesOn.TrySetResult();
         Assert.Equal((null, null), ((await held).Refusal, (await behind).Refusal));
         Assert.Null((await WriteAsync()).Refusal);
         Assert.Equal((written.ToString(CultureInfo.InvariantCulture), syncs), (await ReadAsync(), syncsOnLoop));
@@ -91,7 +87,7 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
         await WriteUntilLoopSyncsAsync(() =>
         {
             node.Replica!.LogFailed(new IOException("another file has failed"));
-            diskGoesOn.Wait();
+            Hang();
         });
         Assert.Same(loop, await RunAsync(loop, () => ValueTask.FromResult(CallerThread.Current)));
     }
@@ -99,8 +95,10 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task A_loop_that_does_not_come_to_its_batch_holds_no_write_back()
     {
-        await await WriteUntilLoopSyncsAsync(() => { });
-        loop.Defer(diskGoesOn.Wait);
+        for (int i = 0; i < 20; i++) await await WriteUntilLoopSyncsAsync(() => { }); // so one other write does not end its lead
+        var busy = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        loop.Defer((Action)busy.SetResult + Hang);
+        await busy.Task;
         Task<WriteAnswer> write = node.Replica!.WriteAsync(Command.EncodePut("other"u8, "1"u8)).AsTask();
         Assert.Null((await write.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken)).Refusal);
     }
@@ -138,6 +136,8 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
             return answer;
         }
     }
+
+    private void Hang() => diskGoesOn.Task.Wait();
 
     private void Sync()
     {

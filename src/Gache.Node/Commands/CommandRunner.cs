@@ -155,7 +155,7 @@ internal sealed class CommandRunner
             ?? ForAll(calls, call => StepEnd.Refused(ManyCalls.RefusalOf(peer, result, call.IsReadOnly)));
         if (receipt is null || !Array.Exists(ends, static end => end.IsUnknown)) return ends;
 
-        TimeSpan left = TimeForReceipt(calls[0]) - router.Time.GetElapsedTime(began);
+        TimeSpan left = timeout - router.Time.GetElapsedTime(began);
         await ((Task)receipt.Outcome.WaitAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, router.Time, gone))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await router.Yield();
@@ -166,15 +166,6 @@ internal sealed class CommandRunner
             ReceiptKind.NotExecuted => ForAll(calls, _ => RequestWire.NoEffect),
             _ => ends,
         };
-    }
-
-    /// <summary>Returns how long a call may wait for its outcome. A blocking command also waits through a time without a leader.</summary>
-    private TimeSpan TimeForReceipt(CommandCall call)
-    {
-        if (call is not { IsTransaction: false, Commands: [var one] } || one.Row.Blocking?.TimeoutOf(one.Args) is not { } own)
-            return timeout;
-
-        return TimeSpan.FromMilliseconds(own == 0 ? int.MaxValue : Math.Clamp(own, timeout.TotalMilliseconds, int.MaxValue));
     }
 
     /// <summary>Returns the first calls that fit into a request together with their scripts, and adds these scripts.</summary>

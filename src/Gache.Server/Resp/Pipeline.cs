@@ -121,6 +121,7 @@ internal sealed class Pipeline : IDisposable
     /// <summary>Executes the planned commands, and writes their replies.</summary>
     public async ValueTask RunAsync()
     {
+        bool isBlocking = blockingTimeout is not null;
         if (blockingTimeout is { } timeout) await BlockAsync(timeout).ConfigureAwait(false);
         long began = server.Requests.Begin();
         for (int next = 0; next < plan.Commands.Count && !session.IsEnding;) // a client that has gone may have written newer values
@@ -161,6 +162,8 @@ internal sealed class Pipeline : IDisposable
             reply.EndMany();
         }
 
+        // The client got an item that was taken for it. Its later commands have waited, and it may have written newer values.
+        if (isBlocking && session.Connection!.RequestAborted.IsCancellationRequested) session.IsEnding = true;
         End();
         if (share.Bytes > 0) share.Become(0);
     }

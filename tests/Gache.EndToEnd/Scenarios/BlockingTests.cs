@@ -81,25 +81,6 @@ public sealed class BlockingTests
     }
 
     [Fact]
-    public async Task A_pop_whose_try_meets_a_dying_majority_waits_until_the_log_tells()
-    {
-        await using Shard shard = await Shard.StartAsync(3);
-        Node leader = await shard.LeaderAsync();
-        Node[] others = [.. shard.Nodes.Where(node => node != leader)];
-        using RespClient worker = await ConnectAsync(others[0]), producer = await ConnectAsync(others[0]);
-        await AskUntilTakenAsync(producer, "DEL jobs");
-        await others[1].Process.KillAsync();
-        leader.Process.Send(UnixSignal.Stop);
-        await worker.SendAsync(Encode("BRPOP jobs 0"));
-        for (int i = 0; i < 2; i++) Assert.StartsWith("-", await producer.AskLineAsync("DEL other"), StringComparison.Ordinal);
-
-        await leader.Process.KillAsync();
-        await others[1].StartReadyAsync();
-        await AskUntilTakenAsync(producer, "LPUSH jobs a");
-        Assert.Equal("[\"jobs\" \"a\"]", await worker.ReadAsync());
-    }
-
-    [Fact]
     public async Task A_client_that_has_closed_its_sending_side_gets_the_item_or_leaves_it_in_the_list()
     {
         await using Shard shard = await Shard.StartAsync(2, Patient);

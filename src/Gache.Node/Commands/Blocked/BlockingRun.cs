@@ -20,7 +20,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>A try goes on for this time after its client has stopped sending. The client may still read the item.</summary>
-    private static readonly TimeSpan LastTry = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LastTry = TimeSpan.FromSeconds(1);
 
     private long lastArrival;
 
@@ -51,6 +51,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             await Task.Delay(Pause, router.Time, CancellationToken.None).ConfigureAwait(false);
         }
 
+        if (!Stays()) return;
         await runner.RunAsync(own, [step], Stays, late.Token).ConfigureAwait(false);
         if (step is { IsDone: true, Error: null } && step.Result.Value.Span.SequenceEqual(InLine))
         {
