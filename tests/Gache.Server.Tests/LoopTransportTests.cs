@@ -226,7 +226,7 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
     {
         await using ConnectionContext connection = await AcceptAsync();
         PipeReader input = connection.Transport.Input;
-        byte[] sent = new byte[32 << 20];
+        byte[] sent = new byte[8 << 20];
         Task sending = client.SendAsync(sent, Cancel).AsTask();
         ReadOnlySequenceSegment<byte>? first = null;
         bool hasYielded = false;

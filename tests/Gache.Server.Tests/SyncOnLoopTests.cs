@@ -99,7 +99,7 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
         var busy = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         loop.Defer((Action)busy.SetResult + Hang);
         await busy.Task;
-        Task<WriteAnswer> write = node.Replica!.WriteAsync(Command.EncodePut("other"u8, "1"u8)).AsTask();
+        Task<WriteAnswer> write = AwaitAsync(node.Replica!.WriteAsync(Command.EncodePut("other"u8, "1"u8)));
         Assert.Null((await write.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken)).Refusal);
     }
 
@@ -126,15 +126,15 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
     private static Task<T> RunAsync<T>(SocketLoop on, Func<ValueTask<T>> request)
     {
         var begun = new TaskCompletionSource<Task<T>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        on.Defer(() => begun.SetResult(AwaitAsync()));
+        on.Defer(() => begun.SetResult(AwaitAsync(request())));
         return begun.Task.Unwrap();
+    }
 
-        async Task<T> AwaitAsync()
-        {
-            T answer = await request();
-            await Task.Yield(); // the test may block, and the thread that answers must not
-            return answer;
-        }
+    private static async Task<T> AwaitAsync<T>(ValueTask<T> request)
+    {
+        T answer = await request;
+        await Task.Yield(); // the test may block, and the thread that answers must not
+        return answer;
     }
 
     private void Hang() => diskGoesOn.Task.Wait();
