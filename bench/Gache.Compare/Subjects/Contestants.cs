@@ -45,7 +45,13 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
 
         // Only redis-benchmark can ask these two.
         if (options.Only?.Contains(BareRedis) is true) subjects.Add(await StartBareRedisAsync(BareRedis, "Kestrel's connections alone, as gache uses them: one value in memory, nothing stored", stop, "redis").ConfigureAwait(false));
-        if (options.Only?.Contains(LimitRedis) is true) subjects.Add(await StartBareRedisAsync(LimitRedis, "the same connections, gache's store, and one log file with a thread of its own; each SET synced", stop, "limit-redis", Path.Combine(bench.Folder, $"{LimitRedis}.log")).ConfigureAwait(false));
+        if (options.Only?.Contains(LimitRedis) is true)
+        {
+            const string What = "the same connections, gache's store, and one log file with a thread of its own; each SET synced";
+            string log = Path.Combine(bench.Folder, $"{LimitRedis}.log");
+            subjects.Add(await StartBareRedisAsync(LimitRedis, What, stop, "limit-redis", log).ConfigureAwait(false));
+        }
+
         return subjects;
     }
 
