@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Gache.Log.Files;
 using Gache.Node.Life;
+using Gache.Node.Tests;
 using Gache.Replication;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
@@ -31,7 +32,7 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
         RaftAddress = null,
         ApiAddress = "127.0.0.1:1",
         Replica = new ReplicaOptions { RequestTimeout = TimeSpan.FromMinutes(5) },
-        Files = new WatchedDisk(Sync),
+        Files = new WatchedDisk(RealFileSystem.Instance) { Sync = _ => Sync() },
         Transport = (_, _) => new NoPeers(),
         JoinClient = null!,
         Loggers = NullLoggerFactory.Instance,

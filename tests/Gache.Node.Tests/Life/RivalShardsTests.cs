@@ -337,10 +337,11 @@ public sealed class RivalShardsTests
     public async Task Old_members_that_serve_before_the_new_shard_exists_keep_their_writes()
     {
         using var written = new ManualResetEventSlim();
-        await using var world = new ListedWorld(3, seed: 1) { Around = (node, disk) => node == 1 ? new SlowDisk(disk, written) : disk };
+        using var waits = new ManualResetEventSlim();
+        await using var world = new ListedWorld(3, seed: 1) { Around = (node, disk) => node == 1 ? SlowDisk(disk, waits, written) : disk };
         world.Put(1, OldMember.DiskToRecover(configuration: OldMember.LedByTwo));
         world.Start(1);
-        await world.UntilAsync("n1 writes its snapshot", () => written.IsSet || SlowDisk.IsWaiting);
+        await world.UntilAsync("n1 writes its snapshot", () => written.IsSet || waits.IsSet);
         world.Put(2, OldMember.Disk(2, 2, configuration: OldMember.LedByTwo));
         world.Start(2);
         await world.UntilAsync("n2 leads the old shard", () => world.Node(2).Status.IsLeaderHeard);
@@ -355,39 +356,15 @@ public sealed class RivalShardsTests
     }
 
     /// <summary>Waits before the first file of a snapshot.</summary>
-    private sealed class SlowDisk(IFileSystem disk, ManualResetEventSlim goesOn) : IFileSystem
+    private static WatchedDisk SlowDisk(IFileSystem disk, ManualResetEventSlim waits, ManualResetEventSlim goesOn) => new(disk)
     {
-        public static volatile bool IsWaiting;
-
-        public IFile Create(string path, long sizeBytes)
+        BeforeCreate = path =>
         {
-            if (path.Contains("/snapshots/", StringComparison.Ordinal))
-            {
-                IsWaiting = true;
-                goesOn.Wait(TimeSpan.FromMinutes(5)); // a test that fails never sets it
-            }
-
-            return disk.Create(path, sizeBytes);
-        }
-
-        public IFile Open(string path) => disk.Open(path);
-
-        public void SyncFolder(string folder) => disk.SyncFolder(folder);
-
-        public IReadOnlyList<string> List(string folder) => disk.List(folder);
-
-        public IReadOnlyList<string> ListFolders(string folder) => disk.ListFolders(folder);
-
-        public bool Exists(string path) => disk.Exists(path);
-
-        public void CreateFolder(string folder) => disk.CreateFolder(folder);
-
-        public void Rename(string from, string to) => disk.Rename(from, to);
-
-        public void Delete(string path) => disk.Delete(path);
-
-        public long FreeBytes(string folder) => disk.FreeBytes(folder);
-    }
+            if (!path.Contains("/snapshots/", StringComparison.Ordinal)) return;
+            waits.Set();
+            goesOn.Wait(TimeSpan.FromMinutes(5)); // a test that fails never sets it
+        },
+    };
 
     /// <summary>
     /// Lets a lone member serve, and recovers a copy of its folder elsewhere while the two cannot reach each other. Then they can.

@@ -1,15 +1,23 @@
 using Gache.Log.Files;
 
-namespace Gache.Server.Tests;
+namespace Gache.Node.Tests;
 
-/// <summary>The real disk, with an action in the place of each file's sync.</summary>
-internal sealed class WatchedDisk(Action sync) : IFileSystem
+/// <summary>A disk on which a test can watch or hold new files and syncs.</summary>
+internal sealed class WatchedDisk(IFileSystem disk) : IFileSystem
 {
-    private readonly RealFileSystem disk = RealFileSystem.Instance;
+    /// <summary>Called with the path of a file before it is created.</summary>
+    public Action<string> BeforeCreate { get; init; } = static _ => { };
 
-    public IFile Open(string path) => new WatchedFile(disk.Open(path), sync);
+    /// <summary>Called in the place of a file's sync.</summary>
+    public Action<IFile> Sync { get; init; } = static file => file.Sync();
 
-    public IFile Create(string path, long sizeBytes) => new WatchedFile(disk.Create(path, sizeBytes), sync);
+    public IFile Open(string path) => new WatchedFile(disk.Open(path), Sync);
+
+    public IFile Create(string path, long sizeBytes)
+    {
+        BeforeCreate(path);
+        return new WatchedFile(disk.Create(path, sizeBytes), Sync);
+    }
 
     public void SyncFolder(string folder) => disk.SyncFolder(folder);
 
@@ -27,7 +35,7 @@ internal sealed class WatchedDisk(Action sync) : IFileSystem
 
     public long FreeBytes(string folder) => disk.FreeBytes(folder);
 
-    private sealed class WatchedFile(IFile file, Action sync) : IFile
+    private sealed class WatchedFile(IFile file, Action<IFile> sync) : IFile
     {
         public string Path => file.Path;
 
@@ -39,7 +47,7 @@ internal sealed class WatchedDisk(Action sync) : IFileSystem
 
         public void Write(long offset, ReadOnlySpan<byte> bytes) => file.Write(offset, bytes);
 
-        public void Sync() => sync();
+        public void Sync() => sync(file);
 
         public void ForgetCached() => file.ForgetCached();
 
