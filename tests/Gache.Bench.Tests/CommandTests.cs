@@ -14,6 +14,9 @@ public sealed class CommandTests : IDisposable
 {
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("gache-bench-");
 
+    /// <summary>Starts a server that pauses before each answer. At full speed a run would take a processor from other tests.</summary>
+    private static CannedServer StartServer() => new() { Before = static () => Task.Delay(1) };
+
     private static async Task<(int Code, string Out, string Err)> TypeAsync(params string[] args)
     {
         using var output = new StringWriter();
@@ -64,7 +67,7 @@ public sealed class CommandTests : IDisposable
     [Fact]
     public async Task The_four_parts_of_the_original_benchmark_are_measured_verified_and_written_to_files()
     {
-        await using var server = new CannedServer();
+        await using CannedServer server = StartServer();
         string json = Path.Combine(folder.FullName, "figures.json");
         string plots = Path.Combine(folder.FullName, "plots");
         (int code, string output, _) = await TypeAsync(
@@ -92,7 +95,7 @@ public sealed class CommandTests : IDisposable
     [Fact]
     public async Task The_figures_may_go_into_a_pipe()
     {
-        await using var server = new CannedServer();
+        await using CannedServer server = StartServer();
         string pipe = Fifo.Make(folder);
         Task<string> read = Fifo.ReadAsync(pipe);
         Task run = Task.Run(() => TypeAsync(server.Address, "--only", "Set", "--seconds", "1", "--warm-up", "0", "--json", pipe));
@@ -112,7 +115,7 @@ public sealed class CommandTests : IDisposable
     public async Task On_a_terminal_it_asks_before_it_overwrites_other_data(string value, string? typed, bool asks, params string[] more)
     {
         int writes = 0;
-        await using var server = new CannedServer();
+        await using CannedServer server = StartServer();
         server.Instead = (method, key) =>
         {
             if (method == "POST") Interlocked.Increment(ref writes);
@@ -132,7 +135,7 @@ public sealed class CommandTests : IDisposable
     [Fact]
     public async Task A_wrong_answer_makes_it_end_with_1_and_is_shown()
     {
-        await using var server = new CannedServer();
+        await using CannedServer server = StartServer();
         server.Instead = (method, key) => method == "GET" && key == "/key/x3" ? CannedServer.Answer("200 OK", "other") : null;
         (int code, string output, _) = await TypeAsync(server.Address, "--only", "pget", "--prefix", "x", "--keys", "10", "--seconds", "1", "--warm-up", "0", "-c", "2");
 
@@ -143,7 +146,8 @@ public sealed class CommandTests : IDisposable
     [Fact]
     public async Task A_part_without_any_right_answer_makes_it_end_with_69()
     {
-        await using var server = new CannedServer { Instead = (_, _) => CannedServer.Answer("503 Service Unavailable") };
+        await using CannedServer server = StartServer();
+        server.Instead = (_, _) => CannedServer.Answer("503 Service Unavailable");
         (int code, string output, _) = await TypeAsync(server.Address, "--only", "PSet", "--seconds", "1", "--warm-up", "0", "-c", "1");
 
         Assert.Equal(69, code);
@@ -153,7 +157,8 @@ public sealed class CommandTests : IDisposable
     [Fact]
     public async Task Setting_keys_ends_if_the_server_refuses_them_all()
     {
-        await using var server = new CannedServer { Instead = (_, _) => CannedServer.Answer("503 Service Unavailable", "{\"code\":\"not-serving\"}") };
+        await using CannedServer server = StartServer();
+        server.Instead = (_, _) => CannedServer.Answer("503 Service Unavailable", "{\"code\":\"not-serving\"}");
         (int code, string said, _) = await TypeAsync(server.Address, "--only", "PGet", "--keys", "10", "--timeout", "3");
         Assert.Equal(69, code);
         Assert.Contains("not-serving", said, StringComparison.Ordinal);
@@ -162,7 +167,7 @@ public sealed class CommandTests : IDisposable
     [Fact]
     public async Task A_folder_that_cannot_be_written_is_reported_before_anything_runs()
     {
-        await using var server = new CannedServer();
+        await using CannedServer server = StartServer();
         (int code, _, _) = await TypeAsync(server.Address, "--plot", "/dev/null/plots");
 
         Assert.Equal((73, 0), (code, server.Asked));

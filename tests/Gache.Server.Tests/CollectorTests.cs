@@ -54,7 +54,7 @@ public sealed class CollectorTests
         await AskAsync(Traced);
         await collector.TakenAsync(1);
         collector.Answer = (200, null);
-        while (collector.Deliveries.Last().Status != 200) await Task.Yield();
+        while (collector.Deliveries.Last().Status != 200) await Task.Delay(10, TestContext.Current.CancellationToken);
         Assert.Equal(collector.Deliveries.Count, collector.CountOf(Convert.FromHexString(Traced)));
     }
 
@@ -97,7 +97,7 @@ public sealed class CollectorTests
             await collector.TakenAsync(1);
             for (int n = 0; n < 10 * Queue; n++) await AskAsync(Later);
             collector.Answer = (200, null);
-            while (collector.CountOf(Convert.FromHexString(Later)) == 0) await Task.Yield();
+            while (collector.CountOf(Convert.FromHexString(Later)) == 0) await Task.Delay(10, TestContext.Current.CancellationToken);
             collector.Answer = (503, null);
             await AskAsync(Traced);
         }

@@ -15,6 +15,7 @@ public sealed class SlowClientsTests
     private const int Large = 16; // together more than the buffers at both ends of a connection hold
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan BetweenRequests = TimeSpan.FromMilliseconds(10);
 
     [Fact]
     public async Task A_client_that_reads_nothing_is_cut_off_if_another_one_needs_the_memory()
@@ -100,7 +101,7 @@ public sealed class SlowClientsTests
         long asked = Stopwatch.GetTimestamp();
         for (long began = asked; (!isRefused || Stopwatch.GetElapsedTime(began) < SlowClients.LongestStandstill / 2) && Stopwatch.GetElapsedTime(asked) < Patience;)
         {
-            isRefused = (await node.AskAsync("POST", "/txn", body: ReadsNone)).Status == 429;
+            isRefused = (await AskAgainAsync(node, "/txn", ReadsNone)).Status == 429;
             if (!isRefused) began = Stopwatch.GetTimestamp();
         }
 
@@ -121,7 +122,7 @@ public sealed class SlowClientsTests
         long began = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(began) < SlowClients.LongestStandstill * 1.2)
         {
-            if (node.Shard.Waiting > 0) Assert.Equal(429, (await node.AskAsync("POST", "/txn", body: ReadsNone)).Status);
+            if (node.Shard.Waiting > 0) Assert.Equal(429, (await AskAgainAsync(node, "/txn", ReadsNone)).Status);
         }
 
         gate.SetResult();
@@ -174,10 +175,17 @@ public sealed class SlowClientsTests
         long began = Stopwatch.GetTimestamp();
         while (true)
         {
-            RawAnswer answer = await node.AskAsync("POST", target, body: body);
+            RawAnswer answer = await AskAgainAsync(node, target, body);
             if (isWanted(answer.Status)) return answer;
             Assert.True(Stopwatch.GetElapsedTime(began) < Patience, $"still {answer.Status}");
         }
+    }
+
+    /// <summary>Sends one request of a loop that runs for seconds. Without a pause it would take a processor from other tests.</summary>
+    private static async Task<RawAnswer> AskAgainAsync(TestNode node, string target, string body)
+    {
+        await Task.Delay(BetweenRequests, TestContext.Current.CancellationToken);
+        return await node.AskAsync("POST", target, body: body);
     }
 
     /// <summary>A client whose body arrives when the test says so.</summary>
