@@ -106,10 +106,7 @@ internal sealed class ReleasedProgram
 
     private static async Task RunAsync(string failure, string folder, string file, string[] arguments)
     {
-        var start = new ProcessStartInfo(file, arguments) { WorkingDirectory = folder, RedirectStandardOutput = true, RedirectStandardError = true };
-        // `dotnet test` sets these variables for its own build, and a git hook sets GIT_DIR. Another build must not see them.
-        foreach (string variable in start.Environment.Keys.Where(IsOfAnotherBuild).ToArray()) start.Environment.Remove(variable);
-        using Process process = Process.Start(start)!;
+        using Process process = Process.Start(BuildProcess.StartInfo(file, arguments, folder))!;
         Task<string[]> output = Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         try
         {
@@ -123,8 +120,4 @@ internal sealed class ReleasedProgram
 
         if (process.ExitCode != 0) throw new InvalidOperationException($"{failure}\n{string.Concat(await output)}");
     }
-
-    private static bool IsOfAnotherBuild(string variable) =>
-        variable.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase) || variable.StartsWith("DOTNET_CLI_TEST", StringComparison.Ordinal)
-        || variable.StartsWith("GACHE_", StringComparison.Ordinal) || variable.StartsWith("GIT_", StringComparison.Ordinal);
 }

@@ -36,15 +36,7 @@ internal static class ServerBinary
 
     private static string Publish()
     {
-        var start = new ProcessStartInfo(System.IO.Path.Combine(Root, "gache"), ["--version"])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        // The `dotnet` that runs the tests sets these variables for its children. Another build must not see them.
-        foreach (string variable in start.Environment.Keys.Where(IsOfAnotherBuild).ToArray()) start.Environment.Remove(variable);
-        start.Environment["UseSharedCompilation"] = "true";
-        using Process script = Process.Start(start)!;
+        using Process script = Process.Start(BuildProcess.StartInfo(System.IO.Path.Combine(Root, "gache"), ["--version"], Root))!;
         Task<string> said = script.StandardOutput.ReadToEndAsync();
         string errors = script.StandardError.ReadToEnd();
         script.WaitForExit();
@@ -53,9 +45,6 @@ internal static class ServerBinary
         inUse = new FileStream(System.IO.Path.Combine(built, ".in-use"), FileMode.Open, FileAccess.Read, FileShare.Read);
         return built;
     }
-
-    private static bool IsOfAnotherBuild(string variable) =>
-        variable.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase) || variable.StartsWith("DOTNET_CLI_TEST", StringComparison.Ordinal);
 
     private static string FindRoot()
     {
