@@ -86,6 +86,16 @@ public sealed class CiScriptTests
         Assert.Equal(1, exit);
     }
 
+    [Fact]
+    public async Task The_tests_run_in_their_thorough_form()
+    {
+        using ShellScript script = Copy($"[[ ${Gache.Tests.Thorough.Variable} == 1 ]] && cat outside\n");
+
+        (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
+
+        Assert.Equal((0, "106 passed, 0 failed"), (exit, output.TrimEnd().Split('\n')[^1]));
+    }
+
     /// <summary>Returns the script with nothing to install, a hundred found faults, and three passed outside tests.</summary>
     private static ShellScript Copy(string dotnet, string build = "exit")
     {

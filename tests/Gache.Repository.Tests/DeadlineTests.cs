@@ -41,9 +41,18 @@ public sealed class DeadlineTests
     [Theory]
     [InlineData(false, "HOME", 1_200)]
     [InlineData(false, "GACHE_TEST_SERVER", 1_200)]
+    [InlineData(false, Thorough.Variable, 1_200)]
     [InlineData(false, "GACHE_SEEDS", 0)]
     [InlineData(true, "HOME", 0)]
     [InlineData(true, TestDeadline.Variable, 7)]
     public void Only_long_forms_and_explicit_tests_have_no_deadline(bool isExplicit, string variable, int seconds) =>
         Assert.Equal(TimeSpan.FromSeconds(seconds), TestDeadline.For(isExplicit, new Hashtable { [variable] = "7" }));
+
+    [Theory]
+    [InlineData("GACHE_TEST_SERVER", "1", false)]
+    [InlineData(Thorough.Variable, "0", false)]
+    [InlineData(Thorough.Variable, "1", true)]
+    [InlineData("GACHE_SEEDS", "1", true)]
+    public void A_run_is_thorough_on_request_and_in_long_forms(string variable, string value, bool isThorough) =>
+        Assert.Equal(isThorough, Thorough.IsOnWith(new Hashtable { [variable] = value }));
 }

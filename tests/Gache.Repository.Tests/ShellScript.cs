@@ -80,6 +80,7 @@ internal sealed class ShellScript : IDisposable
         };
         start.Environment["PATH"] = $"{Tools}:/usr/bin:/bin";
         start.Environment.Remove("DOTNET_ROOT");
+        start.Environment.Remove(Gache.Tests.Thorough.Variable);
         lock (Programs) return Process.Start(start)!;
     }
 

@@ -1,4 +1,5 @@
 using Gache.Simulation.Tests.Access;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -18,7 +19,7 @@ public class AccessSeedsTests
     /// <summary>The same while shards lose machines, and with them rights.</summary>
     internal static WorldOptions Losing { get; } = DisasterSeedsTests.Options with { ServerPart = Options.ServerPart };
 
-    [Fact]
+    [ThoroughFact]
     public void Rights_that_a_shard_lost_come_back_from_the_copies_of_other_nodes()
     {
         IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(Losing, DefaultCount);

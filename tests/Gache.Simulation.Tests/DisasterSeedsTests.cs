@@ -1,4 +1,5 @@
 using Gache.Node.Life;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -9,7 +10,7 @@ namespace Gache.Simulation.Tests;
 /// </summary>
 public class DisasterSeedsTests
 {
-    internal const ulong DefaultCount = 2;
+    internal static ulong DefaultCount => Thorough.IsOn ? 2ul : 1ul;
 
     /// <summary>Only clients of single keys, because the effect of a loss is defined for each key alone.</summary>
     internal static WorldOptions Options { get; } = ShardSeedsTests.Options with

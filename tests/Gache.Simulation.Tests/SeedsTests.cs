@@ -1,5 +1,6 @@
 using Gache.Node.Life;
 using Gache.Simulation.Faults;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -7,7 +8,6 @@ namespace Gache.Simulation.Tests;
 /// <summary>Whole clusters under faults.</summary>
 public class SeedsTests
 {
-    private const ulong DefaultCount = 2; // CONTRIBUTING.md has the long form
     private const ulong SeedThatWipes = 18; // few worlds wipe a folder, so it saves time to play this one first
 
     private readonly WorldOptions options = new() { TraceLines = SeedVariables.TraceLines };
@@ -15,7 +15,7 @@ public class SeedsTests
     [Fact]
     public void No_seed_breaks_a_promise()
     {
-        PlayedSeeds.Play(options, DefaultCount);
+        PlayedSeeds.Play(options, Thorough.IsOn ? 2ul : 1ul);
     }
 
     [Fact]
@@ -25,7 +25,7 @@ public class SeedsTests
         PlayedSeeds.AreRepeatable(world, 1);
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Worlds_see_every_kind_of_fault()
     {
         var shorter = new WorldOptions { Duration = TimeSpan.FromMinutes(2) };

@@ -1,4 +1,5 @@
 using Gache.Simulation.Workload;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -39,7 +40,7 @@ public class ShardSeedsTests
         Assert.All(reports, r => Assert.True(r.ForeignExchanges > 100, "the other cluster called too rarely"));
     }
 
-    [Fact]
+    [ThoroughFact]
     public void The_same_seed_gives_the_same_history_of_shards_with_watches_and_rights()
     {
         WorldOptions world = AccessSeedsTests.Options with { Watchers = 4, Duration = TimeSpan.FromSeconds(20) };

@@ -1,5 +1,6 @@
 using Gache.EndToEnd.Harness;
 using Gache.Primitives.Keys;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
@@ -13,7 +14,7 @@ public sealed class ChangeOverRestartTests : IDisposable
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     /// <summary>A service manager starts a killed node again with the options that it had. These are the new ones for some nodes, and the old ones for others.</summary>
-    [Fact]
+    [ThoroughFact]
     public async Task Nodes_that_are_killed_in_the_middle_of_a_change_over_come_back_and_no_write_is_lost_or_refused()
     {
         ClusterKey key = ClusterKey.Create();
@@ -41,7 +42,7 @@ public sealed class ChangeOverRestartTests : IDisposable
         await writers.VerifyAsync(shard);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task A_node_that_was_down_for_a_whole_change_over_takes_part_again_with_the_new_options()
     {
         ClusterKey key = ClusterKey.Create();

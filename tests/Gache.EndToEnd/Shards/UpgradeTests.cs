@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
@@ -29,12 +30,12 @@ public sealed partial class UpgradeTests
     private static readonly int Rounds = int.TryParse(Environment.GetEnvironmentVariable("GACHE_UPGRADES"), CultureInfo.InvariantCulture, out int rounds) ? rounds : 1;
 
     /// <summary>
-    /// True in the long form, which compares the replicas after each node's change. The short form does so once each way, and sends
-    /// snapshots only to and from the latest released version: the nodes must write 200 MB before one needs a snapshot.
+    /// True in the long form, which compares the replicas after each node's change. The other forms do so once each way. The thorough one
+    /// sends snapshots only to and from the latest released version, and the short one none: the nodes must write 200 MB to need one.
     /// </summary>
     private static bool IsLong => Rounds > 1;
 
-    [Fact]
+    [ThoroughFact]
     public async Task A_shard_changes_to_the_present_version_and_back_node_by_node_under_load()
     {
         var released = ReleasedProgram.Named(ReleasedProgram.First);
@@ -57,7 +58,7 @@ public sealed partial class UpgradeTests
     /// <summary>
     /// Members of the first released version could not apply such a command, and an operator may still want to return to that version.
     /// </summary>
-    [Fact]
+    [ThoroughFact]
     public async Task New_features_are_refused_until_all_members_are_upgraded_and_an_operator_turns_them_on()
     {
         var released = ReleasedProgram.Named(ReleasedProgram.First);
@@ -92,8 +93,8 @@ public sealed partial class UpgradeTests
     }
 
     [Theory]
-    [InlineData(ReleasedProgram.First, false)]
-    [InlineData(ReleasedProgram.Second, true)]
+    [ThoroughData(ReleasedProgram.First, false)]
+    [ThoroughData(ReleasedProgram.Second, true)]
     public async Task Slots_move_between_nodes_of_a_released_and_the_present_version_under_load(string version, bool hasUsers)
     {
         var released = ReleasedProgram.Named(version);
@@ -134,7 +135,7 @@ public sealed partial class UpgradeTests
     private static async Task ChangeThereAndBackAsync(Shard shard, ReleasedProgram released, UpgradeUsers? users)
     {
         string[] members = await MembersAsync(shard);
-        bool sendsSnapshots = IsLong || released == ReleasedProgram.Named(ReleasedProgram.Second);
+        bool sendsSnapshots = IsLong || (Thorough.IsOn && released == ReleasedProgram.Named(ReleasedProgram.Second));
         await using var load = new UpgradeLoad(shard.Nodes, users);
         await WriteLargeAsync(shard);
         await load.GoOnAsync();

@@ -1,3 +1,4 @@
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Contract;
@@ -8,6 +9,11 @@ namespace Gache.Server.Tests.Contract;
 public sealed class OddBytesTests
 {
     private const string Key = "/key/{key}";
+
+    /// <summary>The short form takes every mark of ASCII, and some of the letters, control characters and higher bytes.</summary>
+    private static readonly int[] Bytes = [.. Enumerable.Range(0, 256).Where(static value =>
+        Thorough.IsOn || value % 17 == 0 || value is '\t' or '\n' or '\r' or 127
+        || (value is >= ' ' and <= '~' && !char.IsLetterOrDigit((char)value)))];
 
     public static TheoryData<string, string, string> Places => new()
     {
@@ -32,7 +38,7 @@ public sealed class OddBytesTests
     {
         await using TestNode node = await TestNode.StartAsync();
         ServedDocument document = await ServedDocument.ReadAsync(node);
-        for (int value = 0; value < 256; value++)
+        foreach (int value in Bytes)
         {
             foreach (string odd in (string[])[((char)value).ToString(), $"%{value:x2}", $"%{value:X2}%"])
             {

@@ -1,6 +1,7 @@
 using Gache.EndToEnd.Harness;
 using Gache.Replication;
 using Gache.Store.Scans;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -139,8 +140,8 @@ public sealed class LateStepsTests
     /// <summary>Each of the commands writes the whole value again. Released versions allow more of that than a leader's step.</summary>
     [Theory]
     [InlineData(Way.Leader, "l", "[:900001 :900002 ")]
-    [InlineData(Way.Follower, "l", "[:900001 :900002 ")]
-    [InlineData(Way.OldLeader, "l", "[:900001 :900002 ")]
+    [ThoroughData(Way.Follower, "l", "[:900001 :900002 ")]
+    [ThoroughData(Way.OldLeader, "l", "[:900001 :900002 ")]
     [InlineData(Way.Leader, "of-another-slot", "[:900001 :900002 ")]
     [InlineData(Way.Leader, "of-another-slot", "-ERR these commands take too long together", 800)]
     public async Task A_long_transaction_is_executed_or_refused_for_good(Way way, string lastKey, string expected, int commands = 80)

@@ -7,6 +7,7 @@ using Gache.Node.Clients;
 using Gache.Node.Steps;
 using Gache.Replication;
 using Gache.Server.Resp;
+using Gache.Tests;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 using static Gache.Server.Tests.Polling;
@@ -260,9 +261,9 @@ public sealed class RedisBoundsTests
     [Theory]
     [InlineData("MGET k k k k k k k k k k k k k k k k k k k k k k k k k k k k k k")]
     [InlineData("HGETALL h")]
-    [InlineData("HGET h f")]
-    [InlineData("HMGET h f")]
-    [InlineData("GETRANGE k{h} 0 -1")]
+    [ThoroughData("HGET h f")]
+    [ThoroughData("HMGET h f")]
+    [ThoroughData("GETRANGE k{h} 0 -1")]
     [InlineData("GETEX k{h} PERSIST")] // its reply cannot be refused after it has run
     public async Task Large_replies_share_a_budget(string line)
     {

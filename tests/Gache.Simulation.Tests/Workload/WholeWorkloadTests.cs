@@ -1,5 +1,6 @@
 using System.Reflection;
 using Gache.Store.Commands;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests.Workload;
@@ -9,7 +10,7 @@ public class WholeWorkloadTests
 {
     private const ulong Seeds = 3;
 
-    [Fact]
+    [ThoroughFact]
     public void Every_command_with_every_option_is_proposed_in_a_few_worlds()
     {
         // Other tests play the large worlds, too, so these cost nothing.
