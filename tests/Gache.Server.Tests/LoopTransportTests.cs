@@ -238,6 +238,7 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
             first ??= (ReadOnlySequenceSegment<byte>)bytes.Start.GetObject()!;
             left -= bytes.Length - 1;
             input.AdvanceTo(bytes.GetPosition(bytes.Length - 1));
+            if (bytes.Length == 1) await Task.Yield(); // the client has paused, and this thread may have to receive its next bytes
         }
 
         await sending;
