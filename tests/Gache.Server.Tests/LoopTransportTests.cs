@@ -197,8 +197,10 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
         Assert.Equal("bc", Encoding.ASCII.GetString((await input.ReadAsync(Cancel)).Buffer));
     }
 
-    [Fact]
-    public async Task Small_answers_keep_their_place_among_large_ones_that_wait_for_the_client()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Small_answers_keep_their_place_among_large_ones_that_wait_for_the_client(bool areHeld)
     {
         var random = new Random(2);
         byte[] sent = new byte[12 << 20];
@@ -211,7 +213,9 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
             for (int at = 0, count; at < sent.Length; at += count)
             {
                 count = Math.Min(sent.Length - at, 1 + random.Next(random.Next(8) == 0 ? BufferBytes : 600));
+                if (areHeld) HeldSends.Begin();
                 ValueTask<FlushResult> flush = connection.Transport.Output.WriteAsync(sent.AsMemory(at, count), Cancel);
+                if (areHeld) HeldSends.End();
                 if (!flush.IsCompleted) reading ??= stream.CopyToAsync(arrived, Cancel);
                 await flush;
             }
@@ -219,6 +223,55 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
 
         await reading!;
         Assert.True(arrived.ToArray().AsSpan().SequenceEqual(sent));
+    }
+
+    [Theory]
+    [InlineData("the thread's end", "a")]
+    [InlineData("another thread's answer", "ab")]
+    [InlineData("an orderly close", "a")]
+    [InlineData("the writer's end", "a")]
+    public async Task A_held_answer_leaves_once_and_before_what_follows_it(string follower, string expected)
+    {
+        await using var stream = new NetworkStream(client);
+        using var reader = new StreamReader(stream);
+        await using (ConnectionContext connection = await AcceptAsync())
+        {
+            PipeWriter output = connection.Transport.Output;
+            HeldSends.Begin();
+            Assert.True(output.WriteAsync("a"u8.ToArray(), Cancel).AsTask().IsCompletedSuccessfully);
+            Assert.Equal(0, client.Available);
+            var other = new Thread(() =>
+            {
+                if (follower == "another thread's answer") _ = output.WriteAsync("b"u8.ToArray()).AsTask();
+                else if (follower == "an orderly close") connection.Abort(null!);
+                else if (follower == "the writer's end") output.Complete();
+            });
+            other.Start();
+            other.Join();
+            HeldSends.End();
+            Assert.True(client.Poll(TimeSpan.FromMinutes(1), SelectMode.SelectRead));
+        }
+
+        Assert.Equal(expected, await reader.ReadToEndAsync(Cancel));
+    }
+
+    [Fact]
+    public async Task A_held_answer_that_finds_the_transport_ended_does_not_end_the_thread()
+    {
+        var pool = new EndedPool();
+        using var ended = new LoopTransport(pool, BufferBytes);
+        await using IConnectionListener port = await ended.BindAsync(new IPEndPoint(IPAddress.Loopback, 0), Cancel);
+        using var peer = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await peer.ConnectAsync(port.EndPoint, Cancel);
+        await using ConnectionContext connection = (await port.AcceptAsync(Cancel))!;
+        connection.Abort();
+
+        HeldSends.Begin();
+        ValueTask<FlushResult> flush = connection.Transport.Output.WriteAsync("a"u8.ToArray(), Cancel);
+        HeldSends.End();
+
+        await flush;
+        Assert.True(pool.WasAsked);
     }
 
     [Fact]
@@ -264,6 +317,23 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
     }
 
     private async Task<ConnectionContext> AcceptAsync() => (await listener.AcceptAsync(Cancel))!;
+
+    private sealed class EndedPool : MemoryPool<byte>
+    {
+        public bool WasAsked { get; private set; }
+
+        public override int MaxBufferSize => BufferBytes;
+
+        public override IMemoryOwner<byte> Rent(int minBufferSize = -1)
+        {
+            WasAsked = true;
+            throw new ObjectDisposedException(nameof(EndedPool));
+        }
+
+        protected override void Dispose(bool disposing)
+        {
+        }
+    }
 
     private sealed record Answered(CallerThread? Caller) : IAnswered
     {

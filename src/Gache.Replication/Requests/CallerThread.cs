@@ -46,10 +46,12 @@ public abstract class CallerThread
     {
         ArgumentNullException.ThrowIfNull(batch);
         List<CallerThread>? callers = null;
+        CallerThread? own = current;
+        own?.BeginAnswers();
         for (int i = 0, count = batch.Count; i < count; i++)
         {
             IAnswered request = batch[i];
-            if (count <= FewAnswers || request.Caller is not { } caller || caller == current)
+            if (count <= FewAnswers || request.Caller is not { } caller || caller == own)
             {
                 request.Complete();
                 continue;
@@ -60,6 +62,7 @@ public abstract class CallerThread
         }
 
         callers?.ForEach(static caller => caller.Wake());
+        own?.EndAnswers();
     }
 
     /// <summary>Lets the thread do some work after it has made the requests that have arrived. Any thread may call it.</summary>
@@ -76,12 +79,20 @@ public abstract class CallerThread
     /// <summary>Makes the thread give its answers and do its deferred work soon. Any thread may call it.</summary>
     protected abstract void Wake();
 
+    /// <summary>Tells that the calling thread gives several answers now. It may send them together, by <see cref="EndAnswers"/>.</summary>
+    protected abstract void BeginAnswers();
+
+    /// <summary>Tells that the calling thread has given its answers, and may block next.</summary>
+    protected abstract void EndAnswers();
+
     /// <summary>Takes the oldest deferred work, or returns null.</summary>
     protected Action? TakeDeferred() => deferred.TryDequeue(out Action? work) ? work : null;
 
     /// <summary>Gives queued answers, the oldest first.</summary>
     protected void GiveAnswers(int most)
     {
+        BeginAnswers();
         for (; most > 0 && answered.TryDequeue(out IAnswered? request); most--) request.Complete();
+        EndAnswers();
     }
 }

@@ -118,6 +118,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
 
     private void Close(Exception? fault)
     {
+        output.SendFlushed(); // it may tell the client why
         Exception reason = fault ?? new ConnectionAbortedException("this node has closed the connection");
         if (Interlocked.CompareExchange(ref closedBecause, reason, null) is not null) return;
         lock (gate) loop.Remove(file);

@@ -77,6 +77,12 @@ internal sealed class SocketLoop : CallerThread, IDisposable
         }
     }
 
+    /// <inheritdoc/>
+    protected override void BeginAnswers() => HeldSends.Begin();
+
+    /// <inheritdoc/>
+    protected override void EndAnswers() => HeldSends.End();
+
     private static void Start(ThreadStart run) => new Thread(run) { Name = "gache sockets", IsBackground = true }.UnsafeStart();
 
     private void Run()
@@ -105,6 +111,7 @@ internal sealed class SocketLoop : CallerThread, IDisposable
     private bool Poll(bool mayBlock)
     {
         int count = epoll.Wait(mayBlock);
+        HeldSends.Begin();
         for (int i = 0; i < count; i++)
         {
             // An event of a closed socket may reach the next one with its number. That costs it one try.
@@ -112,6 +119,7 @@ internal sealed class SocketLoop : CallerThread, IDisposable
             if (connections.TryGetValue(file, out LoopConnection? connection)) connection.Handle(events);
         }
 
+        HeldSends.End();
         return count > 0;
     }
 

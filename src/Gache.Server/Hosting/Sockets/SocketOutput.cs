@@ -11,21 +11,27 @@ namespace Gache.Server.Hosting.Sockets;
 /// <param name="options">The memory and the bounds of the pipe.</param>
 internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWriter
 {
-    private const int SmallBytes = 512;
+    private const int OwnBytes = 512;
+    private const int SmallBytes = 4 * 1024;
 
-    private readonly byte[] small = new byte[SmallBytes]; // of this connection alone, so no fault can give a client another one's bytes
+    private readonly byte[] own = new byte[OwnBytes];
+    private readonly Lock gate = new(); // for the small answer, from its flush until it is sent
     private readonly SocketSignal writable = new();
     private readonly Pipe pipe = new(options);
+    private byte[]? rented; // for a small answer that does not fit into the own array
     private int smallBytes;
     private bool isInPipe; // the bytes since the last flush are in the pipe
     private long waitingBytes; // in the pipe, and not sent
     private volatile bool needsPipe; // after a cancellation or the end, only the pipe knows what a flush must return
+    private volatile bool isFlushed; // the small answer waits for SendFlushed; the writer calls that before it touches anything
 
     /// <inheritdoc/>
     public override bool CanGetUnflushedBytes => true;
 
     /// <inheritdoc/>
-    public override long UnflushedBytes => isInPipe ? pipe.Writer.UnflushedBytes : smallBytes;
+    public override long UnflushedBytes => isFlushed ? 0 : isInPipe ? pipe.Writer.UnflushedBytes : smallBytes;
+
+    private byte[] Small => rented ?? own;
 
     /// <summary>Sends the bytes of the pipe until the writer has completed, or until <see cref="Stop"/>.</summary>
     /// <param name="close">Called at the end, with the fault if there was one.</param>
@@ -63,19 +69,45 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     /// <summary>Continues to send, because the kernel may take more bytes.</summary>
     public void Continue() => writable.Signal();
 
-    /// <summary>Ends <see cref="RunAsync"/>, after the socket was closed.</summary>
+    /// <summary>Ends <see cref="RunAsync"/>, and with it the connection.</summary>
     public void Stop()
     {
         pipe.Reader.CancelPendingRead();
         Continue();
     }
 
+    /// <summary>Sends a small answer that was flushed, if there is one. Any thread may call it.</summary>
+    public void SendFlushed()
+    {
+        if (!isFlushed) return;
+        lock (gate)
+        {
+            if (!isFlushed || smallBytes == 0) return; // the pipe may close the connection, which calls this again
+            int sent = TrySendSmall();
+            if (sent == smallBytes) ForgetSmall();
+            else LeaveToPipe(sent);
+            isFlushed = false;
+        }
+    }
+
     /// <inheritdoc/>
     public override Memory<byte> GetMemory(int sizeHint = 0)
     {
-        if (!isInPipe && Math.Max(1, sizeHint) <= small.Length - smallBytes) return small.AsMemory(smallBytes);
-        MoveToPipe(from: 0);
-        return pipe.Writer.GetMemory(sizeHint);
+        SendFlushed();
+        int wanted = Math.Max(1, sizeHint);
+        if (isInPipe || wanted > SmallBytes - smallBytes)
+        {
+            MoveToPipe(from: 0);
+            return pipe.Writer.GetMemory(sizeHint);
+        }
+
+        if (rented is null && wanted > OwnBytes - smallBytes)
+        {
+            rented = ArrayPool<byte>.Shared.Rent(SmallBytes);
+            own.AsSpan(0, smallBytes).CopyTo(rented);
+        }
+
+        return Small.AsMemory(smallBytes);
     }
 
     /// <inheritdoc/>
@@ -85,25 +117,18 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     public override void Advance(int bytes)
     {
         if (isInPipe) pipe.Writer.Advance(bytes);
-        else smallBytes += small.AsSpan(smallBytes, bytes).Length;
+        else smallBytes += Small.AsSpan(smallBytes, bytes).Length;
     }
 
     /// <inheritdoc/>
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
         if (cancellationToken.IsCancellationRequested) return ValueTask.FromCanceled<FlushResult>(cancellationToken);
-        bool isDirect = smallBytes > 0 && Volatile.Read(ref waitingBytes) == 0 && !needsPipe;
-        int sent = isDirect ? TrySendSmall() : 0;
-        if (isDirect && sent == smallBytes)
-        {
-            smallBytes = 0;
-            return default;
-        }
-
-        MoveToPipe(from: sent);
-        Interlocked.Add(ref waitingBytes, pipe.Writer.UnflushedBytes);
-        isInPipe = false;
-        return pipe.Writer.FlushAsync(cancellationToken);
+        SendFlushed();
+        if (smallBytes == 0 || Volatile.Read(ref waitingBytes) > 0 || needsPipe) return FlushPipeAsync(from: 0, cancellationToken);
+        isFlushed = true;
+        if (!HeldSends.TryAdd(this)) SendFlushed();
+        return default;
     }
 
     /// <inheritdoc/>
@@ -116,15 +141,46 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     /// <inheritdoc/>
     public override void Complete(Exception? exception = null)
     {
+        SendFlushed();
         needsPipe = true;
         MoveToPipe(from: 0);
         pipe.Writer.Complete(exception);
     }
 
+    /// <summary>Gives the pipe the rest of a small answer. This may run for a loop, which must go on whatever happens.</summary>
+    private void LeaveToPipe(int from)
+    {
+        try
+        {
+            _ = FlushPipeAsync(from, default).AsTask(); // the pipe was empty, so this does not wait
+        }
+        catch (Exception e) when (e is OutOfMemoryException or ObjectDisposedException) // the transport has ended
+        {
+            ForgetSmall();
+            needsPipe = true;
+            Stop(); // bytes are lost, so no further ones may follow
+        }
+    }
+
+    private ValueTask<FlushResult> FlushPipeAsync(int from, CancellationToken cancellationToken)
+    {
+        MoveToPipe(from);
+        Interlocked.Add(ref waitingBytes, pipe.Writer.UnflushedBytes);
+        isInPipe = false;
+        return pipe.Writer.FlushAsync(cancellationToken);
+    }
+
     private void MoveToPipe(int from)
     {
-        if (from < smallBytes) pipe.Writer.Write(small.AsSpan(from..smallBytes));
-        (smallBytes, isInPipe) = (0, true);
+        if (from < smallBytes) pipe.Writer.Write(Small.AsSpan(from..smallBytes));
+        ForgetSmall();
+        isInPipe = true;
+    }
+
+    private void ForgetSmall()
+    {
+        if (rented is not null) ArrayPool<byte>.Shared.Return(rented);
+        (rented, smallBytes) = (null, 0);
     }
 
     /// <summary>Returns how many bytes the kernel has taken. <see cref="RunAsync"/> meets an error again, and handles it.</summary>
@@ -132,7 +188,7 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     {
         try
         {
-            return socket.Send(small.AsSpan(0, smallBytes), SocketFlags.None, out _);
+            return socket.Send(Small.AsSpan(0, smallBytes), SocketFlags.None, out _);
         }
         catch (ObjectDisposedException)
         {
