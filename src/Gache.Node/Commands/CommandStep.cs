@@ -77,7 +77,7 @@ internal sealed class CommandStep : BatchStep
     /// <param name="watched">The watched keys among the command's keys; null for none.</param>
     public void MakeCall(WatchedKey[]? watched = null)
     {
-        if (Call is null) Begin(Step with { Command = null, Call = new CommandCall([Command], watched) { Options = Options } }, Slot);
+        if (Call is null) Begin(Step with { Call = new CommandCall([Command], watched) { Options = Options } }, Slot);
     }
 
     /// <summary>Opens the step of a blocking command again, for another call. The call must need no other rights.</summary>
@@ -92,15 +92,6 @@ internal sealed class CommandStep : BatchStep
     {
         Problem = null;
         End(end);
-    }
-
-    /// <summary>Encodes the command as a plain write. Returns false if it needs its function.</summary>
-    public bool TryEncode()
-    {
-        var options = new PlainOptions(Options.MaxValueBytes);
-        if (Call is not null || Command.Row.Plain?.Encode(Command.Args, options) is not { } write) return false;
-        Begin(Step with { Command = write }, Slot);
-        return true;
     }
 
     /// <summary>Ends a plain read. The value stays in the store's memory until <see cref="Release"/>.</summary>

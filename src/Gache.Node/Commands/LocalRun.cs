@@ -5,22 +5,25 @@ using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
-using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 
 namespace Gache.Node.Commands;
 
 /// <summary>The fast path: gives the commands of a connection straight to this node's replica, if it serves all of them.</summary>
 /// <remarks>
-/// A pipeline of only <c>GET</c>s becomes plain reads, whose large values are not copied. One of only plain writes needs no rehearsal.
-/// Any other is one request. Steps that stay open need the <see cref="CommandRunner"/>. Its owner can use the object again.
+/// They are a <see cref="PlainRun"/> if they can be, and else one request. Steps that stay open need the <see cref="CommandRunner"/>.
+/// Its owner can use the object again.
 /// </remarks>
 internal sealed class LocalRun(Router router, CommandRunner runner)
 {
-    private const int KeptSteps = 64;
+    /// <summary>Runs the commands if they are plain. Clear it after their replies were written.</summary>
+    public PlainRun Plain { get; } = new(router);
 
-    private readonly KeyReads reads = new();
-    private ValueTask<WriteAnswer>[] writes = [];
+    /// <summary>Returns the level at which this node can execute commands of its own shard; null if they must be forwarded.</summary>
+    /// <param name="own">This node's shard.</param>
+    /// <param name="mayBeStale">True if a follower may answer.</param>
+    public static ReadLevel? LevelOf(IShard own, bool mayBeStale) =>
+        own.Status.Role == ReplicaRole.Leader ? ReadLevel.Linearizable : mayBeStale ? ReadLevel.Stale : null;
 
     /// <summary>Returns the level at which this node itself can execute the steps; null if they must be forwarded.</summary>
     /// <param name="own">This node's shard.</param>
@@ -28,12 +31,11 @@ internal sealed class LocalRun(Router router, CommandRunner runner)
     /// <param name="mayBeStale">True if a follower may answer: the client allows it, and all steps only read.</param>
     public ReadLevel? LevelOf(IShard own, List<CommandStep> steps, bool mayBeStale)
     {
-        bool isLeader = own.Status.Role == ReplicaRole.Leader;
-        if (!isLeader && !mayBeStale) return null;
+        if (LevelOf(own, mayBeStale) is not { } level) return null;
         foreach (CommandStep step in steps)
-            if (router.RouteOf(step.Slot, isStaleRead: !isLeader).Kind != RouteKind.Here) return null;
+            if (router.RouteOf(step.Slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return null;
 
-        return isLeader ? ReadLevel.Linearizable : ReadLevel.Stale;
+        return level;
     }
 
     /// <summary>Executes open steps. If one stays open, all later ones stay open or have not overtaken it (P14).</summary>
@@ -45,70 +47,23 @@ internal sealed class LocalRun(Router router, CommandRunner runner)
     /// <returns>A task that completes on a thread that must not block.</returns>
     public ValueTask RunAsync(IShard own, List<CommandStep> steps, ReadLevel level, BudgetShare copies, int maxHeldBytes)
     {
-        if (steps.TrueForAll(static step => step.Call is null && step.Command.Row.Name == "GET"))
-            return steps is [var one] ? ReadAsync(own, one, level) : ReadAsync(own, steps, level, copies, maxHeldBytes);
+        if (!steps.TrueForAll(static step => step.Call is null && PlainRun.MayTake(step.Command.Row)))
+            return RunRequestAsync(own, steps, level);
 
-        bool arePlain = steps.TrueForAll(static step => step.Call is null && step.Command.Row.Plain is not null)
-            && steps.TrueForAll(static step => step.TryEncode());
-        return arePlain ? WriteAsync(own, steps) : RunRequestAsync(own, steps, level);
-    }
-
-    /// <summary>Frees the memory of the last values. Call this after their replies were written.</summary>
-    public void Clear()
-    {
-        reads.Clear();
-        if (writes.Length > KeptSteps) writes = [];
-    }
-
-    private static async ValueTask ReadAsync(IShard own, CommandStep step, ReadLevel level) =>
-        TryEnd(step, await own.ReadAsync(step.Permit, step.Key, level).ConfigureAwait(false));
-
-    private async ValueTask ReadAsync(IShard own, List<CommandStep> steps, ReadLevel level, BudgetShare copies, int maxHeldBytes)
-    {
-        reads.Begin(copies);
-        foreach (CommandStep step in steps) reads.Add(step.Key, step.Slot);
-        await own.ReadAsync(steps[0].Permit, reads, level).ConfigureAwait(false);
-        int ended = 0;
-        for (long held = 0; ended < steps.Count && held <= maxHeldBytes; held += steps[ended++].Result.Value.Length)
+        foreach (CommandStep step in steps)
         {
-            bool lacksMemory = ended > 0 && reads[ended].Refusal is { } refusal && refusal == reads.NoRoom; // they are read again later
-            if (lacksMemory || !TryEnd(steps[ended], reads[ended])) break;
+            if (Plain.TryAdd(step.Command, level, step.Options.MaxValueBytes)) continue;
+            Plain.Forget();
+            return RunRequestAsync(own, steps, level);
         }
 
-        for (int i = ended; i < steps.Count; i++) reads[i].Dispose();
-        reads.Begin(); // or it would keep the copies that the steps release, while the client reads slowly (P10)
+        return RunPlainAsync(own, steps, level, copies, maxHeldBytes);
     }
 
-    /// <summary>Ends a read, without a copy of its value. Returns false if another node can answer it; then it stays open.</summary>
-    private static bool TryEnd(CommandStep step, in ReadAnswer read)
+    private async ValueTask RunPlainAsync(IShard own, List<CommandStep> steps, ReadLevel level, BudgetShare copies, int maxHeldBytes)
     {
-        if (read.Refusal is not { } refusal) step.End(read);
-        else if (StepEnd.Refused(refusal) is { MayGoElsewhere: false } end) step.End(end);
-        return step.IsDone;
-    }
-
-    private async ValueTask WriteAsync(IShard own, List<CommandStep> steps)
-    {
-        if (writes.Length < steps.Count) writes = new ValueTask<WriteAnswer>[Math.Max(16, steps.Count)];
-#pragma warning disable CA2012 // Each is awaited once, below.
-        using (own.Gather(onlyWrites: true))
-            for (int i = 0; i < steps.Count; i++) writes[i] = own.WriteThroughFailoverAsync(steps[i].Permit, steps[i].Give().Command!);
-#pragma warning restore CA2012
-
-        // Answers usually come in the order of the log. Then only the last write makes this method wait.
-        StepEnd[]? ends = null;
-        for (int i = steps.Count - 1; i >= 0; i--)
-        {
-            var end = StepEnd.Of(await writes[i].ConfigureAwait(false));
-            if (end.Kind == StepEndKind.Written) steps[i].End(end);
-            else (ends ??= new StepEnd[steps.Count])[i] = end;
-        }
-
-        if (ends is null) return;
-        for (int i = 0; i < ends.Length; i++)
-            if (steps[i].IsDone) ends[i] = steps[i].Result;
-
-        BatchRun.Settle(steps, ends, mayGoElsewhere: true);
+        await Plain.RunAsync(own, steps[0].Permit, level, copies).ConfigureAwait(false);
+        Plain.End(steps, maxHeldBytes);
     }
 
     private async ValueTask RunRequestAsync(IShard own, List<CommandStep> steps, ReadLevel level)

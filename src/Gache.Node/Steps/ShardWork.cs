@@ -59,7 +59,7 @@ internal static class ShardWork
             int end = EndOfRound(steps, from);
             var writes = new Task<WriteAnswer>[end - from];
             reads.Clear(); // the results have copies of the values
-            reads.Begin(copying);
+            reads.Room = copying;
             Task reading = Task.CompletedTask;
             using (shard.Gather())
             {

@@ -25,7 +25,6 @@ public sealed class KeyReads
     private ReadAnswer[] answers = [];
     private byte[] buffer = []; // for small values; large ones are pinned
     private int filled;
-    private BudgetShare? room;
     private long copied;
 
     /// <summary>Creates an empty object.</summary>
@@ -36,6 +35,12 @@ public sealed class KeyReads
 
     /// <summary>See <see cref="ReadTerms.MaxPackedBytes"/>.</summary>
     public int MaxPackedBytes { get; init; }
+
+    /// <summary>
+    /// Grows with the copies of small values, until <see cref="Begin"/>. If it cannot, the remaining keys are refused (P10). Null needs
+    /// no budget.
+    /// </summary>
+    public BudgetShare? Room { get; set; }
 
     /// <summary>The number of keys.</summary>
     public int Count { get; private set; }
@@ -84,18 +89,15 @@ public sealed class KeyReads
         answers[index] = answer;
         if (answer.MustDispose) return;
         copied += answer.Value.Length;
-        long lacking = room is null ? 0 : copied - FreeCopiedBytes - room.Bytes;
-        bool hasRoom = lacking <= 0 || room!.TryGrow(Math.Max(lacking, FreeCopiedBytes));
+        long lacking = Room is null ? 0 : copied - FreeCopiedBytes - Room.Bytes;
+        bool hasRoom = lacking <= 0 || Room!.TryGrow(Math.Max(lacking, FreeCopiedBytes));
         if (!hasRoom || copied > MostCopiedBytes) NoRoom = TooManyCopies;
     }
 
     /// <summary>Removes all keys. Values that were read stay valid.</summary>
-    /// <param name="copies">
-    /// Grows with the copies of the next small values. If it cannot, the remaining keys are refused (P10). Null needs no budget.
-    /// </param>
-    public void Begin(BudgetShare? copies = null)
+    public void Begin()
     {
-        (room, copied, NoRoom) = (copies, 0, null);
+        (Room, copied, NoRoom) = (null, 0, null);
         keys.AsSpan(0, Count).Clear();
         answers.AsSpan(0, Count).Clear();
         (Count, KeyBytes) = (0, 0);
@@ -123,7 +125,7 @@ public sealed class KeyReads
         long lastPacking = store.PackingWork + KeyValueStore.MaxPackingWork;
         for (int i = 0; i < Count; i++)
         {
-            if (i % KeyValueStore.MaxExpected == 0)
+            if (i % KeyValueStore.MaxExpected == 0 && i + 1 < Count)
             {
                 int ahead = Math.Min(KeyValueStore.MaxExpected, Count - i);
                 store.Expect(keys.AsSpan(i, ahead), slots.AsSpan(i, ahead));

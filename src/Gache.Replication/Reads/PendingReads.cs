@@ -28,7 +28,7 @@ internal sealed class PendingReads
     public RoundOperation? TakeServable(ulong appliedIndex) =>
         confirmed.TryPeek(out (ulong Index, RoundOperation Read) first) && first.Index <= appliedIndex ? confirmed.Dequeue().Read : null;
 
-    /// <summary>Lists the keys of the reads that may be served next, as many as fit. The key is empty for an operation that reads no key.</summary>
+    /// <summary>Lists the keys of the reads that may be served next, as many as fit. It is empty unless a read has one key.</summary>
     /// <returns>The number of those reads.</returns>
     public int PeekServable(ulong appliedIndex, Span<ReadOnlyMemory<byte>> keys)
     {
@@ -36,7 +36,12 @@ internal sealed class PendingReads
         foreach ((ulong index, RoundOperation read) in confirmed)
         {
             if (index > appliedIndex || count == keys.Length) break;
-            keys[count++] = (read as ReadOperation)?.Key ?? default;
+            keys[count++] = read switch
+            {
+                ReadOperation ofKey => ofKey.Key,
+                KeyReadsOperation { Count: 1 } ofKeys => ofKeys.Reads.KeyAt(0),
+                _ => default,
+            };
         }
 
         return count;

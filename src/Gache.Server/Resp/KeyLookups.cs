@@ -18,10 +18,13 @@ internal sealed class KeyLookups
     /// <summary>The keys that were not found.</summary>
     public long Misses => Interlocked.Read(ref misses);
 
+    /// <summary>Counts one key.</summary>
+    public void Count(bool isFound) => Interlocked.Increment(ref isFound ? ref hits : ref misses);
+
     /// <summary>Counts a command that has ended without an error.</summary>
     public void Count(CommandRow command, in RespArgs args, in StepEnd end)
     {
-        if (end.Kind == StepEndKind.Read) Interlocked.Increment(ref end.Answer.Existed ? ref hits : ref misses);
+        if (end.Kind == StepEndKind.Read) Count(end.Answer.Existed);
         else if (end.Kind == StepEndKind.Replied) Count(command, args, end.Value.Span);
     }
 

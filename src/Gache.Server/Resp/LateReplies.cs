@@ -49,6 +49,18 @@ internal sealed class LateReplies(RespWriter reply, PipeWriter output, Func<Valu
         lock (gate) since = Environment.TickCount64;
     }
 
+    /// <summary>Does <see cref="EndAsync"/> if nothing was sent while the commands ran. Otherwise it only returns false.</summary>
+    public bool TryEnd()
+    {
+        lock (gate)
+        {
+            if (isGiven || sending is not null) return false;
+            since = 0;
+            errors.Clear();
+            return true;
+        }
+    }
+
     /// <summary>Records that they have ended.</summary>
     /// <returns>False if the client has already got its replies.</returns>
     public ValueTask<bool> EndAsync()

@@ -25,6 +25,7 @@ internal sealed class Pipeline : IDisposable
     private readonly RespWriter reply;
     private readonly LateReplies late;
     private readonly Func<ValueTask> flush;
+    private readonly PlainCommands plain;
     private readonly BudgetShare share; // for replies that wait for the client
     private readonly BudgetShare copying; // while the replica or the leader reads
     private PipelinePlan plan = None; // only while there are commands
@@ -42,6 +43,7 @@ internal sealed class Pipeline : IDisposable
     public Pipeline(RedisSession session, RespWriter reply, LateReplies late, Func<ValueTask> flush)
     {
         (this.session, server, this.reply, this.late, this.flush) = (session, session.Server, reply, late, flush);
+        plain = new PlainCommands(session);
         share = new BudgetShare(server.Answers);
         copying = new BudgetShare(server.Running);
     }
@@ -69,8 +71,9 @@ internal sealed class Pipeline : IDisposable
     public int Plan(List<RespArgs> calls, int from)
     {
         string? unknown = session.Identify(out Grant grant);
-        CallOptions options = server.OptionsFor(reply);
         plan = server.Plans.Get();
+        if (unknown is null && TryPlanPlain(calls, from, grant)) return calls.Count - from;
+        CallOptions options = server.OptionsFor(reply);
         RedisCommand? command = null;
         int at = from;
         for (; at < calls.Count; at++)
@@ -119,16 +122,67 @@ internal sealed class Pipeline : IDisposable
         found = await ScriptCommand.FindAsync(session, new Invocation(command, args)).ConfigureAwait(false);
 
     /// <summary>Executes the planned commands, and writes their replies.</summary>
-    public async ValueTask RunAsync()
+    public ValueTask RunAsync() => plan.Plain.Count > 0 ? RunPlainAsync() : RunStepsAsync(firstRoundBegan: null);
+
+    /// <summary>Returns true if a planned command was refused, and has surely changed nothing.</summary>
+    /// <param name="command">The index of the command in the plan.</param>
+    public bool IsRefused(int command) =>
+        command < plan.Commands.Count && plan.Commands[command] is { IsDone: true } one && (one.Error ?? one.Step!.Error) is { } error
+        && !RedisErrors.IsUnknown(error);
+
+    /// <inheritdoc/>
+    public void Dispose()
     {
-        bool isBlocking = blockingTimeout is not null;
-        if (blockingTimeout is { } timeout) await BlockAsync(timeout).ConfigureAwait(false);
+        foreach (CommandStep step in plan.Steps) step.Release(); // if the connection ended in the middle
+        share.Dispose();
+        copying.Dispose();
+    }
+
+    private bool TryPlanPlain(List<RespArgs> calls, int from, Grant grant)
+    {
+        PlainRun run = plan.Plain;
+        if (plain.TryTake(run, calls, from, grant) && (run.HasWrites || TryReserveCopies(run.Count))) return true;
+        run.Forget();
+        return false;
+    }
+
+    /// <summary>Executes plain commands. They get steps only if something is unusual.</summary>
+    private async ValueTask RunPlainAsync()
+    {
         long began = server.Requests.Begin();
-        for (int next = 0; next < plan.Commands.Count && !session.IsEnding;) // a client that has gone may have written newer values
+        PlainRun run = plan.Plain;
+        BeginRound();
+        await Watch(plain.RunAsync(run, copying), first: 0).ConfigureAwait(false);
+        bool isUsual = run.HasGoneWell(server.FlushAt);
+        if (isUsual && isWatched) isUsual = (run.HasWrites || await plain.Permit.HoldsAsync().ConfigureAwait(false)) && late.TryEnd();
+        if (isUsual)
         {
-            latest = Environment.TickCount64 + (Timeout * 13 / 16); // a little more than the wait for a leader
-            isWatched = false;
-            if (ChooseSteps() is ({ } own, { } open))
+            plain.Reply(run, reply, server.Requests.Since(began));
+            if (copying.Bytes > 0) copying.Become(0);
+            End();
+            return;
+        }
+
+        plain.MakeSteps(plan, server.OptionsFor(reply));
+        run.End(plan.Steps, MaxHeldBytes);
+        if (!plan.Steps[0].IsDone) await Watch(RunElsewhereAsync(plain.Own, plan.Steps), first: 0).ConfigureAwait(false);
+        HoldReplies(plan.Steps);
+        await RunStepsAsync(began).ConfigureAwait(false);
+    }
+
+    /// <summary>Executes the steps in rounds, and writes their replies.</summary>
+    /// <param name="firstRoundBegan">When the first round began, if it is over and only its replies are left; else null.</param>
+    private async ValueTask RunStepsAsync(long? firstRoundBegan)
+    {
+        bool isBlocking = blockingTimeout is not null, hasRun = firstRoundBegan is not null;
+        if (blockingTimeout is { } timeout) await BlockAsync(timeout).ConfigureAwait(false);
+        long began = firstRoundBegan ?? server.Requests.Begin();
+
+        // A client that has gone may have written newer values.
+        for (int next = 0; next < plan.Commands.Count && (hasRun || !session.IsEnding); hasRun = false)
+        {
+            if (!hasRun) BeginRound();
+            if (!hasRun && ChooseSteps() is ({ } own, { } open))
             {
                 if (plan.Local.LevelOf(own, open, mayBeStale: session.ReadsStale && !plan.HasWrites) is { } level)
                     await Watch(plan.Local.RunAsync(own, open, level, copying, MaxHeldBytes), next).ConfigureAwait(false);
@@ -168,20 +222,6 @@ internal sealed class Pipeline : IDisposable
         if (share.Bytes > 0) share.Become(0);
     }
 
-    /// <summary>Returns true if a planned command was refused, and has surely changed nothing.</summary>
-    /// <param name="command">The index of the command in the plan.</param>
-    public bool IsRefused(int command) =>
-        command < plan.Commands.Count && plan.Commands[command] is { IsDone: true } one && (one.Error ?? one.Step!.Error) is { } error
-        && !RedisErrors.IsUnknown(error);
-
-    /// <inheritdoc/>
-    public void Dispose()
-    {
-        foreach (CommandStep step in plan.Steps) step.Release(); // if the connection ended in the middle
-        share.Dispose();
-        copying.Dispose();
-    }
-
     /// <summary>Runs the plan's blocking command. It needs no late reply, and the time of its wait does not count as slow.</summary>
     private async ValueTask BlockAsync(long timeout)
     {
@@ -191,11 +231,18 @@ internal sealed class Pipeline : IDisposable
         HoldReplies(plan.Steps);
     }
 
+    private void BeginRound()
+    {
+        latest = Environment.TickCount64 + (Timeout * 13 / 16); // a little more than the wait for a leader
+        isWatched = false;
+    }
+
     /// <summary>Prepares the late replies of the commands from the given one on, if the run has to wait. Returns the run.</summary>
     private ValueTask Watch(ValueTask run, int first)
     {
         if (run.IsCompletedSuccessfully || isWatched) return run;
         isWatched = true;
+        if (plan.Commands.Count == 0) plain.AddLateReplies(late);
         for (int i = first; i < plan.Commands.Count; i++)
         {
             PlannedCommand one = plan.Commands[i];
@@ -224,7 +271,7 @@ internal sealed class Pipeline : IDisposable
 
     private void End(in PlannedCommand one, string? error, long began)
     {
-        session.Ended(one.Command, one.Args, error, began);
+        session.Ended(one.Command, one.Args, error, server.Requests.Since(began));
         if (one.Step is not { } step) return;
         if (error is null) server.Lookups.Count(one.Command!, one.Args, step.Result);
         if (step.Call is { Watched.Count: > 0 } && (step.Result.HasWatchedChanged || (error is not null && RedisErrors.IsUnknown(error))))
@@ -271,11 +318,11 @@ internal sealed class Pipeline : IDisposable
             return null;
         }
 
-        // A replica serves all clients before any counts its copies. So the most that reads can copy is reserved before (P10).
-        bool mayCopyMuch = open.Count > FewReads && !plan.HasWrites;
-        if (mayCopyMuch && !copying.TryGrow((long)open.Count * MaxCopyBytes)) open = open.GetRange(0, FewReads);
-        return (own, open);
+        return (own, plan.HasWrites || TryReserveCopies(open.Count) ? open : open.GetRange(0, FewReads));
     }
+
+    /// <summary>Reserves the most that reads can copy. A replica serves all clients before any counts its copies (P10).</summary>
+    private bool TryReserveCopies(int reads) => reads <= FewReads || copying.TryGrow((long)reads * MaxCopyBytes);
 
     /// <summary>Executes open steps at their leaders, or refuses them. At least the first one is done afterwards.</summary>
     private async ValueTask RunElsewhereAsync(IShard own, List<CommandStep> open)

@@ -15,6 +15,9 @@ internal sealed class PipelinePlan(LocalRun local)
     /// <summary>Gives the commands to this node's replica.</summary>
     public LocalRun Local => local;
 
+    /// <summary>The commands while they are plain, and have no steps. The lists are empty then.</summary>
+    public PlainRun Plain => local.Plain;
+
     /// <summary>The commands.</summary>
     public List<PlannedCommand> Commands { get; } = [];
 
@@ -47,7 +50,7 @@ internal sealed class PipelinePlan(LocalRun local)
         HasWrites = false;
         Steps.Clear();
         Commands.Clear();
-        local.Clear();
+        local.Plain.Clear();
         if (Commands.Capacity > KeptSteps) (Steps.Capacity, Commands.Capacity) = (0, 0);
     }
 }

@@ -460,7 +460,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         }
 
         if (isWatch && reply.Errors > errors) session.Watch.Lose(added, reply.LastError!);
-        session.Ended(command, args, reply.Errors > errors ? reply.LastError : null, began);
+        session.Ended(command, args, reply.Errors > errors ? reply.LastError : null, server.Requests.Since(began));
     }
 
     /// <summary>

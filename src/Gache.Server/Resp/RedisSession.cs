@@ -248,12 +248,11 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     /// <param name="command">The command; null for one that gache does not have.</param>
     /// <param name="args">Its words.</param>
     /// <param name="error">The error that was the reply; null if it was none.</param>
-    /// <param name="began">When it began, as <see cref="CommandLog.Begin"/> returned it.</param>
-    public void Ended(RedisCommand? command, in RespArgs args, string? error, long began)
+    /// <param name="took">Its time, as <see cref="CommandLog.Since"/> returned it.</param>
+    public void Ended(RedisCommand? command, in RespArgs args, string? error, long took)
     {
         if (command is not null) LastCommand = command.Name;
         if (error == RedisErrors.TooManyValues) server.Clients.MakeRoom(server.Answers); // so that the client's next try succeeds
-        long took = server.Requests.Since(began);
         server.Counters.Count(command, error, took);
         bool isLogged = server.Requests.IsDue(took);
         if (isLogged && command is not null && server.Requests.IsSlow(took)) server.SlowLog.Add(this, command, args, took);

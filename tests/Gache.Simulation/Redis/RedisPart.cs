@@ -97,7 +97,7 @@ internal sealed class RedisPart : ICallHandler
         }
 
         RedisReply[] replies = [.. steps.Select(ReplyOf)];
-        local.Clear();
+        local.Plain.Clear();
         return replies;
     }
 
