@@ -2,5 +2,5 @@ global using Xunit;
 using Xunit.Sdk;
 using Xunit.v3;
 
-// Tests with real nodes mostly wait, and each has nodes of its own. Six at a time keep two processors busy.
-[assembly: Parallelization(Mode = ParallelMode.All, MaxThreads = 6)]
+// Tests with real nodes mostly wait, and each has nodes of its own. Eight at a time keep two processors busy.
+[assembly: Parallelization(Mode = ParallelMode.All, MaxThreads = 8)]
