@@ -256,6 +256,33 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task More_connections_than_a_thread_holds_each_get_their_own_answer()
+    {
+        Socket[] peers = [client, .. Enumerable.Range(1, 39).Select(static _ => new Socket(SocketType.Stream, ProtocolType.Tcp))];
+        List<ConnectionContext> connections = [await AcceptAsync()];
+        foreach (Socket peer in peers[1..])
+        {
+            await peer.ConnectAsync(listener.EndPoint, Cancel);
+            connections.Add(await AcceptAsync());
+        }
+
+        HeldSends.Begin();
+        for (int i = 0; i < peers.Length; i++) _ = connections[i].Transport.Output.WriteAsync(AnswerOf(i), Cancel).AsTask();
+        HeldSends.End();
+
+        for (int i = 0; i < peers.Length; i++)
+        {
+            await using var stream = new NetworkStream(peers[i], ownsSocket: true);
+            byte[] arrived = new byte[AnswerOf(i).Length];
+            await stream.ReadExactlyAsync(arrived, Cancel);
+            Assert.Equal(AnswerOf(i), arrived);
+            await connections[i].DisposeAsync();
+        }
+
+        static byte[] AnswerOf(int peer) => [.. Enumerable.Repeat((byte)peer, 1 + (100 * peer))];
+    }
+
+    [Fact]
     public async Task A_held_answer_that_finds_the_transport_ended_does_not_end_the_thread()
     {
         var pool = new EndedPool();

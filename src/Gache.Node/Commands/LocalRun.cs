@@ -47,8 +47,9 @@ internal sealed class LocalRun(Router router, CommandRunner runner)
     /// <returns>A task that completes on a thread that must not block.</returns>
     public ValueTask RunAsync(IShard own, List<CommandStep> steps, ReadLevel level, BudgetShare copies, int maxHeldBytes)
     {
-        if (!steps.TrueForAll(static step => step.Call is null && PlainRun.MayTake(step.Command.Row)))
-            return RunRequestAsync(own, steps, level);
+        foreach (CommandStep step in steps)
+            if (step.Call is not null || !PlainRun.MayTake(steps[0].Command.Row, step.Command.Row))
+                return RunRequestAsync(own, steps, level);
 
         foreach (CommandStep step in steps)
         {

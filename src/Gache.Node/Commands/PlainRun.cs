@@ -25,6 +25,7 @@ internal sealed class PlainRun(Router router)
     private readonly KeyReads reads = new();
     private Write[] writes = [];
     private int writeCount;
+    private bool isUsed; // since it was cleared
 
     /// <summary>The number of commands.</summary>
     public int Count => reads.Count + writeCount;
@@ -32,25 +33,27 @@ internal sealed class PlainRun(Router router)
     /// <summary>True if the commands write.</summary>
     public bool HasWrites => writeCount > 0;
 
-    /// <summary>Returns true if a command with this row may be plain. That also depends on its arguments.</summary>
-    public static bool MayTake(CommandRow row) => row.Plain is not null || row.Name == "GET";
+    /// <summary>Returns true if commands with these rows may be plain, and in one run. That also depends on their arguments.</summary>
+    public static bool MayTake(CommandRow first, CommandRow row) =>
+        (row.Plain is not null || row.Name == "GET") && row.IsWrite == first.IsWrite;
 
-    /// <summary>Adds a command of database 0 that watches no key. Returns false if it is not plain, or unlike the others.</summary>
+    /// <summary>Adds a command of database 0 that watches no key. Returns false if it is not plain, or not for this node.</summary>
     /// <param name="command">The command. Its row must be one that <see cref="MayTake"/> accepts.</param>
     /// <param name="level">The promise of reads. A follower, which reads stale values, takes no writes.</param>
     /// <param name="maxValueBytes">The largest value of a write.</param>
     public bool TryAdd(in Invocation command, ReadLevel level, int maxValueBytes)
     {
+        isUsed = true;
         ReadOnlyMemory<byte> key = command.Args[1];
         if (command.Row.Plain is not { } plain)
         {
             int slot = Slot.Of(key.Span);
-            if (HasWrites || router.RouteOf(slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return false;
+            if (router.RouteOf(slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return false;
             reads.Add(key, slot);
             return true;
         }
 
-        if (reads.Count > 0 || level == ReadLevel.Stale) return false;
+        if (level == ReadLevel.Stale) return false;
         if (router.Cluster is not null && router.RouteOf(Slot.Of(key.Span)).Kind != RouteKind.Here) return false;
         if (plain.Encode(command.Args, new PlainOptions(maxValueBytes)) is not { } encoded) return false;
         if (writeCount == writes.Length) Array.Resize(ref writes, Math.Max(16, 2 * writeCount));
@@ -126,6 +129,8 @@ internal sealed class PlainRun(Router router)
     /// <summary>Forgets the commands, and frees the memory of the values. Call this after their replies were written.</summary>
     public void Clear()
     {
+        if (!isUsed) return;
+        isUsed = false;
         Forget();
         reads.Clear();
         if (writes.Length > KeptCommands) writes = [];

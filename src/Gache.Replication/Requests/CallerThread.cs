@@ -45,24 +45,16 @@ public abstract class CallerThread
     public static void Give(IReadOnlyList<IAnswered> batch)
     {
         ArgumentNullException.ThrowIfNull(batch);
-        List<CallerThread>? callers = null;
         CallerThread? own = current;
         own?.BeginAnswers();
-        for (int i = 0, count = batch.Count; i < count; i++)
+        try
         {
-            IAnswered request = batch[i];
-            if (count <= FewAnswers || request.Caller is not { } caller || caller == own)
-            {
-                request.Complete();
-                continue;
-            }
-
-            caller.answered.Enqueue(request);
-            if (!(callers ??= []).Contains(caller)) callers.Add(caller);
+            Give(batch, own);
         }
-
-        callers?.ForEach(static caller => caller.Wake());
-        own?.EndAnswers();
+        finally
+        {
+            own?.EndAnswers();
+        }
     }
 
     /// <summary>Lets the thread do some work after it has made the requests that have arrived. Any thread may call it.</summary>
@@ -94,5 +86,24 @@ public abstract class CallerThread
         BeginAnswers();
         for (; most > 0 && answered.TryDequeue(out IAnswered? request); most--) request.Complete();
         EndAnswers();
+    }
+
+    private static void Give(IReadOnlyList<IAnswered> batch, CallerThread? own)
+    {
+        List<CallerThread>? callers = null;
+        for (int i = 0, count = batch.Count; i < count; i++)
+        {
+            IAnswered request = batch[i];
+            if (count <= FewAnswers || request.Caller is not { } caller || caller == own)
+            {
+                request.Complete();
+                continue;
+            }
+
+            caller.answered.Enqueue(request);
+            if (!(callers ??= []).Contains(caller)) callers.Add(caller);
+        }
+
+        callers?.ForEach(static caller => caller.Wake());
     }
 }

@@ -72,7 +72,7 @@ internal sealed class Pipeline : IDisposable
     {
         string? unknown = session.Identify(out Grant grant);
         plan = server.Plans.Get();
-        if (unknown is null && TryPlanPlain(calls, from, grant)) return calls.Count - from;
+        if (unknown is null && plain.TryTake(calls, from) && TryPlanPlain(grant)) return plan.Plain.Count;
         CallOptions options = server.OptionsFor(reply);
         RedisCommand? command = null;
         int at = from;
@@ -122,7 +122,7 @@ internal sealed class Pipeline : IDisposable
         found = await ScriptCommand.FindAsync(session, new Invocation(command, args)).ConfigureAwait(false);
 
     /// <summary>Executes the planned commands, and writes their replies.</summary>
-    public ValueTask RunAsync() => plan.Plain.Count > 0 ? RunPlainAsync() : RunStepsAsync(firstRoundBegan: null);
+    public ValueTask RunAsync() => plan.Commands.Count == 0 ? RunPlainAsync() : RunStepsAsync(firstRoundBegan: null);
 
     /// <summary>Returns true if a planned command was refused, and has surely changed nothing.</summary>
     /// <param name="command">The index of the command in the plan.</param>
@@ -138,10 +138,10 @@ internal sealed class Pipeline : IDisposable
         copying.Dispose();
     }
 
-    private bool TryPlanPlain(List<RespArgs> calls, int from, Grant grant)
+    private bool TryPlanPlain(Grant grant)
     {
         PlainRun run = plan.Plain;
-        if (plain.TryTake(run, calls, from, grant) && (run.HasWrites || TryReserveCopies(run.Count))) return true;
+        if (plain.TryAddTo(run, grant) && (run.HasWrites || TryReserveCopies(run.Count))) return true;
         run.Forget();
         return false;
     }

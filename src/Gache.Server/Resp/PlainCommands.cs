@@ -13,7 +13,7 @@ internal sealed class PlainCommands(RedisSession session)
 {
     private readonly RedisServer server = session.Server;
     private List<RespArgs> calls = [];
-    private int from;
+    private Range taken;
     private RedisCommand? only; // the row of all commands, if they have the same name
     private ReadLevel level;
 
@@ -23,19 +23,47 @@ internal sealed class PlainCommands(RedisSession session)
     /// <summary>The permit for all commands.</summary>
     public Permit Permit { get; private set; } = null!;
 
-    private ReadOnlySpan<RespArgs> Taken => CollectionsMarshal.AsSpan(calls)[from..];
+    private ReadOnlySpan<RespArgs> Taken => CollectionsMarshal.AsSpan(calls)[taken];
 
-    /// <summary>Adds the commands to a run. Returns false at the first that is not plain, or not allowed.</summary>
-    /// <param name="run">An empty run.</param>
+    /// <summary>Takes the commands up to the next one that is not on keys. Returns false unless all of them may be plain.</summary>
     /// <param name="arrived">The commands that have arrived. They must stay as they are until they are answered.</param>
-    /// <param name="first">The first one to take.</param>
-    /// <param name="grant">The client's rights.</param>
-    public bool TryTake(PlainRun run, List<RespArgs> arrived, int first, Grant grant)
+    /// <param name="from">The first one to take.</param>
+    public bool TryTake(List<RespArgs> arrived, int from)
     {
-        if (session is not { Queue: null, Database: 0, OnlyReceives: false, Watch.Count: 0 } || server.Shard is not { } own) return false;
-        if (LocalRun.LevelOf(own, mayBeStale: session.ReadsStale) is not { } ofReads) return false;
-        (calls, from, level, Own) = (arrived, first, ofReads, own);
-        return TryAdd(run, grant);
+        ReadOnlySpan<RespArgs> all = CollectionsMarshal.AsSpan(arrived);
+        ReadOnlySpan<byte> name = all[from].Span(0);
+        if (RedisCommands.Find(name) is not { } first || !PlainRun.MayTake(first, first)) return false;
+        int end = from + 1;
+        for (only = first; end < all.Length; end++)
+        {
+            if (all[end].Span(0).SequenceEqual(name)) continue;
+            RedisCommand? other = RedisCommands.Find(all[end].Span(0));
+            if (other is { IsOnKeys: false }) break;
+            if (other is null || !PlainRun.MayTake(first, other)) return false;
+            only = null;
+        }
+
+        (calls, taken) = (arrived, from..end);
+        return session is { Queue: null, Database: 0, OnlyReceives: false, Watch.Count: 0, IsEnding: false };
+    }
+
+    /// <summary>Adds the taken commands to an empty run. Returns false at the first that is not plain, or not allowed.</summary>
+    /// <param name="run">The run.</param>
+    /// <param name="grant">The client's rights.</param>
+    public bool TryAddTo(PlainRun run, Grant grant)
+    {
+        if (server.Shard is not { } own || LocalRun.LevelOf(own, mayBeStale: session.ReadsStale) is not { } ofReads) return false;
+        Permit? permit = null;
+        int maxValueBytes = server.Settings.MaxValueBytes;
+        foreach (ref readonly RespArgs args in Taken)
+        {
+            var command = new Invocation(RowOf(args), args);
+            if (!command.Row.Takes(args.Count) || RedisSession.Judge(grant, command, out _) is not { } given) return false;
+            if (given != (permit ??= given) || !run.TryAdd(command, ofReads, maxValueBytes)) return false;
+        }
+
+        (Own, Permit, level) = (own, permit!, ofReads);
+        return true;
     }
 
     /// <inheritdoc cref="PlainRun.RunAsync"/>
@@ -57,14 +85,14 @@ internal sealed class PlainCommands(RedisSession session)
     /// <param name="took">The time of the run, in microseconds.</param>
     public void Reply(PlainRun run, RespWriter reply, long took)
     {
-        ReadOnlySpan<RespArgs> taken = Taken;
+        ReadOnlySpan<RespArgs> all = Taken;
         reply.BeginMany();
-        for (int i = 0; i < taken.Length; i++)
+        for (int i = 0; i < all.Length; i++)
         {
             int errors = reply.Errors;
             run.WriteReply(i, reply);
             string? error = reply.Errors > errors ? reply.LastError : null;
-            session.Ended(RowOf(taken[i]), taken[i], error, took);
+            session.Ended(RowOf(all[i]), all[i], error, took);
             if (error is null && !run.HasWrites) server.Lookups.Count(run.HasFound(i));
         }
 
@@ -78,29 +106,4 @@ internal sealed class PlainCommands(RedisSession session)
     }
 
     private RedisCommand RowOf(in RespArgs args) => only ?? RedisCommands.Find(args.Span(0))!;
-
-    private bool TryAdd(PlainRun run, Grant grant)
-    {
-        RedisCommand? command = null;
-        Permit? permit = null;
-        ReadOnlySpan<byte> name = default;
-        int maxValueBytes = server.Settings.MaxValueBytes;
-        foreach (ref readonly RespArgs args in Taken)
-        {
-            if (command is null || !args.Span(0).SequenceEqual(name))
-            {
-                name = args.Span(0);
-                RedisCommand? found = RedisCommands.Find(name);
-                if (found is null || !PlainRun.MayTake(found)) return false;
-                (only, command) = (command is null ? found : null, found);
-            }
-
-            var invocation = new Invocation(command, args);
-            if (!command.Takes(args.Count) || RedisSession.Judge(grant, invocation, out _) is not { } given) return false;
-            if (given != (permit ??= given) || !run.TryAdd(invocation, level, maxValueBytes)) return false;
-        }
-
-        Permit = permit!;
-        return true;
-    }
 }

@@ -68,6 +68,24 @@ public sealed class SlowReaderRightsTests
         Assert.StartsWith(expected, await client.ReadAsync(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Plain_reads_are_refused_that_waited_for_the_replica()
+    {
+        await using TestNode node = await SecuredNode.StartAsync(("app", OfA));
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal("OK", await client.AskAsync("AUTH", SecuredNode.TokenOf("app")));
+        Assert.Equal("OK", await client.AskAsync("SET", "a", "value"));
+
+        var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var round = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.Shard.GateOf = key => key == "a" && reached.TrySetResult() ? round.Task : null;
+        Task<string[]> replies = client.AskLinesAsync("GET a", "GET a");
+        await reached.Task;
+        await SecuredNode.StoreAsync(node, SecuredNode.With(("root", new AccessUser { Roles = Rights.Admin })));
+        round.SetResult();
+        Assert.All(await replies, static reply => Assert.StartsWith("-NOAUTH", reply, StringComparison.Ordinal));
+    }
+
     [Theory]
     [InlineData("GETDEL a")]
     [InlineData("GETSET a x")]

@@ -21,7 +21,7 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     private byte[]? rented; // for a small answer that does not fit into the own array
     private int smallBytes;
     private bool isInPipe; // the bytes since the last flush are in the pipe
-    private long waitingBytes; // in the pipe, and not sent
+    private long waitingBytes; // 0 only while the pipe is empty, and has met no fault
     private volatile bool needsPipe; // after a cancellation or the end, only the pipe knows what a flush must return
     private volatile bool isFlushed; // the small answer waits for SendFlushed; the writer calls that before it touches anything
 
@@ -47,13 +47,14 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
                 for (ReadOnlySequence<byte> left = read.Buffer; !left.IsEmpty && fault is null;)
                 {
                     int sent = Send(left, out SocketError error);
-                    Interlocked.Add(ref waitingBytes, -sent);
                     left = left.Slice(sent);
                     if (error is not (SocketError.Success or SocketError.WouldBlock)) fault = LoopConnection.Broken(error);
                     else if (!left.IsEmpty) await writable;
                 }
 
+                long taken = read.Buffer.Length;
                 pipe.Reader.AdvanceTo(read.Buffer.End);
+                if (fault is null) Interlocked.Add(ref waitingBytes, -taken);
                 if (read.IsCompleted) break;
             }
         }
@@ -127,8 +128,9 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
         SendFlushed();
         if (smallBytes == 0 || Volatile.Read(ref waitingBytes) > 0 || needsPipe) return FlushPipeAsync(from: 0, cancellationToken);
         isFlushed = true;
-        if (!HeldSends.TryAdd(this)) SendFlushed();
-        return default;
+        if (HeldSends.TryAdd(this)) return default;
+        SendFlushed();
+        return Volatile.Read(ref waitingBytes) == 0 ? default : pipe.Writer.FlushAsync(cancellationToken); // the client may be gone
     }
 
     /// <inheritdoc/>
