@@ -10,8 +10,6 @@ public sealed partial class KeyValueStore
     /// <summary>The maximum number of keys for <see cref="Expect"/>. A processor can run about as many memory reads at once.</summary>
     public const int MaxExpected = 16;
 
-    private int readAhead; // keeps the compiler from removing the reads
-
     /// <summary>
     /// Reads the memory of the keys that will be used next, for all of them together. With many keys, waiting for memory is most of the cost of a set or a get. This is a
     /// hint: it changes nothing, and the keys need not be used.
@@ -24,15 +22,14 @@ public sealed partial class KeyValueStore
     {
         Span<ExpectedKey> expected = stackalloc ExpectedKey[MaxExpected];
         int count = 0;
-        int read = 0;
         for (int i = 0; i < keys.Length; i++)
         {
             if (keys[i].IsEmpty) continue;
             int slot = slots.IsEmpty ? Slot.Of(keys[i].Span) : slots[i];
             expected[count++] = new ExpectedKey { Number = i, Slot = slot };
-            read += (int)ownership.PhaseOf(slot) + table.ReadAhead(slot);
+            table.ReadAhead(slot, areWritten);
         }
 
-        readAhead = read + table.Blocks.ReadAhead(keys, expected[..count], areWritten);
+        table.Blocks.ReadAhead(keys, expected[..count], areWritten);
     }
 }

@@ -1,13 +1,19 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics.X86;
+using Gache.Store.Memory;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Blocks;
 
 internal sealed unsafe partial class BlockForest
 {
-    private const int CacheLineBytes = 64;
     private const int UsualLeafBytes = 3 * 1024;
+
+    /// <summary>The processor fetches the rest of a longer record by itself, when it is read in order.</summary>
+    private const int RecordBytesAhead = 256;
+
+    /// <summary>Asks for the address of a tree's root.</summary>
+    public void ReadRootAhead(int tree) => Prefetch.Line(ref roots[tree]);
 
     /// <summary>
     /// Reads the memory that is needed to find these keys, level by level for all keys together. So the processor waits for many reads at the same time.
@@ -15,10 +21,9 @@ internal sealed unsafe partial class BlockForest
     /// <param name="keys">The keys.</param>
     /// <param name="expected">One for each key that is not empty.</param>
     /// <param name="areWritten">True if the keys will be set. A new key moves most of its leaf, so then the whole leaf is read.</param>
-    /// <returns>A number without meaning. The caller must store it, so that the compiler does not remove the reads.</returns>
-    public int ReadAhead(ReadOnlySpan<ReadOnlyMemory<byte>> keys, Span<ExpectedKey> expected, bool areWritten)
+    public void ReadAhead(ReadOnlySpan<ReadOnlyMemory<byte>> keys, Span<ExpectedKey> expected, bool areWritten)
     {
-        foreach (ref ExpectedKey each in expected) each.Block = roots[each.Slot];
+        foreach (ref ExpectedKey each in expected) each.Block = ReadHeadAhead((byte*)roots[each.Slot]);
         for (bool isOnTheWay = true; isOnTheWay;)
         {
             isOnTheWay = false;
@@ -26,29 +31,25 @@ internal sealed unsafe partial class BlockForest
             {
                 var block = new Block((byte*)each.Block);
                 if (block.IsNone || block.Level == 0) continue;
-                each.Block = (nint)block[BlockSearch.ChildFor(block, keys[each.Number].Span)].Child;
+                each.Block = ReadHeadAhead(block[BlockSearch.ChildFor(block, keys[each.Number].Span)].Child);
                 isOnTheWay = true;
             }
         }
 
-        int read = 0;
         foreach (ref ExpectedKey each in expected)
         {
             var leaf = new Block((byte*)each.Block);
             if (leaf.IsNone) continue;
             int likely = leaf.Fingerprints.IndexOf(Fingerprint(keys[each.Number].Span));
-            if (likely >= 0)
-            {
-                ReadOnlySpan<byte> record = leaf[likely].Bytes;
-                read += record[0] + record[^1];
-            }
-            else if (areWritten)
-            {
-                for (int at = 0; at < leaf.Capacity; at += CacheLineBytes) read += leaf.Address[at];
-            }
+            if (likely >= 0) Prefetch.Area(leaf[likely].Address, Math.Min(leaf[likely].Length, RecordBytesAhead));
+            else if (areWritten) Prefetch.Area(leaf.Address, leaf.Capacity);
         }
+    }
 
-        return read;
+    private static nint ReadHeadAhead(byte* block)
+    {
+        if (block is not null) Prefetch.Line(ref *block);
+        return (nint)block;
     }
 
     /// <summary>Returns a child of an inner block. A leaf of items is asked for at once, or its search would wait line by line.</summary>
@@ -58,7 +59,7 @@ internal sealed unsafe partial class BlockForest
     {
         byte* child = inner[i].Child;
         if (Sse.IsSupported && inner.Level == 1 && Trees.IsOfItems(inner.Slot))
-            for (int at = 0; at < UsualLeafBytes; at += CacheLineBytes) Sse.Prefetch0(child + at);
+            for (int at = 0; at < UsualLeafBytes; at += Prefetch.LineBytes) Sse.Prefetch0(child + at);
 
         return new Block(child);
     }

@@ -58,8 +58,14 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
     public long KeyCountOf(int slot) => counts[slot];
 
-    /// <summary>Reads the memory that a change in the slot will need (<see cref="BlockForest.ReadAhead"/>).</summary>
-    public int ReadAhead(int slot) => (int)checksums[slot];
+    /// <summary>Asks for what a read or a change in the slot needs first, before <see cref="BlockForest.ReadAhead"/>.</summary>
+    public void ReadAhead(int slot, bool isWritten)
+    {
+        Blocks.ReadRootAhead(slot);
+        if (!isWritten) return;
+        Blocks.ReadRootAhead(Trees.ItemsOf(slot)); // the key may be a collection
+        Prefetch.Line(ref checksums[slot]);
+    }
 
     /// <summary>Returns the number of records of a slot: keys, kept answers and items.</summary>
     public long RecordCountOf(int slot) => counts[slot] + counts[Trees.IdempotencyOf(slot)] + counts[Trees.ItemsOf(slot)];
