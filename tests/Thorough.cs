@@ -1,7 +1,6 @@
 using System.Collections;
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using Xunit;
 using Xunit.Sdk;
 using Xunit.v3;
 
@@ -25,7 +24,7 @@ internal static class Thorough
 
 /// <summary>A test that the short form leaves out.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-internal sealed class ThoroughFactAttribute : FactAttribute
+internal sealed class ThoroughFactAttribute : Xunit.FactAttribute
 {
     public ThoroughFactAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
         : base(sourceFilePath, sourceLineNumber) => Explicit = !Thorough.IsOn;
@@ -38,8 +37,9 @@ internal sealed class ThoroughDataAttribute(params object?[] data) : DataAttribu
     /// <summary>The arguments of the test.</summary>
     public object?[] Data => data;
 
-    public override ValueTask<IReadOnlyCollection<ITheoryDataRow>> GetData(MethodInfo testMethod, DisposalTracker disposalTracker) =>
-        new([new TheoryDataRow(data) { Explicit = !Thorough.IsOn }]);
+    public override ValueTask<IReadOnlyCollection<Xunit.ITheoryDataRow>> GetData(
+        MethodInfo testMethod, DisposalTracker disposalTracker) =>
+        new([new Xunit.TheoryDataRow(data) { Explicit = !Thorough.IsOn }]);
 
     public override bool SupportsDiscoveryEnumeration() => true;
 }

@@ -4,7 +4,6 @@ using Gache.Commands.Types;
 using Gache.Node.Routing;
 using Gache.Node.Steps;
 using Gache.Primitives;
-using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
