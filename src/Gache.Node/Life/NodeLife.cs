@@ -22,8 +22,7 @@ internal sealed class NodeLife : IAsyncDisposable
     private readonly TaskCompletionSource<NodeEnd> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock gate = new(); // held while a member is opened or begun, and while its lineage changes
     private PeerIdentity? claimant; // a member of another shard that dialled before this node had a replica
-    private volatile ShardLineage? lineage;
-    private volatile PeerIdentity identity;
+    private volatile Standing standing;
     private Task work = Task.CompletedTask;
     private Task watching = Task.CompletedTask;
 
@@ -46,10 +45,11 @@ internal sealed class NodeLife : IAsyncDisposable
         states = new NodeStateMachine(recovery);
         if (who is null || recovery is not null)
             who = new FolderIdentity(Folder.ReadJoining()?.Node ?? NodeId.New(options.Random), default, default);
-        identity = new PeerIdentity(who.Node, who.Shard, who.Cluster, nonce, options.RaftAddress ?? "", options.ApiAddress)
+        var first = new PeerIdentity(who.Node, who.Shard, who.Cluster, nonce, options.RaftAddress ?? "", options.ApiAddress)
         {
             FeatureLevel = options.KnownLevel,
         };
+        standing = new Standing(first, Lineage: null);
     }
 
     /// <summary>The data folder.</summary>
@@ -68,13 +68,13 @@ internal sealed class NodeLife : IAsyncDisposable
     public bool BeganSilent { get; }
 
     /// <summary>The node's present identity.</summary>
-    public PeerIdentity Identity => identity;
+    public PeerIdentity Identity => standing.Identity;
 
     /// <summary>The lineage of the last member that was opened; null before the first.</summary>
-    public ShardLineage? Lineage => lineage;
+    public ShardLineage? Lineage => standing.Lineage;
 
     /// <summary>The lost shards that the node's shard has replaced.</summary>
-    public IReadOnlyList<SucceededShard> Succeeded => lineage?.Succeeded ?? [];
+    public IReadOnlyList<SucceededShard> Succeeded => Lineage?.Succeeded ?? [];
 
     /// <summary>The present phase.</summary>
     public NodeStateMachine.Phase Phase => states.Current;
@@ -100,7 +100,7 @@ internal sealed class NodeLife : IAsyncDisposable
     };
 
     /// <summary>Opens the transport. Its events may arrive before this returns.</summary>
-    public void Listen(ITransportEvents events) => Transport = options.Transport(identity, events);
+    public void Listen(ITransportEvents events) => Transport = options.Transport(Identity, events);
 
     /// <summary>Leaves <see cref="NodeState.Starting"/> for the state that the folder and the options ask for.</summary>
     public void Start()
@@ -108,10 +108,21 @@ internal sealed class NodeLife : IAsyncDisposable
         if (Phase.Recovery is { } recovery) Run(RecoverAsync(recovery));
         else if (Folder.ReadIdentity() is { } who) Resume(who);
         else if (Folder.ReadJoining() is { } joining) ResumeJoin(joining, Folder.ReadFormerShard());
-        else if (options.JoinAddresses.Count > 0) ResumeJoin(new FolderJoining(identity.Node, []), default);
+        else if (options.JoinAddresses.Count > 0) ResumeJoin(new FolderJoining(Identity.Node, []), default);
         else if (Folder.FindOrphan(options.Log) is { } orphan) throw Orphaned(orphan);
         else if (options.RoutesOnly) RouteOnly();
         else Run(BootstrapAsync());
+    }
+
+    /// <summary>Returns identity, lineage and phase as they were at one moment. Takes no lock: a member may take long to open.</summary>
+    public (PeerIdentity Identity, ShardLineage? Lineage, NodeStateMachine.Phase Phase) Look()
+    {
+        while (true)
+        {
+            Standing seen = standing;
+            NodeStateMachine.Phase phase = Phase;
+            if (ReferenceEquals(seen, standing)) return (seen.Identity, seen.Lineage, phase);
+        }
     }
 
     /// <summary>Ends the node because of a failure.</summary>
@@ -122,7 +133,7 @@ internal sealed class NodeLife : IAsyncDisposable
     {
         lock (gate)
         {
-            if (identity.Node != own.Who.Node || !own.TryRemember(lost)) return;
+            if (Identity.Node != own.Who.Node || !own.TryRemember(lost)) return;
         }
 
         options.Changed();
@@ -181,7 +192,7 @@ internal sealed class NodeLife : IAsyncDisposable
     private async Task BootstrapAsync()
     {
         states.Enter(NodeState.Bootstrapping);
-        if (await Seeker.BootstrapAsync(identity, stopping.Token).ConfigureAwait(false) is not { } who)
+        if (await Seeker.BootstrapAsync(Identity, stopping.Token).ConfigureAwait(false) is not { } who)
         {
             states.Enter(NodeState.Blocked); // the node keeps running, and reports why it does not serve
             return;
@@ -203,10 +214,10 @@ internal sealed class NodeLife : IAsyncDisposable
     private async Task JoinAsync(FolderJoining joining, ShardId former)
     {
         joining = Seeker.BeginJoin(joining);
-        identity = identity with { Node = joining.Node, Shard = default, Cluster = default };
-        Transport.SetIdentity(identity);
+        standing = standing with { Identity = Identity with { Node = joining.Node, Shard = default, Cluster = default } };
+        Transport.SetIdentity(Identity);
         (FolderIdentity who, bool hasCreated) =
-            await Seeker.JoinAsync(identity, joining.ApiAddresses, former, stopping.Token).ConfigureAwait(false);
+            await Seeker.JoinAsync(Identity, joining.ApiAddresses, former, stopping.Token).ConfigureAwait(false);
         Begin(Open(who));
         if (hasCreated) logger.Founded(who.Shard, who.Cluster, who.Node);
         else logger.Joined(who.Shard, who.Cluster, who.Node);
@@ -233,7 +244,7 @@ internal sealed class NodeLife : IAsyncDisposable
 
         RunningMember member = Open(who);
         bool knowsOtherAddresses =
-            member.Replica.Status.Members.Any(one => one.ApiAddress != options.ApiAddress || one.RaftAddress != identity.RaftAddress);
+            member.Replica.Status.Members.Any(one => one.ApiAddress != options.ApiAddress || one.RaftAddress != Identity.RaftAddress);
         if (knowsOtherAddresses || options.FindSuccessor is not null)
         {
             states.Enter(NodeState.Checking);
@@ -289,12 +300,12 @@ internal sealed class NodeLife : IAsyncDisposable
     private async Task ListenAtNewAddressAsync(ReplicaStatus status)
     {
         if (options.RaftAddress is null || status.Members.Where(member => member.Role != "learner").ToArray() is not [{ } only]) return;
-        if (only.Node != identity.Node || only.RaftAddress == options.RaftAddress) return;
+        if (only.Node != Identity.Node || only.RaftAddress == options.RaftAddress) return;
         Waiting.Text = "listening whether this address belongs to another shard";
         await AwakeDelay.WaitAsync(ShardSeeker.Listen, options.Time, stopping.Token).ConfigureAwait(false);
     }
 
-    private ShardLineage CreateLineage(FolderIdentity who) => new(options, Folder, who, identity.Nonce, Waiting.Report, logger);
+    private ShardLineage CreateLineage(FolderIdentity who) => new(options, Folder, who, Identity.Nonce, Waiting.Report, logger);
 
     private RunningMember Open(FolderIdentity who)
     {
@@ -302,9 +313,8 @@ internal sealed class NodeLife : IAsyncDisposable
         lock (gate)
         {
             ShardLineage own = CreateLineage(who);
-            lineage = own; // before the identity: whoever hears of the shard also hears which lost ones it has replaced
-            identity = identity with { Node = who.Node, Shard = who.Shard, Cluster = who.Cluster };
-            return new RunningMember(options, Folder, own, identity, Transport, lost => RememberAdopted(own, lost), OnEnd, logger);
+            standing = new Standing(Identity with { Node = who.Node, Shard = who.Shard, Cluster = who.Cluster }, own);
+            return new RunningMember(options, Folder, own, Identity, Transport, lost => RememberAdopted(own, lost), OnEnd, logger);
         }
 
         void OnEnd(RunningMember member, NodeEnd how) => _ = options.Threads.RunAsync(() => HandleEnd(member, how));
@@ -319,7 +329,7 @@ internal sealed class NodeLife : IAsyncDisposable
             if (predecessors?.Stopped is { } why) member.Replica.StopWrites(why);
             TakeClaim();
             states.EnterMember(member);
-            Transport.SetIdentity(identity);
+            Transport.SetIdentity(Identity);
             TakeClaim(); // of a node that has called meanwhile, and saw no replica
             member.Start();
         }
@@ -341,9 +351,9 @@ internal sealed class NodeLife : IAsyncDisposable
     private Task AnnounceAsync(RunningMember member)
     {
         FolderIdentity who = member.Who;
-        var request = new JoinRequest(identity.RaftAddress, who.Node, identity.ApiAddress, who.Cluster, who.Shard);
+        var request = new JoinRequest(Identity.RaftAddress, who.Node, Identity.ApiAddress, who.Cluster, who.Shard);
         var listed = new ListedNodes(options.JoinClient);
-        member.Announcement = new Announcement(options, listed, who, identity.Nonce, request, logger) { Succeeded = Succeeded };
+        member.Announcement = new Announcement(options, listed, who, Identity.Nonce, request, logger) { Succeeded = Succeeded };
         return member.Announcement.RunAsync(() => ReplicaOf(member)?.Status, stopping.Token);
     }
 
@@ -367,7 +377,7 @@ internal sealed class NodeLife : IAsyncDisposable
 
     private void Retire(Successor successor)
     {
-        new RecoveryFiles(Folder).WriteSuccessor(identity.Shard, successor);
+        new RecoveryFiles(Folder).WriteSuccessor(Identity.Shard, successor);
         EnterRetired(successor);
     }
 
@@ -375,8 +385,8 @@ internal sealed class NodeLife : IAsyncDisposable
     {
         (ShardId shard, string api) = (successor.Shard, successor.ApiAddress);
         string what = successor.IsAdopter
-            ? $"shard {identity.Shard} was declared lost, and shard {shard} at {api} has taken slots of it over"
-            : $"shard {identity.Shard} was recovered without this node and continues as shard {shard} at {api}";
+            ? $"shard {Identity.Shard} was declared lost, and shard {shard} at {api} has taken slots of it over"
+            : $"shard {Identity.Shard} was recovered without this node and continues as shard {shard} at {api}";
         string advice = $"{what}. To join it, move {Folder.Location} away and start this node with --raft-join {api}. "
             + "That folder may have data that no other node has. "
             + $"To see it, stop this node and run gache cluster recover --raft-dir {Folder.Location} --apart NEW";
@@ -419,7 +429,7 @@ internal sealed class NodeLife : IAsyncDisposable
     {
         // The folder is an old copy if nobody asked for a voter at this address.
         MemberStatus? place = member.Replica.Status.Members.FirstOrDefault(one => one.Node == member.Who.Node);
-        if (options.JoinAddresses.Count == 0 && place is not null && place.RaftAddress != identity.RaftAddress)
+        if (options.JoinAddresses.Count == 0 && place is not null && place.RaftAddress != Identity.RaftAddress)
             throw ForeignFolderException.OfReplaced(Folder.Location, place, how.ApiAddresses);
 
         if (!states.TryLeave(member, NodeState.Rejoining)) return; // it retires meanwhile
@@ -438,7 +448,7 @@ internal sealed class NodeLife : IAsyncDisposable
     }
 
     private string ClaimOf(PeerIdentity dialler) =>
-        $"this address ({identity.RaftAddress}) belongs to shard {dialler.Shard}: "
+        $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}: "
         + $"its member {dialler.Node} at {dialler.RaftAddress} looks for another member here. "
         + "If that member is out of use, stop it: this node then serves. "
         + $"To rejoin its shard instead, start this node with --raft-join {dialler.ApiAddress} and an empty data folder";
@@ -470,4 +480,7 @@ internal sealed class NodeLife : IAsyncDisposable
             Fail(failure);
         }
     }
+
+    /// <summary>One value, because others must hear of a shard together with the lost ones that it has replaced.</summary>
+    private sealed record Standing(PeerIdentity Identity, ShardLineage? Lineage);
 }

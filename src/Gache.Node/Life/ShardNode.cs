@@ -115,8 +115,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     /// <inheritdoc/>
     public FolderReport Report()
     {
-        PeerIdentity now = life.Identity; // before the lineage, which is set first
-        (ShardSeeker seeker, ShardLineage? lineage, NodeStateMachine.Phase phase) = (life.Seeker, life.Lineage, life.Phase);
+        (PeerIdentity now, ShardLineage? lineage, NodeStateMachine.Phase phase) = life.Look();
+        ShardSeeker seeker = life.Seeker;
         ReplicaStatus? status = phase.Member?.Replica.Status;
         string? first = options.JoinAddresses is [string one, ..] ? one : null;
         return new FolderReport(now.Node, options.ApiAddress, seeker.SignOfShard is null, now.Shard, first)
@@ -126,7 +126,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
             Process = now.Nonce,
             Up = options.Time.GetElapsedTime(started),
             Clock = options.Time.GetUtcNow(),
-            Succeeds = life.Succeeded,
+            Succeeds = now.Shard.IsNone ? [] : lineage?.Succeeded ?? [], // a node that joins again has no shard to name
             Stopped = lineage?.Predecessors?.Stopped,
             StoppedFor = lineage?.Predecessors?.StoppedFor ?? default,
             Outlived = lineage?.Successors.Outlived ?? [],

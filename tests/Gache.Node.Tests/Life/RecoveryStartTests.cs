@@ -129,6 +129,30 @@ public sealed class RecoveryStartTests
                 StringComparison.Ordinal);
     }
 
+    /// <summary>A member of the old shard would take a report of two moments to say that a shard without a name has replaced it.</summary>
+    [Fact]
+    public async Task A_report_names_the_new_shard_and_the_old_one_together()
+    {
+        await using var world = new ListedWorld(1, seed: 1);
+        world.Put(1, OldMember.DiskToRecover(member: 1));
+        world.Start(1);
+        ShardNode node = world.Node(1);
+        Task<FolderReport> first = Task.Factory.StartNew(
+            () =>
+            {
+                FolderReport report;
+                do report = node.Report();
+                while (report is { Shard.IsNone: true, Succeeds: [] } && !node.Ended.IsCompleted);
+                return report;
+            },
+            TestContext.Current.CancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+        await world.UntilAsync("n1 reports its recovery", () => first.IsCompleted);
+
+        Assert.False((await first).Shard.IsNone);
+        Assert.Single((await first).Succeeds);
+    }
+
     [Fact]
     public async Task If_two_members_are_recovered_at_once_the_one_with_the_longer_log_continues()
     {
