@@ -10,11 +10,13 @@ using Gache.Store.Commands;
 using Gache.Store.Moves;
 using Gache.Store.Slots;
 using Gache.Store.Transactions;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests;
 
 /// <summary>Checks that a backup never holds a part of a transaction on several slots. The shards are in memory.</summary>
+[StartsFirst]
 public sealed class BackupMomentTests : IDisposable
 {
     private const int Accounts = 2_000, Balance = 100, Half = Slot.Count / 2;

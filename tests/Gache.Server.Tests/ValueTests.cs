@@ -1,10 +1,12 @@
 using System.Text;
 using Gache.Replication;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests;
 
 /// <summary>Checks values, their limits, and bodies with errors.</summary>
+[StartsFirst]
 public sealed class ValueTests
 {
     private const int Limit = 1_000_000;

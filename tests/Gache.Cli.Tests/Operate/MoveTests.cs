@@ -1,9 +1,11 @@
+using Gache.Tests;
 using Xunit;
 using static Gache.Cli.Tests.Operate.CannedPages;
 
 namespace Gache.Cli.Tests.Operate;
 
 /// <summary>Checks the commands that move slots, with a node that returns prepared pages.</summary>
+[StartsFirst]
 public sealed class MoveTests : IDisposable
 {
     private const string MovingFrom = "[[0,5000]]";

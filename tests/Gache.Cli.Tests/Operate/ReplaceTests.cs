@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Gache.Tests;
 using Xunit;
 using static Gache.Cli.Tests.Operate.CannedPages;
 
@@ -7,6 +8,7 @@ namespace Gache.Cli.Tests.Operate;
 /// <summary>
 /// Checks <c>replace</c> with nodes that return prepared pages: 1333, which is dead, is replaced by 1555 at 127.0.0.1:7010.
 /// </summary>
+[StartsFirst]
 public sealed class ReplaceTests : IDisposable
 {
     private const string OldId = "13330000000000000000000000000003";

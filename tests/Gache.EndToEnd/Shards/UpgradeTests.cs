@@ -11,6 +11,7 @@ namespace Gache.EndToEnd.Shards;
 /// Checks that a rolling upgrade from each released version, and back, loses no write and applies none twice. Replicas of both versions keep
 /// the same state (P5).
 /// </summary>
+[StartsFirst]
 public sealed partial class UpgradeTests
 {
     private const int ChecksumEvery = 4_096; // replicas compare their states at multiples of this index

@@ -5,11 +5,13 @@ using Gache.Replication.Membership;
 using Gache.Replication.Reads;
 using Gache.Node.Tests.Life.Bootstrap;
 using Gache.Replication.Transport;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Node.Tests.Life;
 
 /// <summary>Checks a recovered shard at an address that the old members do not know.</summary>
+[StartsFirst]
 public sealed class NewAddressTests
 {
     /// <summary>P1: the address may be that of another shard's member, and clients still send their writes there.</summary>

@@ -9,11 +9,13 @@ using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
 using Gache.Node.Tests.Life.Bootstrap;
 using Gache.Simulation.Files;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Node.Tests.Life;
 
 /// <summary>Checks which shard continues if several have the data of one, and that the others notice.</summary>
+[StartsFirst]
 public sealed class RivalShardsTests
 {
     /// <summary>

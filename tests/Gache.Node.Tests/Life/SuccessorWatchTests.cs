@@ -10,6 +10,7 @@ using Gache.Node.Tests.Life.Bootstrap;
 using Gache.Replication.Tests.Node;
 using Gache.Replication.Transport;
 using Gache.Store.Commands;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Node.Tests.Life;
@@ -17,6 +18,7 @@ namespace Gache.Node.Tests.Life;
 /// <summary>
 /// Checks old members of a shard that was recovered without them. They neither vote nor serve, unless their shard kept serving.
 /// </summary>
+[StartsFirst]
 public sealed class SuccessorWatchTests
 {
     private const int NoSpace = 28;

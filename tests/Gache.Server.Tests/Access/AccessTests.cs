@@ -6,6 +6,7 @@ using Gache.Primitives.Keys;
 using Gache.Server.Http;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Tests;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Xunit;
@@ -14,6 +15,7 @@ using static Gache.Server.Tests.Polling;
 namespace Gache.Server.Tests.Access;
 
 /// <summary>The rights of clients over HTTP, on a node with the cluster's key (P13).</summary>
+[StartsFirst]
 public sealed class AccessTests
 {
     private static readonly AccessUser Ann = new() { Read = ["a/"u8.ToArray()], Write = ["a/"u8.ToArray(), "b/"u8.ToArray()] };

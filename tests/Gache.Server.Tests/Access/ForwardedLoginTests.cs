@@ -5,12 +5,14 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Server.Http;
 using Gache.Server.Http.Routing;
+using Gache.Tests;
 using Microsoft.AspNetCore.Http;
 using Xunit;
 
 namespace Gache.Server.Tests.Access;
 
 /// <summary>Checks requests that wait at another node than the one that the client asked: they end when their right ends (P13).</summary>
+[StartsFirst]
 public sealed class ForwardedLoginTests : IAsyncLifetime
 {
     private const string Target = "/key/a/1?wait=1m";

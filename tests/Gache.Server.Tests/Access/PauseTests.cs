@@ -3,11 +3,13 @@ using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Access;
 
 /// <summary>A node that was paused while somebody revoked a token. It goes on with requests whose rights it checked before the pause (P13).</summary>
+[StartsFirst]
 public sealed class PauseTests : IAsyncLifetime
 {
     private static readonly string Rights = Encoding.UTF8.GetString(ReservedKeys.Access);

@@ -16,11 +16,13 @@ using Gache.Server.Tests.Many;
 using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Contract;
 
 /// <summary>Sends a server everything that its own <c>/openapi.json</c> describes, and compares the answers with the document.</summary>
+[StartsFirst]
 public sealed class DocumentedRequestsTests
 {
     /// <summary>The codes that show that a server does not understand its own document.</summary>

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Text;
 using Gache.Server.Hosting.Clients;
+using Gache.Tests;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Xunit;
@@ -9,6 +10,7 @@ using Xunit;
 namespace Gache.Server.Tests.Many;
 
 /// <summary>Checks that clients which do not read their answers, or do not send their bodies, do not hold up others (P10).</summary>
+[StartsFirst]
 public sealed class SlowClientsTests
 {
     private const int LargeBytes = 512 * 1024;

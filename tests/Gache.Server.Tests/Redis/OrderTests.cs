@@ -5,6 +5,7 @@ using Gache.EndToEnd.Harness;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Tests;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 using static Gache.Server.Tests.Polling;
@@ -12,6 +13,7 @@ using static Gache.Server.Tests.Polling;
 namespace Gache.Server.Tests.Redis;
 
 /// <summary>The commands of one connection take effect in their order, and a command on keys of one slot is atomic (P14).</summary>
+[StartsFirst]
 public sealed class OrderTests
 {
     private static readonly Refusal Election = new(RefusalCode.NotLeader, "an election is running");

@@ -15,6 +15,7 @@ using static Gache.Server.Tests.Polling;
 namespace Gache.Server.Tests.Redis;
 
 /// <summary>The commands and replies of Redis clients take a bounded amount of memory (P10).</summary>
+[StartsFirst]
 public sealed class RedisBoundsTests
 {
     private const int Half = 512 * 1024;

@@ -1,11 +1,13 @@
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Server.Tests.Access;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
 
 /// <summary>A client that reads slowly gets no values after its right has ended (P13).</summary>
+[StartsFirst]
 public sealed class SlowReaderRightsTests
 {
     private static readonly AccessUser OfA = new() { Read = ["a"u8.ToArray()], Write = ["a"u8.ToArray()] };

@@ -56,15 +56,16 @@ public sealed class StoreAgainstModelTests
         iter: Repeats.Of(100));
 
     [Fact]
-    public void A_slot_with_a_hundred_thousand_keys_behaves_as_a_small_one()
+    public void A_slot_with_many_keys_behaves_as_a_small_one()
     {
+        int keys = Thorough.IsOn ? 150_000 : 30_000;
         using var store = new KeyValueStore();
         var model = new ModelStore();
         var random = new Random(1);
-        for (int i = 0; i < 300_000; i++)
+        for (int i = 0; i < 2 * keys; i++)
         {
-            byte[] key = Key("{one tag}", 0, random.Next(150_000));
-            store.Expect([key, default, Key("{one tag}", 0, random.Next(150_000))], areWritten: true);
+            byte[] key = Key("{one tag}", 0, random.Next(keys));
+            store.Expect([key, default, Key("{one tag}", 0, random.Next(keys))], areWritten: true);
             if (random.Next(3) > 0)
             {
                 byte[] value = new byte[random.Next(60)];
@@ -73,7 +74,7 @@ public sealed class StoreAgainstModelTests
             else Assert.Equal(model.Delete(key), store.Delete(key));
         }
 
-        Assert.InRange(store.KeyCount, 80_000, 150_000);
+        Assert.InRange(store.KeyCount, keys / 2, keys);
         model.AssertEquals(store);
         model.AssertEquals(store.BeginSnapshot().Drain());
     }
