@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Gache.Simulation.Workload;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -7,8 +8,9 @@ namespace Gache.Simulation.Tests;
 /// <summary>Transactions and scans under faults, in one shard, and in shards whose slots move.</summary>
 public class ManyKeysSeedsTests
 {
-    internal const ulong CountOfOneShard = 2;
     internal const ulong CountOfShards = 1;
+
+    internal static ulong CountOfOneShard => Thorough.IsOn ? 2ul : 1ul;
 
     /// <summary>One shard with clients that transfer amounts, one that scans, and a few others.</summary>
     internal static WorldOptions Options { get; } = new()

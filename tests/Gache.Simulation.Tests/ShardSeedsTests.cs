@@ -31,7 +31,8 @@ public class ShardSeedsTests
         Workload = new WorkloadOptions { Clients = 10, Keys = 8, Tags = 2, MostThinking = TimeSpan.FromMilliseconds(150), LatestRepeat = TimeSpan.FromMilliseconds(300), Keyed = 0.05 },
     };
 
-    [Fact]
+    /// <summary>In the short form, the worlds of <see cref="WatchSeedsTests"/> check the same. They are these, with watchers.</summary>
+    [ThoroughFact]
     public void No_seed_loses_or_doubles_a_slot()
     {
         IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(Options, DefaultCount);

@@ -16,6 +16,7 @@ public class WatchSeedsTests
     {
         IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(Options, DefaultCount);
         if (reports.Count == 0) return;
+        Assert.True(reports.Sum(r => r.Moves) > 10 * reports.Count, "few slots moved");
         Assert.True(reports.Sum(r => r.Watched) > 100 * reports.Count, "too few changes were watched");
         Assert.True(reports.Sum(r => r.Resumed) > 10 * reports.Count, "too few watches were resumed");
         Assert.True(reports.Sum(r => r.HistoryFiles) > reports.Count, "too few histories exceeded the memory");

@@ -42,7 +42,7 @@ public sealed class CounterTests
                 : new ApplyResult(ApplyStatus.OutOfRange, before, present is not null), result);
             string? expected = isWithin ? sum.ToString(CultureInfo.InvariantCulture) : present?.ToString(CultureInfo.InvariantCulture);
             Assert.Equal(expected, store.Get("c"u8) is { } value ? Encoding.ASCII.GetString(value) : null);
-        }, iter: Repeats.Of(1_500));
+        }, iter: Repeats.Of(Thorough.IsOn ? 1_500 : 400));
 
     [Fact]
     public void A_value_that_is_not_a_number_cannot_be_added_to()

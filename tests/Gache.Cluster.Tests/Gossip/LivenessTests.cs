@@ -8,7 +8,7 @@ public sealed class LivenessTests
     [Theory]
     [InlineData(0.7)]
     [InlineData(30)]
-    [InlineData(1200)]
+    [ThoroughData(1200.0)]
     public void A_node_that_was_paused_marks_no_other_node_as_unreachable(double seconds)
     {
         var world = new GossipWorld();

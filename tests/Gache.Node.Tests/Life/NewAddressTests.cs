@@ -103,8 +103,8 @@ public sealed class NewAddressTests
     /// </summary>
     [Theory]
     [InlineData(1, true)]
-    [InlineData(2, true)]
-    [InlineData(1, false)]
+    [ThoroughData(2, true)]
+    [ThoroughData(1, false)]
     [InlineData(2, false)]
     public async Task Only_one_of_two_recovered_shards_takes_writes(int seed, bool hasRaft)
     {

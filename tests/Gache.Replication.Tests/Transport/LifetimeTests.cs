@@ -11,7 +11,7 @@ public sealed class LifetimeTests
     [Fact]
     public async Task Threads_can_be_waited_for_while_others_are_being_started()
     {
-        for (int round = 0; round < Gache.Tests.Repeats.Of(60); round++)
+        for (int round = 0; round < Gache.Tests.Repeats.Of(Gache.Tests.Thorough.IsOn ? 60 : 15); round++)
         {
             var threads = new ConnectionThreads();
             Task starting = Task.Run(() =>

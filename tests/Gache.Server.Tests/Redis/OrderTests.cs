@@ -16,6 +16,7 @@ namespace Gache.Server.Tests.Redis;
 [StartsFirst]
 public sealed class OrderTests
 {
+    private static readonly int Commands = Thorough.IsOn ? 1_000 : 300;
     private static readonly Refusal Election = new(RefusalCode.NotLeader, "an election is running");
 
     [Theory]
@@ -25,7 +26,7 @@ public sealed class OrderTests
     [InlineData(Way.OldFollower)]
     [InlineData(Way.TwoShards)]
     public async Task One_order_explains_the_replies_to_concurrent_pipelines(Way way) =>
-        Assert.Null(await FindFaultAsync(way, commands: 1_000));
+        Assert.Null(await FindFaultAsync(way, Commands));
 
     /// <summary>A leader that was just elected may refuse one command and take the next.</summary>
     [Theory]
@@ -34,7 +35,7 @@ public sealed class OrderTests
     [InlineData(Way.OldFollower)]
     [InlineData(Way.TwoShards)]
     public async Task One_order_explains_the_replies_while_the_leader_refuses_some_writes(Way way) =>
-        Assert.Null(await FindFaultAsync(way, commands: 1_000, static _ => Random.Shared.Next(4) == 0 ? Election : null));
+        Assert.Null(await FindFaultAsync(way, Commands, static _ => Random.Shared.Next(4) == 0 ? Election : null));
 
 #if DEBUG
     [Theory]
