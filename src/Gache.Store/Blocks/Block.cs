@@ -46,14 +46,21 @@ internal readonly unsafe struct Block(byte* at)
     public BlockRecord this[int i]
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        get
-        {
-            int start = StartOf(i);
-            return new BlockRecord(Heap + start, EndOf(i) - start);
-        }
+        get => Records[i];
     }
 
-    private byte* Heap => at + Capacity - HeapBytes;
+    /// <summary>The records, for a caller that reads several and changes none.</summary>
+    public BlockRecords Records
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => new(Ends, Heap);
+    }
+
+    private byte* Heap
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => at + Capacity - HeapBytes;
+    }
 
     public void Initialize(int slot, int level, int sizeClass)
     {

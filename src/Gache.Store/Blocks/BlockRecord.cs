@@ -105,7 +105,11 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
 
     private int TailOffset => HeadBytes + KeyLength + (Expires ? sizeof(ulong) : 0);
 
-    private int KeyLength => Unsafe.ReadUnaligned<ushort>(at) & KeyLengthMask;
+    private int KeyLength
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => Unsafe.ReadUnaligned<ushort>(at) & KeyLengthMask;
+    }
 
     /// <summary>Returns the record's part of the state's checksum. It covers slot, key, revision, expiry time and value.</summary>
     [SkipLocalsInit]

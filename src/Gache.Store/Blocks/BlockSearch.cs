@@ -29,22 +29,39 @@ internal static class BlockSearch
         }
     }
 
-    /// <summary>A binary search. Most steps compare only the first eight bytes of the keys, as numbers.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    /// <summary>A binary search. It computes its steps, because the processor would guess half of all branches wrong.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)] // in a large caller its variables would not stay in registers
     private static int FirstAfter(Block block, int low, ReadOnlySpan<byte> key, bool isEqualBefore)
     {
         ulong wanted = BeginningOf(key);
-        for (int high = block.Count; low < high;)
+        BlockRecords records = block.Records;
+        for (int left = block.Count - low; left > 0;)
         {
-            int middle = (low + high) >> 1;
-            BlockRecord record = block[middle];
-            ulong beginning = record.KeyBeginning;
-            bool isBefore = beginning != wanted ? beginning < wanted : record.Key.SequenceCompareTo(key) < (isEqualBefore ? 1 : 0);
-            if (isBefore) low = middle + 1;
-            else high = middle;
+            int half = left >> 1;
+            BlockRecord record = records[low + half];
+            (ulong own, ulong other) = (record.KeyBeginning, wanted);
+            if (own == other) (own, other) = FirstDifference(record.Key, key, isEqualBefore);
+            int before = own < other ? 1 : 0;
+            low += (half + 1) & -before;
+            left = (left - before) >> 1;
         }
 
         return low;
+    }
+
+    /// <summary>Returns two numbers that are in the order of two keys with the same beginning. Items often share more than that.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static (ulong Own, ulong Other) FirstDifference(ReadOnlySpan<byte> own, ReadOnlySpan<byte> other, bool isEqualBefore)
+    {
+        int last = Math.Min(own.Length, other.Length) - sizeof(ulong);
+        for (int at = 0; at < last;)
+        {
+            at = Math.Min(at + sizeof(ulong), last); // the last step overlaps bytes that are equal
+            ulong left = BinaryPrimitives.ReadUInt64BigEndian(own[at..]), right = BinaryPrimitives.ReadUInt64BigEndian(other[at..]);
+            if (left != right) return (left, right);
+        }
+
+        return ((ulong)own.Length, (ulong)other.Length + (isEqualBefore ? 1u : 0u));
     }
 
     private static ulong BeginningOf(ReadOnlySpan<byte> key)

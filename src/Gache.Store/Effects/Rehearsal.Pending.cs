@@ -61,8 +61,10 @@ public sealed partial class Rehearsal
     {
         if (effect.Kind == EffectKind.PutItem)
         {
-            undo.Keep(tree, effect.Key);
-            table.Set(tree, effect.Key, ItemKeys.Revision, effect.Value);
+            Unsafe.SkipInit(out BlockPath path);
+            table.Blocks.Seek(tree, effect.Key, ref path);
+            undo.Keep(tree, effect.Key, path.IsFound ? path.Record : null);
+            table.Set(ref path, effect.Key, ItemKeys.Revision, effect.Value);
         }
 
         Unsafe.SkipInit(out BlockCursor cursor);

@@ -1,0 +1,30 @@
+using CsCheck;
+using Gache.Store.Blocks;
+using Gache.Store.Slots;
+using Gache.Tests;
+using Xunit;
+
+namespace Gache.Store.Tests.Blocks;
+
+/// <summary>The search compares keys eight bytes at a time. These keys differ in one byte anywhere, or only in length.</summary>
+public sealed class KeyOrderTests
+{
+    private static readonly Gen<byte[]> Keys = Gen.Select(Gen.Int[1, 34], Gen.Int[0, 33], Gen.Int[0, 3])
+        .Select(static (length, at, other) => Enumerable.Range(0, length).Select(i => (byte)(i == at ? other * 85 : 0)).ToArray());
+
+    [Fact]
+    public void The_rank_of_a_key_is_the_number_of_lesser_keys() => Gen.Select(Keys.Array[0, 600], Keys.Array[50]).Sample(
+        static (stored, asked) =>
+        {
+            using var store = new KeyValueStore();
+            BlockForest blocks = store.Table.Blocks;
+            int tree = Trees.ItemsOf(0);
+            foreach (byte[] key in stored) store.Table.Set(tree, key, revision: 1, []);
+            byte[][] distinct = [.. stored.DistinctBy(Convert.ToHexString)];
+
+            Assert.All(stored, key => Assert.True(blocks.TryFind(tree, key, out _)));
+            foreach (byte[] key in asked)
+                Assert.Equal(distinct.Count(one => one.AsSpan().SequenceCompareTo(key) < 0), blocks.RankOf(tree, key));
+        },
+        iter: Repeats.Of(50));
+}
