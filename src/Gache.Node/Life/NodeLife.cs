@@ -70,7 +70,7 @@ internal sealed class NodeLife : IAsyncDisposable
     /// <summary>The node's present identity.</summary>
     public PeerIdentity Identity => standing.Identity;
 
-    /// <summary>The lineage of the last member that was opened; null before the first.</summary>
+    /// <summary>The lineage of the last member that was opened or found retired; null before the first.</summary>
     public ShardLineage? Lineage => standing.Lineage;
 
     /// <summary>The lost shards that the node's shard has replaced.</summary>
@@ -236,9 +236,11 @@ internal sealed class NodeLife : IAsyncDisposable
     {
         if (new RecoveryFiles(Folder).ReadSuccessor(who.Shard) is { } successor)
         {
+            ShardLineage own = CreateLineage(who);
+            standing = standing with { Lineage = own };
             EnterRetired(successor);
             string[] members = [.. MembersFile.Read(Folder, who.Node)?.Configuration.Members.Select(one => one.ApiAddress) ?? []];
-            Run(AwaitReturnAsync(CreateLineage(who), successor, members));
+            Run(AwaitReturnAsync(own, successor, members));
             return;
         }
 

@@ -4,6 +4,7 @@ using Gache.Primitives;
 using Gache.Raft.Membership;
 using Gache.Replication;
 using Gache.Replication.Node.Founding;
+using Gache.Replication.Node.Recovery;
 using Gache.Node.Tests.Life.Bootstrap;
 using Xunit;
 
@@ -26,6 +27,43 @@ public sealed class RecoveryStartTests
         world.Start(2, "n1:8000");
         await world.UntilAsync("n2 has joined", () => world.ShardOf(2) == made);
         foreach (int node in world.All) Assert.Equal(OldMember.Old.Shard, Assert.Single(world.Node(node).Report().Succeeds).Shard);
+    }
+
+    /// <summary>P9: a member that does not know the old shard would never give way to it.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task A_joiner_learns_of_a_recovery_that_ends_between_its_two_questions(int secondsLater)
+    {
+        await using var world = new ListedWorld(2, seed: 1) { Distance = TimeSpan.FromSeconds(2) };
+        world.Put(1, OldMember.DiskToRecover(member: 1));
+        world.Start(1);
+        await world.PassAsync(TimeSpan.FromSeconds(secondsLater));
+        world.Start(2, "n1:8000");
+
+        await world.UntilAsync("n2 has joined", () => !world.ShardOf(2).IsNone);
+
+        Assert.Equal(OldMember.Old.Shard, Assert.Single(world.Node(2).Report().Succeeds).Shard);
+    }
+
+    [Fact]
+    public async Task A_member_that_gave_up_still_names_the_shard_that_its_own_had_replaced_after_a_restart()
+    {
+        await using var world = new ListedWorld(1, seed: 1);
+        world.Put(1, OldMember.DiskToRecover(member: 1));
+        world.Start(1);
+        await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
+        ShardId made = world.ShardOf(1);
+        await world.CrashAsync(1);
+        new RecoveryFiles(new DataFolder(world.Disk(1), "/data"))
+            .WriteSuccessor(made, new Successor(new ShardId(9), world.Time.GetUtcNow(), "n9:8000", false));
+
+        world.Start(1);
+
+        Assert.Equal(NodeState.Retired, world.Node(1).State);
+        Assert.Equal(OldMember.Old.Shard, Assert.Single(world.Node(1).Report().Succeeds).Shard);
     }
 
     [Fact]

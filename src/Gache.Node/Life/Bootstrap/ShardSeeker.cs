@@ -164,7 +164,14 @@ internal sealed class ShardSeeker
 
                 JoinAnswer? answer = await options.JoinClient.AskAsync(address, request, stop).ConfigureAwait(false);
                 if (answer is { Refusal: null, Verdict: JoinRefusal.None })
-                    return (Join(self.Node, answer, member.ByClockOfAsker(asked, options.Time.GetUtcNow())), false);
+                {
+                    if (answer.Shard == member.Shard)
+                        return (Join(self.Node, answer, member.ByClockOfAsker(asked, options.Time.GetUtcNow())), false);
+
+                    // The report is older than that node's shard, so it lacks the shards that this one has replaced.
+                    words += $"{address} has accepted this node, but has not described its shard yet; ";
+                    break;
+                }
 
                 if (answer is { Verdict: JoinRefusal.WrongShard })
                     throw new ForeignFolderException(
