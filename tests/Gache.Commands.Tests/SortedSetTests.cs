@@ -111,6 +111,33 @@ public sealed class SortedSetTests : IDisposable
         keys.Play("ZADD z 2 m7 => :1 | ZCARD z => :1");
     }
 
+    [Theory]
+    [InlineData(224)]
+    [InlineData(225)]
+    [InlineData(255)]
+    [InlineData(256)]
+    [InlineData(3_000)]
+    public void Ranges_of_names_compare_a_long_member_with_all_its_bytes(int length)
+    {
+        string member = new('m', length), start = member[..Math.Min(length, 230)], most = member[..^1];
+        keys.Play($"ZADD z 0 a 0 {member} 0 z => :3");
+        keys.Play($"ZLEXCOUNT z [{start} [{start}z => :1 | ZLEXCOUNT z [{member} [{member}z => :1 | ZLEXCOUNT z ({member} + => :1");
+        keys.Play($"ZLEXCOUNT z - ({member} => :1 | ZLEXCOUNT z - [{most}a => :1 | ZLEXCOUNT z - [{most}z => :2");
+        keys.Play($"ZREMRANGEBYLEX z [{member}z + => :1 | ZRANGE z 0 -1 => *2 a {member}");
+    }
+
+    [Fact]
+    public void A_range_that_would_split_long_members_at_the_wrong_place_is_refused()
+    {
+        string start = new('m', 300);
+        string[] members = [.. Enumerable.Range(10, 20).Select(i => $"{start}{i}")];
+        keys.Ask(["ZADD", "z", .. members.SelectMany(static member => (string[])["0", member])]);
+
+        Assert.StartsWith("-ERR this bound lies between members", keys.Ask("ZREMRANGEBYLEX", "z", "-", $"({members[10]}"));
+
+        keys.Play($"ZLEXCOUNT z [{start} [{start}z => :20");
+    }
+
     [Fact]
     public void A_member_above_the_largest_value_is_refused_before_any_change()
     {

@@ -20,7 +20,8 @@ public static class ItemName
     /// <summary>The bytes that <see cref="WriteScattered"/> puts before a name.</summary>
     public const int ScatterBytes = sizeof(uint);
 
-    private const int KeptBytes = 224;
+    /// <summary>The bytes at the beginning of a name that are always in the key.</summary>
+    public const int KeptBytes = 224;
 
     /// <summary>Writes the part of a name that is in the key. Returns its length.</summary>
     public static int Write(ReadOnlySpan<byte> name, Span<byte> key)

@@ -1,3 +1,5 @@
+using Gache.Store.Items;
+
 namespace Gache.Commands.Types.SortedSets;
 
 /// <summary>The kind of the two ends of a range.</summary>
@@ -68,12 +70,15 @@ internal readonly record struct MemberRange(SortedSetItems Set, long First, long
     {
         if (!IsNameBound(min) || !IsNameBound(max)) return Fail(context, "ERR min or max not valid string range item");
         if (!SortedSetItems.TryOpen(context, key, out SortedSetItems set)) return null;
-        return Between(set, RankOfBound(set, min, isMax: false), RankOfBound(set, max, isMax: true));
+        return RankOfBound(set, min, isMax: false) is { } first && RankOfBound(set, max, isMax: true) is { } end
+            ? Between(set, first, end)
+            : Fail(context, $"ERR this bound lies between members that begin with the same {ItemName.KeptBytes} bytes, "
+                + "and that are too long to be in the order of their bytes");
     }
 
     private static bool IsNameBound(ReadOnlySpan<byte> text) => text is [(byte)'(' or (byte)'[', ..] or [(byte)'-' or (byte)'+'];
 
-    private static long RankOfBound(SortedSetItems set, ReadOnlySpan<byte> bound, bool isMax) => bound[0] switch
+    private static long? RankOfBound(SortedSetItems set, ReadOnlySpan<byte> bound, bool isMax) => bound[0] switch
     {
         (byte)'-' => 0,
         (byte)'+' => set.Count,

@@ -106,26 +106,25 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     }
 
     /// <summary>Counts the members with a lower name, and perhaps the same one. Names must rise with the ranks, as in Redis.</summary>
-    [SkipLocalsInit]
-    public long CountBelow(ReadOnlySpan<byte> name, bool orEqual)
+    /// <returns>Null if they are no neighbours, because long names with the same beginning are in the order of their hashes.</returns>
+    public long? CountBelow(ReadOnlySpan<byte> name, bool orEqual)
     {
         if (Count == 0) return 0;
-        Span<byte> bound = stackalloc byte[ItemName.MaxBytes + 1];
-        SpendOnName(name);
-        int length = ItemName.Write(name, bound);
-        bound[length] = 0; // gives the next higher name
-        bound = bound[..(orEqual ? length + 1 : length)];
-        double score = At(0).Score;
-        if (score == At(Count - 1).Score) return items.RankOf(OrderKey(score, bound, stackalloc byte[KeyBytes + 1]));
+        if (name.Length <= ItemName.KeptBytes) return CountKeysBelow(name, orEqual);
 
-        (long low, long high) = (0, Count);
-        while (low < high)
+        ReadOnlySpan<byte> beginning = name[..ItemName.KeptBytes];
+        long below = CountKeysBelow(beginning, orEqual: false);
+        bool hasMetHigher = false;
+        foreach (ScoredMember member in Read(below))
         {
-            long middle = low + ((high - low) / 2);
-            (low, high) = At(middle).Written.SequenceCompareTo(bound) < 0 ? (middle + 1, high) : (low, middle);
+            if (!member.Written.StartsWith(beginning)) break;
+            keys.Spend(2L * member.Rest.Length);
+            if (member.Name.SequenceCompareTo(name) >= (orEqual ? 1 : 0)) hasMetHigher = true;
+            else if (hasMetHigher) return null;
+            else below++;
         }
 
-        return low;
+        return below;
     }
 
     /// <summary>Adds a member, or changes its score.</summary>
@@ -206,6 +205,27 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     {
         buffer[0] = MemberRange;
         return buffer[..(1 + ItemName.Scatter(member.Written, member.Rest, buffer[1..]))];
+    }
+
+    /// <summary>Counts by the keys alone, which is exact for a name of up to <see cref="ItemName.KeptBytes"/> bytes.</summary>
+    [SkipLocalsInit]
+    private long CountKeysBelow(ReadOnlySpan<byte> name, bool orEqual)
+    {
+        Span<byte> bound = stackalloc byte[ItemName.KeptBytes + 1];
+        int length = ItemName.Write(name, bound);
+        bound[length] = 0; // gives the next higher name
+        bound = bound[..(orEqual ? length + 1 : length)];
+        double score = At(0).Score;
+        if (score == At(Count - 1).Score) return items.RankOf(OrderKey(score, bound, stackalloc byte[KeyBytes]));
+
+        (long low, long high) = (0, Count);
+        while (low < high)
+        {
+            long middle = low + ((high - low) / 2);
+            (low, high) = At(middle).Written.SequenceCompareTo(bound) < 0 ? (middle + 1, high) : (low, middle);
+        }
+
+        return low;
     }
 
     private Span<byte> MemberKey(scoped ReadOnlySpan<byte> name, Span<byte> buffer)
