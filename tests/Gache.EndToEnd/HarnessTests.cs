@@ -11,9 +11,13 @@ public sealed class HarnessTests
     {
         await using var child = new ChildProcess("sleeper", "/bin/sleep", ["1000"], "/");
 
-        child.Send(UnixSignal.Stop);
-        await Wait.UntilAsync("it is stopped", () => Task.FromResult(StateOf(child.Id) == 'T'));
-        child.Send(UnixSignal.Continue);
+        for (int round = 0; round < 100; round++) // by chance, a process may stop before anybody can look
+        {
+            child.Send(UnixSignal.Stop);
+            Assert.Equal('T', StateOf(child.Id));
+            child.Send(UnixSignal.Continue);
+        }
+
         await Wait.UntilAsync("it goes on", () => Task.FromResult(StateOf(child.Id) == 'S'));
         child.Send(UnixSignal.Terminate);
 

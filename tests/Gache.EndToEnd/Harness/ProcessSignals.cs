@@ -19,11 +19,34 @@ internal enum UnixSignal
 /// <summary>Sends signals to processes that the harness started.</summary>
 internal static partial class ProcessSignals
 {
+    /// <summary>
+    /// Sends a signal. For <see cref="UnixSignal.Stop"/> it returns only when the process stands still: the system gives that signal to
+    /// one thread, and the others go on answering requests until that thread gets a processor.
+    /// </summary>
+    /// <exception cref="TimeoutException">The process did not stop in time.</exception>
     public static void Send(Process process, UnixSignal signal)
     {
         // The number of an ended process may belong to another one by now.
         if (process.HasExited) throw new InvalidOperationException($"process {process.Id} has ended with {process.ExitCode}; no {signal} for it");
         if (Kill(process.Id, (int)signal) != 0) throw new InvalidOperationException($"kill({process.Id}, {signal}): errno {Marshal.GetLastPInvokeError()}");
+        if (signal == UnixSignal.Stop && !SpinWait.SpinUntil(() => StandsStill(process), Wait.Deadline))
+            throw new TimeoutException($"process {process.Id} has not stopped");
+    }
+
+    private static bool StandsStill(Process process)
+    {
+        try
+        {
+            return Directory.GetDirectories($"/proc/{process.Id}/task").All(static thread =>
+            {
+                string stat = File.ReadAllText(Path.Combine(thread, "stat"));
+                return stat[stat.LastIndexOf(')') + 2] is 'T' or 't' or 'Z'; // stopped, stopped under a tracer, or ended
+            });
+        }
+        catch (IOException)
+        {
+            return process.HasExited; // if only a thread has ended, the caller looks again
+        }
     }
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
