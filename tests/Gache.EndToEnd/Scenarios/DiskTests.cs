@@ -50,7 +50,7 @@ public sealed class DiskTests
         await shard.First.StartReadyAsync();
 
         for (int i = 0; i < 20; i++) Assert.Equal($"value-{i}-of-twenty", await shard.ReadAsync(shard.First, $"k{i}"));
-        Assert.True(shard.First.Process.Log.Contains("cut"), shard.First.Process.Log.ToString());
+        await Wait.UntilAsync("it reports the cut", () => shard.First.Process.Log.Contains("They were never synced"));
     }
 
     [Fact]

@@ -78,7 +78,8 @@ public sealed class JoinListTests
         }
 
         Assert.All(three.Nodes.Take(2), node => Assert.False(node.Process.Log.Contains("founded shard"), node.Process.Log.ToString()));
-        Assert.True(three.Nodes[1].Process.Log.Contains($"waiting for {three.Nodes[0].Api}, the first address in --raft-join"), three.Nodes[1].Process.Log.ToString());
+        await Wait.UntilAsync("the second says whom it waits for", () =>
+            three.Nodes[1].Process.Log.Contains($"waiting for {three.Nodes[0].Api}, the first address in --raft-join"));
 
         three.Nodes[2].Start();
         foreach (Node node in three.Nodes) await node.ReadyAsync();

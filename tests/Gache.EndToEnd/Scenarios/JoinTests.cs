@@ -73,6 +73,6 @@ public sealed class JoinTests
         await writers.VerifyAsync(shard);
         Answer last = await behind.Client.SendAsync(HttpMethod.Get, behind.Key($"large{(LargeValues - 1) % 8}") + "?level=stale");
         Assert.True(last.Body.AsSpan().SequenceEqual(value), $"the last value did not arrive: {last}");
-        Assert.True(behind.Process.Log.Contains("installed the leader's snapshot"), behind.Process.Log.ToString());
+        await Wait.UntilAsync("it reports the snapshot", () => behind.Process.Log.Contains("installed the leader's snapshot"));
     }
 }

@@ -118,8 +118,9 @@ public sealed class LostFolderTests
             await restored.StartReadyAsync();
             await shard.VotersAsync(3);
             await writers.GoOnAsync();
-            isKept = restored.Process.Log.Contains($"keeps its old data in {restored.Folder}");
-            Assert.True(isKept || (round < 9 && await shard.TermAsync() != term), restored.Process.Log.ToString());
+            await Wait.UntilAsync("it says that it keeps its old data, or the term has changed", async () =>
+                (isKept = restored.Process.Log.Contains($"keeps its old data in {restored.Folder}")) || await shard.TermAsync() != term);
+            Assert.True(isKept || round < 9, restored.Process.Log.ToString());
         }
 
         await writers.VerifyAsync(shard);

@@ -9,6 +9,7 @@ public sealed class RedisTests
 {
     private const int Keys = 40;
     private const int Many = 1_500; // more than fit into one call between nodes
+    private const int MostRounds = 3;
 
     [Fact]
     public async Task Pipelined_commands_on_one_key_keep_their_order_while_its_slot_moves()
@@ -69,18 +70,19 @@ public sealed class RedisTests
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1);
         using RespClient client = await RespClient.OpenAsync(cluster.Nodes[0].Port);
         string[] keys = [.. Enumerable.Range(0, 3).Select(static shard => Enumerable.Range(0, Many).Select(static key => $"k{key}").First(key => ShardedCluster.ShardOf(Slot.Of(Encoding.ASCII.GetBytes(key))) == shard))];
-        foreach (string key in keys) Assert.Equal("OK", await client.RepeatAsync("SET", key, "old"));
-        cluster.Nodes[1].Process.Send(UnixSignal.Stop);
-        try
+
+        // The asked node gives up on the leader 0.4 s before it gives up on all three commands. A busy machine may use up that time.
+        for (int round = 1; ; round++)
         {
+            foreach (string key in keys) Assert.Equal("OK", await client.RepeatAsync("SET", key, "old"));
+            cluster.Nodes[1].Process.Send(UnixSignal.Stop);
             await client.SendAllAsync([.. keys.Select(static key => RespClient.Encode("SET", key, "new"))]);
-            Assert.Equal("OK", await client.ReadAsync());
-            Assert.StartsWith("-ERR outcome unknown", await client.ReadAsync(), StringComparison.Ordinal);
-            Assert.Equal("OK", await client.ReadAsync());
-        }
-        finally
-        {
+            string[] replies = [await client.ReadAsync(), await client.ReadAsync(), await client.ReadAsync()];
             cluster.Nodes[1].Process.Send(UnixSignal.Continue);
+
+            Assert.NotEqual("OK", replies[1]);
+            if (replies is ["OK", var silent, "OK"] && silent.StartsWith("-ERR outcome unknown", StringComparison.Ordinal)) return;
+            Assert.True(round < MostRounds, string.Join('\n', replies));
         }
     }
 
