@@ -85,6 +85,7 @@ public sealed class BlockingTests
     {
         await using Shard shard = await Shard.StartAsync(2, Patient);
         using RespClient producer = await ConnectAsync(shard.First);
+        int stalled = 0; // rounds that may have outlasted the second for which a node waits for the outcome of a pop
         for (int i = 0; i < 20; i++)
         {
             await AskUntilTakenAsync(producer, $"RPUSH jobs{i} a");
@@ -94,9 +95,11 @@ public sealed class BlockingTests
             var clock = Stopwatch.StartNew();
             worker.EndSending();
             bool hasNoReply = await worker.IsClosedAsync();
-            if (hasNoReply && clock.Elapsed > TimeSpan.FromSeconds(0.9)) continue; // the node waits a second for the outcome of a pop
-            Assert.Equal(hasNoReply ? ":1" : ":0", await AskUntilTakenAsync(producer, $"DEL jobs{i}"));
+            if (hasNoReply && clock.Elapsed > TimeSpan.FromSeconds(0.9)) stalled++;
+            else Assert.Equal(hasNoReply ? ":1" : ":0", await AskUntilTakenAsync(producer, $"DEL jobs{i}"));
         }
+
+        Assert.InRange(stalled, 0, 2);
     }
 
     [Fact]
