@@ -14,11 +14,11 @@ public sealed class HarnessTests
         for (int round = 0; round < 100; round++) // by chance, a process may stop before anybody can look
         {
             child.Send(UnixSignal.Stop);
-            Assert.Equal('T', StateOf(child.Id));
+            Assert.Equal('T', ProcessSignals.StateOf(child.Id));
             child.Send(UnixSignal.Continue);
         }
 
-        await Wait.UntilAsync("it goes on", () => Task.FromResult(StateOf(child.Id) == 'S'));
+        await Wait.UntilAsync("it goes on", () => Task.FromResult(ProcessSignals.StateOf(child.Id) == 'S'));
         child.Send(UnixSignal.Terminate);
 
         Assert.Equal(128 + (int)UnixSignal.Terminate, await child.ExitAsync());
@@ -110,10 +110,4 @@ public sealed class HarnessTests
     [Fact]
     public void The_programs_are_those_that_a_user_gets() =>
         Assert.All([ServerBinary.Path, ServerBinary.Cli, ServerBinary.Bench], program => Assert.True(File.Exists(program), program));
-
-    private static char StateOf(int process)
-    {
-        string stat = File.ReadAllText($"/proc/{process}/stat");
-        return stat[stat.LastIndexOf(')') + 2];
-    }
 }

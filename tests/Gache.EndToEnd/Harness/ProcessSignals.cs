@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Runtime.InteropServices;
 
 namespace Gache.EndToEnd.Harness;
@@ -33,15 +34,20 @@ internal static partial class ProcessSignals
             throw new TimeoutException($"process {process.Id} has not stopped");
     }
 
+    /// <summary>Returns the system's letter for the state of a process or thread: S sleeps, T or t is stopped, Z has ended.</summary>
+    /// <exception cref="IOException">It is gone.</exception>
+    public static char StateOf(int id)
+    {
+        string stat = File.ReadAllText($"/proc/{id}/stat");
+        return stat[stat.LastIndexOf(')') + 2];
+    }
+
     private static bool StandsStill(Process process)
     {
         try
         {
             return Directory.GetDirectories($"/proc/{process.Id}/task").All(static thread =>
-            {
-                string stat = File.ReadAllText(Path.Combine(thread, "stat"));
-                return stat[stat.LastIndexOf(')') + 2] is 'T' or 't' or 'Z'; // stopped, stopped under a tracer, or ended
-            });
+                StateOf(int.Parse(Path.GetFileName(thread), CultureInfo.InvariantCulture)) is 'T' or 't' or 'Z');
         }
         catch (IOException)
         {

@@ -138,7 +138,7 @@ public sealed class TerminalTests
     {
         try
         {
-            return !File.ReadAllText($"/proc/{process}/stat").Contains(") Z ", StringComparison.Ordinal);
+            return ProcessSignals.StateOf(process) != 'Z';
         }
         catch (IOException)
         {
