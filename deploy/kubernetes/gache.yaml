@@ -92,7 +92,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: gache}
       containers:
         - name: gache
-          image: gache:0.1.0
+          image: gache:0.2.0
           args:
             - --listen
             - 0.0.0.0
