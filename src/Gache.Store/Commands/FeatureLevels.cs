@@ -21,8 +21,11 @@ public static class FeatureLevels
     /// <summary>Adds effects, receipts, dates of expiry, transactions on several slots, and the deletion of all of database 0.</summary>
     public const uint Third = 3;
 
+    /// <summary>Adds the formats of version 0.2.</summary>
+    public const uint Fourth = 4;
+
     /// <summary>The latest level that this version can apply.</summary>
-    public const uint Latest = Third;
+    public const uint Latest = Fourth;
 
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
@@ -38,7 +41,7 @@ public static class FeatureLevels
     /// <summary>Returns true if only an operator sends such a command. It then raises the level by itself.</summary>
     public static bool IsOperatorsWord(ReadOnlySpan<byte> command) => (CommandKind)command[0] == CommandKind.Adopt;
 
-    /// <summary>Returns true if a slot may move between shards of these levels. Earlier versions cannot read records of level 3.</summary>
+    /// <summary>Returns true if a slot may move between shards of these levels. From level 3 on, each level has records of its own.</summary>
     /// <param name="source">The level of the shard that has the slot.</param>
     /// <param name="target">The level of the shard that gets it; 0 if it runs a version that does not announce one.</param>
     public static bool AllowsMove(uint source, uint target) => source < Third || target >= source;

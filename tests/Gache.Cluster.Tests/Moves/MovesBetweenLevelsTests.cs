@@ -11,7 +11,7 @@ using Xunit;
 
 namespace Gache.Cluster.Tests.Moves;
 
-/// <summary>Checks that a shard of an earlier feature level never gets a slot that may hold records of level 3 (P5).</summary>
+/// <summary>Checks that a shard of an earlier feature level never gets a slot that may hold records of a later one (P5).</summary>
 public sealed class MovesBetweenLevelsTests : IShardFinder, ICalls
 {
     private const int Moving = 7;
@@ -24,18 +24,19 @@ public sealed class MovesBetweenLevelsTests : IShardFinder, ICalls
     private Action? called;
 
     [Theory]
-    [InlineData(NotAnnounced)]
-    [InlineData(FeatureLevels.Second)]
-    public void A_slot_of_level_3_waits_until_its_target_is_upgraded(uint level)
+    [InlineData(FeatureLevels.Third, NotAnnounced)]
+    [InlineData(FeatureLevels.Third, FeatureLevels.Second)]
+    [InlineData(FeatureLevels.Fourth, FeatureLevels.Third)]
+    public void A_slot_of_level_3_or_later_waits_until_its_target_is_upgraded(uint own, uint level)
     {
-        using LoneReplica source = Leaving(FeatureLevels.Third);
+        using LoneReplica source = Leaving(own);
         SlotSource moves = MovesOf(source);
         targetLevel = level;
         Pass(source, moves);
         Assert.Equal((0, SlotPhase.Leaving), (calls, source.Replica.SlotPhaseOf(Moving)));
         Assert.Contains("gache cluster upgrade", Assert.Single(moves.Troubles), StringComparison.Ordinal);
 
-        targetLevel = FeatureLevels.Third;
+        targetLevel = own;
         Pass(source, moves);
         Assert.Equal(SlotPhase.None, source.Replica.SlotPhaseOf(Moving));
     }
@@ -58,7 +59,7 @@ public sealed class MovesBetweenLevelsTests : IShardFinder, ICalls
         source.Apply(new SlotCommand(CommandKind.Hand, Moving, 1, Target).Encode());
         Task<LevelAnswer> upgraded = source.Replica.UpgradeAsync();
         source.Work();
-        Assert.Equal(FeatureLevels.Third, (await upgraded).After);
+        Assert.Equal(FeatureLevels.Latest, (await upgraded).After);
 
         Pass(source, MovesOf(source));
         Assert.Equal(SlotPhase.None, source.Replica.SlotPhaseOf(Moving));

@@ -53,7 +53,7 @@ public sealed class MixedLevelsTests
             Assert.Contains("has 3 keys", taken, StringComparison.Ordinal);
             await RunAsync(cluster, 0, present, "backup", "--verify", "late");
             string why = await RunAsync(cluster, NotRestorable, old, "backup", "--verify", "late");
-            Assert.Contains("feature level 3", why, StringComparison.Ordinal);
+            Assert.Contains("feature level 4", why, StringComparison.Ordinal);
         }
 
         Node second = cluster.Nodes[1];

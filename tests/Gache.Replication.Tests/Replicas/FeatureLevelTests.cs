@@ -103,7 +103,7 @@ public sealed class FeatureLevelTests
         Assert.Equal(FeatureLevels.Second, room.Leader.FeatureLevel);
 
         Assert.Null(room.Answered(leader.WriteAsync(new SlotCommand(CommandKind.Keep, 7, 1).Encode()).AsTask()).Refusal);
-        Assert.Equal(new LevelAnswer(null, FeatureLevels.Second, FeatureLevels.Third), room.Answered(leader.UpgradeAsync()));
+        Assert.Equal(new LevelAnswer(null, FeatureLevels.Second, FeatureLevels.Latest), room.Answered(leader.UpgradeAsync()));
     }
 
     [Fact]
