@@ -14,11 +14,14 @@ internal sealed class BackgroundClients : IAsyncDisposable
     public BackgroundClients(IEnumerable<Func<Task<bool>>> clients) => tasks = [.. clients.Select(next => Task.Run(() => RunAsync(next)))];
 
     /// <summary>Waits for progress of the clients. Throws if one of them has failed.</summary>
-    public Task UntilAsync(string what, Func<bool> isTrue) => speed.HurryUntilAsync(what, async () =>
+    public Task UntilAsync(string what, Func<bool> isTrue) => speed.HurryUntilAsync(what, () =>
     {
-        if (Array.Find(tasks, static task => task.IsFaulted) is { } failed) await failed;
-        return isTrue();
+        ThrowIfFailed();
+        return Task.FromResult(isTrue());
     });
+
+    /// <summary>Throws the exception of a client that has failed.</summary>
+    public void ThrowIfFailed() => Array.Find(tasks, static task => task.IsFaulted)?.GetAwaiter().GetResult();
 
     /// <summary>Stops the clients after their present requests. Throws if one of them has failed.</summary>
     public async Task StopAsync()

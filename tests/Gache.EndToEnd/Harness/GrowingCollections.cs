@@ -5,7 +5,8 @@ namespace Gache.EndToEnd.Harness;
 
 /// <summary>One collection of each type, in one slot. Each transaction adds the same number to all, so they must always agree.</summary>
 /// <param name="tag">The tag of the keys, without braces.</param>
-internal sealed class GrowingCollections(string tag)
+/// <param name="token">The token to log in with; null for none.</param>
+internal sealed class GrowingCollections(string tag, string? token)
 {
     private const int FirstNumbers = 300; // far beyond the packed form
 
@@ -13,10 +14,10 @@ internal sealed class GrowingCollections(string tag)
     private int numbers;
 
     /// <summary>Creates the collections. The hash gets a time to live, and the stream a group with a pending entry.</summary>
-    public static async Task<GrowingCollections> CreateAsync(Node node, string tag = "collections")
+    public static async Task<GrowingCollections> CreateAsync(Node node, string tag = "collections", string? token = null)
     {
-        var created = new GrowingCollections(tag);
-        using var caller = new RedisCaller(node);
+        var created = new GrowingCollections(tag, token);
+        using var caller = new RedisCaller(node, token);
         await Wait.UntilAsync("the collections are created", () => created.TryAddAsync(caller, FirstNumbers));
         await caller.RepeatAsync($"EXPIRE {{{tag}}}hash 86400", $"XGROUP CREATE {{{tag}}}stream g 0");
         await caller.RepeatAsync($"XCLAIM {{{tag}}}stream g worker 0 0-1 FORCE");
@@ -38,7 +39,7 @@ internal sealed class GrowingCollections(string tag)
     /// <summary>Checks that a node has the acknowledged numbers once in each collection, and that it can add more.</summary>
     public async Task VerifyAsync(Node node)
     {
-        using var caller = new RedisCaller(node);
+        using var caller = new RedisCaller(node, token);
         await Wait.UntilAsync($"{node.Name} adds to the collections", () => TryAddAsync(caller));
         string[] replies = await caller.RepeatAsync(
             $"LRANGE {{{tag}}}list 0 -1", $"HKEYS {{{tag}}}hash", $"SMEMBERS {{{tag}}}set", $"ZRANGE {{{tag}}}zset 0 -1",

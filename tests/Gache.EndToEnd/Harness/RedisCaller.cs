@@ -56,6 +56,20 @@ internal sealed class RedisCaller(Node node, string? token = null) : IDisposable
         return replies;
     }
 
+    /// <summary>Reads a subscriber's next message. Connect first.</summary>
+    public async Task<string> ReadAsync()
+    {
+        try
+        {
+            return await connection!.ReadAsync();
+        }
+        catch (IOException)
+        {
+            Dispose();
+            return Lost;
+        }
+    }
+
     /// <summary>Sends commands that may be repeated until none of them fails, and returns their replies.</summary>
     public Task<string[]> RepeatAsync(params string[] commands) => Wait.ForAsync($"{node.Name} answers {commands[0]}", async () =>
         await TryConnectAsync() && await AskAsync(commands) is var replies && !replies.Any(reply => IsRefusal(reply) || IsUnknown(reply))

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Formats.Tar;
+using Gache.Store.Commands;
 
 namespace Gache.EndToEnd.Harness;
 
@@ -9,13 +10,17 @@ internal sealed class ReleasedProgram
     /// <summary>The name of the first released version. It has no cluster key, no users and no Redis protocol.</summary>
     public const string First = "50c1a71";
 
-    /// <summary>The name of the second released version.</summary>
+    /// <summary>The name of the second released version. It has the key, users, and some Redis commands.</summary>
     public const string Second = "a04fc7d";
+
+    /// <summary>The name of the latest released version. It has scripts, channels and collections.</summary>
+    public const string Third = "263a64d";
 
     private static readonly ReleasedProgram[] All =
     [
-        new("50c1a7186f9769d86caa0bca8208b0589e6be4a3"),
-        new("a04fc7d4b10ddc73b7f77ecfbfdb664a716b643a"),
+        new("50c1a7186f9769d86caa0bca8208b0589e6be4a3", FeatureLevels.First, "src/Gache.Server"),
+        new("a04fc7d4b10ddc73b7f77ecfbfdb664a716b643a", FeatureLevels.Second, "src/Gache.Server"),
+        new("263a64db5c18fb6f4493aa68538a85c4cf5e6b51", FeatureLevels.Third, "src/Gache.Cli"),
     ];
 
     private static readonly string[] Sources =
@@ -24,7 +29,7 @@ internal sealed class ReleasedProgram
     // Only the server, compiled ahead for the runtime, because tests start it often. Native code would take minutes, and change no format.
     private static readonly string[] BuildArguments =
     [
-        "publish", "src/Gache.Server", "-c", "Release", "-o", "built", "-nologo", "-m:1", "-nodeReuse:false",
+        "-c", "Release", "-o", "built", "-nologo", "-m:1", "-nodeReuse:false",
         "--use-current-runtime", "--no-self-contained", "-p:PublishReadyToRun=true",
         "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false", "-p:NuGetAudit=false",
         "-p:DebugType=none", "-p:TieredPGO=false", "-p:Nullable=annotations",
@@ -33,13 +38,17 @@ internal sealed class ReleasedProgram
     private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(15);
 
     private readonly string commit;
+    private readonly string project;
     private readonly Lazy<Task<string>> server;
 
-    private ReleasedProgram(string commit)
+    private ReleasedProgram(string commit, uint featureLevel, string project)
     {
-        this.commit = commit;
+        (this.commit, FeatureLevel, this.project) = (commit, featureLevel, project);
         server = new(FindOrBuildAsync);
     }
+
+    /// <summary>The feature level of the shards that this version creates.</summary>
+    public uint FeatureLevel { get; }
 
     /// <summary>Returns the version whose commit begins with <paramref name="name"/>.</summary>
     public static ReleasedProgram Named(string name) => All.Single(version => version.commit.StartsWith(name, StringComparison.Ordinal));
@@ -80,7 +89,7 @@ internal sealed class ReleasedProgram
             $"The released version, commit {commit}, is not in this clone. Type `git fetch --unshallow`, then run the tests again.",
             ServerBinary.Root, "git", ["-c", "safe.directory=*", "archive", "-o", tar, commit, .. Sources]);
         await TarFile.ExtractToDirectoryAsync(tar, work, overwriteFiles: true);
-        await RunAsync($"The released version could not be built in {work}.", work, "dotnet", BuildArguments);
+        await RunAsync($"The released version could not be built in {work}.", work, "dotnet", ["publish", project, .. BuildArguments]);
         Directory.Move(Path.Combine(work, "built"), built); // the folder appears complete or not at all
         Directory.Delete(work, recursive: true);
         return program;

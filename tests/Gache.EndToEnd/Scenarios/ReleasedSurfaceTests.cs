@@ -6,7 +6,7 @@ namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>
 /// Checks that everything that programs and people use of the released versions still exists: options, words, variables, routes, parameters,
-/// fields, error codes, metric names, Redis commands.
+/// fields, error codes, metric names, Redis commands, members of the .NET packages.
 /// </summary>
 /// <remarks><c>Released/surface.json</c> lists it for all of them together. The present version may have more.</remarks>
 public sealed partial class ReleasedSurfaceTests
@@ -59,6 +59,18 @@ public sealed partial class ReleasedSurfaceTests
 
         using RespClient redis = await RespClient.OpenAsync(shard.First.Port);
         IsThere(Released.GetProperty("redis"), RedisCommand().Matches(await redis.AskAsync("COMMAND")).Select(name => name.Groups[1].Value), "COMMAND");
+    }
+
+    /// <summary>The build's analyzer compares the packages with these lists.</summary>
+    [Fact]
+    public void Members_of_the_NET_packages_are_listed_as_shipped_and_not_removed()
+    {
+        string[] packages = ["Gache.Client", "Gache.Extensions"];
+        IEnumerable<string> removed = Listed("Unshipped").Select(line => line.Replace("*REMOVED*", "", StringComparison.Ordinal));
+        IsThere(Released.GetProperty("dotnet"), Listed("Shipped").Except(removed), "PublicAPI.Shipped.txt");
+
+        IEnumerable<string> Listed(string state) =>
+            packages.SelectMany(package => File.ReadLines(Path.Combine(ServerBinary.Root, "src", package, $"PublicAPI.{state}.txt")));
     }
 
     private static void IsThere(JsonElement released, IEnumerable<string> present, string where)
@@ -125,6 +137,6 @@ public sealed partial class ReleasedSurfaceTests
     private static partial Regex MetricType();
 
     /// <summary>Matches the beginning of a command's description: its name and its number of arguments.</summary>
-    [GeneratedRegex(@"\[""([a-z]+)"" :")]
+    [GeneratedRegex(@"\[""([a-z_]+)"" :")]
     private static partial Regex RedisCommand();
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
@@ -9,7 +10,7 @@ public sealed class CollectionsOverHttpTests
 {
     private const string Tag = "%7Bb%7D"; // the first shard has {b}
 
-    [Fact]
+    [ThoroughFact]
     public async Task Nodes_of_both_versions_see_the_collections_of_another_shard_or_refuse()
     {
         await using ShardedCluster cluster = ShardedCluster.NotStarted(replicas: 1, "--routing", "proxy");

@@ -27,11 +27,13 @@ public sealed class ReleasedFolderTests : IDisposable
     [Theory]
     [InlineData(ReleasedProgram.First)]
     [InlineData(ReleasedProgram.Second)]
+    [InlineData(ReleasedProgram.Third)]
     public Task A_node_by_itself(string version) => OpensWholeAsync(version, "one", [Node(1)]);
 
     [Theory]
     [InlineData(ReleasedProgram.First)]
     [InlineData(ReleasedProgram.Second)]
+    [InlineData(ReleasedProgram.Third)]
     public async Task Three_nodes_of_one_shard(string version)
     {
         // The raft addresses are fixed, so two runs of this test on one machine take turns. The first may wait for the server's build.
@@ -43,6 +45,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [Theory]
     [InlineData(ReleasedProgram.First)]
     [InlineData(ReleasedProgram.Second)]
+    [InlineData(ReleasedProgram.Third)]
     public Task Three_shards_of_one_node(string version)
     {
         int[] ports = [Ports.Free(), Ports.Free(), Ports.Free()];
@@ -54,11 +57,13 @@ public sealed class ReleasedFolderTests : IDisposable
         ]);
     }
 
-    [Fact]
-    public async Task A_backup_of_three_shards()
+    [Theory]
+    [InlineData(ReleasedProgram.Second)]
+    [InlineData(ReleasedProgram.Third)]
+    public async Task A_backup_of_three_shards(string version)
     {
         string backup = folder["backup.gache"];
-        await using (var packed = new GZipStream(File.OpenRead(Packed(ReleasedProgram.Second, "backup.gache.gz")), CompressionMode.Decompress))
+        await using (var packed = new GZipStream(File.OpenRead(Packed(version, "backup.gache.gz")), CompressionMode.Decompress))
         await using (FileStream file = File.Create(backup))
         {
             await packed.CopyToAsync(file, TestContext.Current.CancellationToken);
@@ -66,7 +71,7 @@ public sealed class ReleasedFolderTests : IDisposable
 
         await RunAsync(ServerBinary.Path, "backup", "--verify", backup);
         await RunAsync(ServerBinary.Path, "restore", backup, "--raft-dir", folder["tmp/node1"]);
-        await ServesAllAsync(ReleasedProgram.Second, "shards", [Node(1)]);
+        await ServesAllAsync(version, "shards", [Node(1)]);
     }
 
     public void Dispose() => folder.Dispose();
@@ -144,7 +149,7 @@ public sealed class ReleasedFolderTests : IDisposable
                 if (version != ReleasedProgram.First) await HasAllOfRedisAsync(nodes[^1], version);
                 Answer added = await Wait.ForAnswerAsync(() => nodes[0].Client.FollowAsync(HttpMethod.Post, nodes[0].Key("starts") + "?add=1", [], ("Idempotency-Key", $"start{start}")));
                 Assert.Equal($"{start}", added.Text);
-                if (start == 2 && version != ReleasedProgram.First) await GrowsAfterUpgradeAsync(nodes);
+                if (start == 2 && version != ReleasedProgram.First) await GrowsAfterUpgradeAsync(nodes, version);
                 foreach (Node node in nodes) Assert.Equal(0, await node.StopAsync());
             }
         }
@@ -155,9 +160,10 @@ public sealed class ReleasedFolderTests : IDisposable
     }
 
     /// <summary>Takes released hashes and lists beyond the packed form. They must keep their content and its order.</summary>
-    private async Task GrowsAfterUpgradeAsync(Node[] nodes)
+    private async Task GrowsAfterUpgradeAsync(Node[] nodes, string version)
     {
         await RunAsync(ServerBinary.Cli, "cluster", "upgrade", "--yes", "--at", nodes[0].Api);
+        await HasAllOfRedisAsync(nodes[^1], version);
         using var caller = new RedisCaller(nodes[^1]);
         string[] reads = ["HGETALL early:hash", "HGETALL late:wide", "LRANGE early:list 0 -1"];
         string[] before = await caller.RepeatAsync(reads);

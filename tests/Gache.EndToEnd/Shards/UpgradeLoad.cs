@@ -8,13 +8,18 @@ internal sealed class UpgradeLoad(IReadOnlyList<Node> nodes, UpgradeUsers? users
     private readonly Writers writers = new(nodes, count: 2, token: users?.WriterToken);
     private readonly MixedLoad mixed = new(nodes, clients: 4, users?.WriterToken);
     private readonly RedisLoad? redis = users is null ? null : new RedisLoad(nodes, users.WriterToken);
+    private QueueLoad? queues;
 
     /// <summary>The Redis clients that count; null without users.</summary>
     public CountingLoad? Counting { get; } = users is null ? null : new(nodes, clientsPerNode: 1, spansSlots: false, users.WriterToken);
 
+    /// <summary>Adds scripts, collections, blocked workers and subscribers. They need users and feature level 3.</summary>
+    public async Task AddQueuesAsync() => queues ??= await QueueLoad.StartAsync(nodes, users!.WriterToken);
+
     /// <summary>Waits until each client has made more progress, which shows that the system still works.</summary>
     public Task GoOnAsync() => Task.WhenAll(
-        writers.GoOnAsync(10), mixed.GoOnAsync(4), redis?.GoOnAsync() ?? Task.CompletedTask, Counting?.GoOnAsync() ?? Task.CompletedTask);
+        writers.GoOnAsync(10), mixed.GoOnAsync(4), redis?.GoOnAsync() ?? Task.CompletedTask, Counting?.GoOnAsync() ?? Task.CompletedTask,
+        queues?.GoOnAsync() ?? Task.CompletedTask);
 
     /// <summary>Changes the users through each node, if the cluster has users. All nodes must run.</summary>
     public Task ChangeUsersAsync() => users?.ChangeAsync(nodes) ?? Task.CompletedTask;
@@ -26,6 +31,7 @@ internal sealed class UpgradeLoad(IReadOnlyList<Node> nodes, UpgradeUsers? users
         await mixed.StopAsync();
         if (redis is not null) await redis.VerifyAsync();
         if (Counting is not null) await Counting.VerifyAsync();
+        if (queues is not null) await queues.VerifyAsync();
     }
 
     /// <summary>Checks that <paramref name="stored"/> matches all answers that the HTTP clients got.</summary>
@@ -48,7 +54,7 @@ internal sealed class UpgradeLoad(IReadOnlyList<Node> nodes, UpgradeUsers? users
 
     public override string ToString() =>
         $"{writers.Acknowledged.Count} writes and {mixed.Rounds} rounds of mixed writes, {mixed.Repeats} requests repeated, "
-        + $"{Counting?.Added ?? 0} additions of Redis clients";
+        + $"{Counting?.Added ?? 0} additions of Redis clients, {queues?.Jobs ?? 0} jobs";
 
     public async ValueTask DisposeAsync()
     {
@@ -56,5 +62,6 @@ internal sealed class UpgradeLoad(IReadOnlyList<Node> nodes, UpgradeUsers? users
         await mixed.DisposeAsync();
         if (redis is not null) await redis.DisposeAsync();
         if (Counting is not null) await Counting.DisposeAsync();
+        if (queues is not null) await queues.DisposeAsync();
     }
 }

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Gache.EndToEnd.Harness;
+using Gache.Store.Commands;
 using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
@@ -44,10 +45,12 @@ public sealed partial class UpgradeTests
         await ChangeThereAndBackAsync(shard, released, users: null);
     }
 
-    [Fact]
-    public async Task A_shard_changes_to_the_present_version_and_back_and_is_then_upgraded_with_users_and_Redis_clients()
+    [Theory]
+    [InlineData(ReleasedProgram.Third)]
+    [ThoroughData(ReleasedProgram.Second)]
+    public async Task A_shard_changes_to_the_present_version_and_back_and_is_then_upgraded_with_users_and_Redis_clients(string version)
     {
-        var released = ReleasedProgram.Named(ReleasedProgram.Second);
+        var released = ReleasedProgram.Named(version);
         using var users = new UpgradeUsers();
         await using Shard shard = Shard.NotStarted(size: 3, users.Options);
         foreach (Node node in shard.Nodes) await released.StartReadyAsync(node);
@@ -86,7 +89,7 @@ public sealed partial class UpgradeTests
         Assert.Equal(0, await last.StopAsync());
         await last.StartReadyAsync();
 
-        Assert.Matches("\"before\":[13],\"after\":3", (await UpgradeAsync(shard)).Text); // 3 if an attempt without an answer had done it
+        await UpgradeAsync(shard, released);
         Answer touched = await Wait.ForAsync("a leader answers", async () =>
             await shard.Client.FollowAsync(HttpMethod.Post, $"{shard.First.Url}/txn", touch) is { Status: not (0 or 503 or 504) } answer ? answer : null);
         Assert.True(touched.Status == 200 && touched.Text.Contains("data", StringComparison.Ordinal), touched.Text);
@@ -96,6 +99,7 @@ public sealed partial class UpgradeTests
     [Theory]
     [ThoroughData(ReleasedProgram.First, false)]
     [ThoroughData(ReleasedProgram.Second, true)]
+    [ThoroughData(ReleasedProgram.Third, true)]
     public async Task Slots_move_between_nodes_of_a_released_and_the_present_version_under_load(string version, bool hasUsers)
     {
         var released = ReleasedProgram.Named(version);
@@ -106,6 +110,7 @@ public sealed partial class UpgradeTests
         if (users is not null) await users.CreateAsync(cluster.Nodes);
         string[] shards = await cluster.ShardIdsAsync();
         await using var load = new UpgradeLoad(cluster.Nodes, users);
+        if (released.FeatureLevel >= FeatureLevels.Third) await load.AddQueuesAsync(); // their slot is among those that move
         await load.GoOnAsync();
 
         // The first node has the present version, and the others do not.
@@ -136,8 +141,9 @@ public sealed partial class UpgradeTests
     private static async Task ChangeThereAndBackAsync(Shard shard, ReleasedProgram released, UpgradeUsers? users)
     {
         string[] members = await MembersAsync(shard);
-        bool sendsSnapshots = IsLong || (Thorough.IsOn && released == ReleasedProgram.Named(ReleasedProgram.Second));
+        bool sendsSnapshots = IsLong || (Thorough.IsOn && released == ReleasedProgram.Named(ReleasedProgram.Third));
         await using var load = new UpgradeLoad(shard.Nodes, users);
+        if (released.FeatureLevel >= FeatureLevels.Third) await UseThirdLevelAsync(load);
         await WriteLargeAsync(shard);
         await load.GoOnAsync();
 
@@ -150,7 +156,7 @@ public sealed partial class UpgradeTests
             }
 
             await load.GoOnAsync();
-            if (load.Counting is { } counting) await UpgradeForGoodAsync(shard, load, counting);
+            if (users is not null) await UpgradeForGoodAsync(shard, load, released);
         }
         catch (Exception e) when (Differences(shard) is { Length: > 0 } differences)
         {
@@ -166,7 +172,7 @@ public sealed partial class UpgradeTests
     }
 
     /// <summary>Changes all nodes to the present version again, and raises the feature level while the clients go on.</summary>
-    private static async Task UpgradeForGoodAsync(Shard shard, UpgradeLoad load, CountingLoad counting)
+    private static async Task UpgradeForGoodAsync(Shard shard, UpgradeLoad load, ReleasedProgram released)
     {
         foreach (Node node in shard.Nodes)
         {
@@ -175,9 +181,9 @@ public sealed partial class UpgradeTests
         }
 
         await load.GoOnAsync();
-        Assert.Matches("\"before\":[23],\"after\":3", (await UpgradeAsync(shard)).Text);
-        await counting.GoOnAsync(); // on the keys from before
-        counting.SpanSlots();
+        await UpgradeAsync(shard, released);
+        await load.GoOnAsync(); // on the keys from before
+        await UseThirdLevelAsync(load);
         await load.GoOnAsync();
 
         // This node reads a log with entries of both levels.
@@ -187,11 +193,28 @@ public sealed partial class UpgradeTests
         await load.GoOnAsync();
     }
 
-    private static Task<Answer> UpgradeAsync(Shard shard) => Wait.ForAsync("the leader has heard all members", async () =>
+    private static Task UseThirdLevelAsync(UpgradeLoad load)
     {
-        Answer answer = await shard.Client.FollowAsync(HttpMethod.Post, $"{shard.First.Url}/cluster/upgrade", "{}"u8.ToArray());
-        return answer.Status == 200 ? answer : null;
-    });
+        load.Counting!.SpanSlots();
+        return load.AddQueuesAsync();
+    }
+
+    /// <summary>Checks that the shard still has the level of the released version, and raises it to the latest one.</summary>
+    private static async Task UpgradeAsync(Shard shard, ReleasedProgram released)
+    {
+        Assert.Equal(released.FeatureLevel, await FeatureLevelAsync(shard));
+        Answer upgraded = await Wait.ForAsync("the leader has heard all members", async () =>
+        {
+            Answer answer = await shard.Client.FollowAsync(HttpMethod.Post, $"{shard.First.Url}/cluster/upgrade", "{}"u8.ToArray());
+            return answer.Status == 200 ? answer : null;
+        });
+
+        // The level before is the latest one if a request without an answer had raised it.
+        Assert.Matches($"\"before\":({released.FeatureLevel}|{FeatureLevels.Latest}),\"after\":{FeatureLevels.Latest}\\b", upgraded.Text);
+    }
+
+    private static async Task<uint> FeatureLevelAsync(Shard shard) =>
+        (await (await shard.LeaderAsync()).ClusterAsync())!.Value.GetProperty("featureLevel").GetUInt32();
 
     /// <summary>Waits until the first node refuses a request as the leader. It has the present version, and a leader of the released one answers otherwise.</summary>
     private static Task IsRefusedAsync(Shard shard, string path, byte[] body, string words) => Wait.UntilAsync($"{path} is refused, and the reason says '{words}'", async () =>
