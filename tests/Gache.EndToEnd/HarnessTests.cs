@@ -65,27 +65,6 @@ public sealed class HarnessTests
     }
 
     [Fact]
-    public async Task A_test_that_fails_is_repeated_only_after_an_election()
-    {
-        int attempts = 0;
-        await Assert.ThrowsAsync<InvalidOperationException>(() => Shard.WithoutElectionAsync(size: 1, _ =>
-        {
-            attempts++;
-            throw new InvalidOperationException("a fault of the product");
-        }));
-        Assert.Equal(1, attempts);
-
-        attempts = 0;
-        await Shard.WithoutElectionAsync(size: 3, async shard =>
-        {
-            if (++attempts == 2) return;
-            await (await shard.LeaderAsync()).StopAsync();
-            throw new InvalidOperationException("outcome unknown");
-        });
-        Assert.Equal(2, attempts);
-    }
-
-    [Fact]
     public void Test_processes_that_run_at_the_same_time_get_different_ports()
     {
         using Ports one = new(), other = new(); // as two processes take them

@@ -45,8 +45,9 @@ public sealed class RedisClientTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public Task Redis_cli_redis_benchmark_and_redis_py_work_at_any_node(int size) => Shard.WithoutElectionAsync(size, async shard =>
+    public async Task Redis_cli_redis_benchmark_and_redis_py_work_at_any_node(int size)
     {
+        await using Shard shard = await Shard.StartAsync(size, Shard.Steady);
         Node leader = await shard.LeaderAsync();
         Node node = shard.Nodes.FirstOrDefault(one => one != leader) ?? leader;
         Assert.Equal("OK", await RunAsync("redis-cli", "-p", $"{node.Port}", "set", "greeting", "hello"));
@@ -56,11 +57,7 @@ public sealed class RedisClientTests
         if (size > 1)
         {
             Assert.Equal("hello", await RunAsync("redis-cli", "-c", "-p", $"{node.Port}", "get", "greeting"));
-            string seen = await Wait.ForAsync("all nodes name the same leader", async () => // a follower that hears nothing from the leader for a moment names itself
-            {
-                await using var check = new ChildProcess("check", "redis-cli", ["--cluster", "check", node.Api], shard.Folder.Path);
-                return await check.ExitAsync(TimeSpan.FromMinutes(2)) == 0 ? $"{check.Output}" : null;
-            });
+            string seen = await RunAsync("redis-cli", "--cluster", "check", node.Api);
             Assert.Contains("All 16384 slots covered", seen, StringComparison.Ordinal);
         }
 
@@ -75,5 +72,5 @@ public sealed class RedisClientTests
             Assert.True(exitCode == 0, $"{process.Log}");
             return process.Output.ToString().Trim();
         }
-    });
+    }
 }

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
 using Gache.Store.Slots;
+using Gache.Tests;
 
 namespace Gache.Outside;
 
@@ -245,7 +246,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
     {
         await using BrowserPage page = await OpenAsync();
         await page.ShowsAsync("#sentence", "All is well");
-        await IsFastOnceAsync(Soon, async () =>
+        await IsFastAsync(Soon, async () =>
         {
             Node leader = await Cluster.LeaderAsync(1);
             string before = await page.TextAsync("#health"); // a new leader is shown for a while
@@ -337,13 +338,13 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ShowsAsync("#count", "There may be more.");
         await page.ShowsAsync("#list", "+ keys"); // of a folder that was not read to its end
         await page.RunAsync("new PerformanceObserver(list => { for (const task of list.getEntries()) longest = Math.max(longest, task.duration); }).observe({ type: 'longtask' })");
-        await IsFastOnceAsync(TimeSpan.FromMilliseconds(500), () => LongestTaskAsync("#prefix=many%3A", "many:", async () =>
+        await IsFastAsync(TimeSpan.FromMilliseconds(500), () => LongestTaskAsync("#prefix=many%3A", "many:", async () =>
         {
             await page.ClickAsync("[data-do=read-on]");
             await page.ShowsAsync("#count", "100,000 keys");
             Assert.InRange((await page.RunAsync("document.querySelectorAll('.rows li').length")).GetInt32(), 100, 1_000);
         }));
-        await IsFastOnceAsync(TimeSpan.FromSeconds(2), () => LongestTaskAsync("#prefix=large&key=large", "", async () => // all of the value in one line
+        await IsFastAsync(TimeSpan.FromSeconds(2), () => LongestTaskAsync("#prefix=large&key=large", "", async () => // it is one long line
         {
             await page.ShowsAsync("#value", "1 MiB");
             await page.ClickAsync("[data-do=whole]");
@@ -499,17 +500,15 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         static string LoginOf(string file) => file.Split('\n').First(line => line.StartsWith("user", StringComparison.Ordinal)).Split('"')[1];
     }
 
-    /// <summary>Repeats an act up to ten times, until it once was fast enough. A machine may pause now and then, but a slow page is always slow.</summary>
+    /// <summary>Checks the time of an act, unless the machine's load is so high that times say nothing.</summary>
     /// <param name="limit">The longest time that is fast enough.</param>
     /// <param name="act">Returns how long it took.</param>
-    private static async Task IsFastOnceAsync(TimeSpan limit, Func<Task<TimeSpan>> act)
+    private static Task IsFastAsync(TimeSpan limit, Func<Task<TimeSpan>> act) => StallMeter.RoundAsync(limit, async () =>
     {
-        List<TimeSpan> took = [];
-        do took.Add(await act());
-        while (took[^1] > limit && took.Count < 10 && !Nine.IsBusy);
-        TestContext.Current.TestOutputHelper?.WriteLine($"it took {string.Join(", ", took.Select(time => $"{time.TotalMilliseconds:0} ms"))}");
-        if (!Nine.IsBusy) Assert.InRange(took.Min(), TimeSpan.Zero, limit);
-    }
+        TimeSpan took = await act();
+        TestContext.Current.TestOutputHelper?.WriteLine($"it took {took.TotalMilliseconds:0} ms");
+        if (!Nine.IsBusy) Assert.InRange(took, TimeSpan.Zero, limit);
+    });
 
     private static async Task<string?> ColourAsync(BrowserPage page, string selector, string property) =>
         (await page.RunAsync($"getComputedStyle(document.querySelector('{selector}')).{property}")).GetString();

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
 using Gache.Server.Hosting;
+using Gache.Tests;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -12,6 +13,9 @@ namespace Gache.Server.Tests;
 public sealed class ClientConnectionsTests : IAsyncLifetime
 {
     private const int Most = 3;
+
+    /// <summary>A client beyond the limit waits this long for the end of the refused client whose place it takes.</summary>
+    private static readonly TimeSpan EndOfOldest = TimeSpan.FromMilliseconds(100);
 
     private readonly List<RawConnection> connected = [];
     private ApiHost host = null!;
@@ -48,25 +52,13 @@ public sealed class ClientConnectionsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_Redis_client_beyond_the_bound_gets_an_error_and_is_closed()
+    public Task A_Redis_client_beyond_the_bound_gets_an_error_and_is_closed() =>
+        StallMeter.RoundAsync(ClientConnections.Patience, async () =>
     {
-        string reply = "";
-        for (int tries = 0; tries < 10 && reply.Length == 0; tries++)
-        {
-            using RespClient beyond = await RespClient.OpenAsync(address);
-            try
-            {
-                reply = await beyond.AskAsync("PING");
-                Assert.True(await beyond.IsClosedAsync());
-            }
-            catch (IOException)
-            {
-                // on a busy machine, the command may come after the time that a refused client has
-            }
-        }
-
-        Assert.Equal("-ERR max number of clients reached", reply);
-    }
+        using RespClient beyond = await RespClient.OpenAsync(address);
+        Assert.Equal("-ERR max number of clients reached", await beyond.AskAsync("PING"));
+        Assert.True(await beyond.IsClosedAsync());
+    });
 
     [Fact]
     public async Task A_client_beyond_the_limit_that_sends_nothing_is_disconnected()
@@ -129,35 +121,14 @@ public sealed class ClientConnectionsTests : IAsyncLifetime
         new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3" }, [IPAddress.Loopback], 0, NullLoggerFactory.Instance, mostConnections: Most);
 
     /// <summary>Sends a request on a new connection, and checks that the server closes it if it says so.</summary>
-    /// <remarks>
-    /// Tries again if there is no answer. On a busy machine, the request may come after the time that a refused client has, or the client whose place
-    /// it gets may end too late.
-    /// </remarks>
-    private async Task<RawAnswer> AskBeyondAsync(string method, string path)
+    private Task<RawAnswer> AskBeyondAsync(string method, string path) => StallMeter.ResultAsync(EndOfOldest, async () =>
     {
-        for (int tries = 1; ; tries++)
-        {
-            using RawConnection beyond = await RawConnection.OpenAsync(address);
-            if (tries < 100 && await IsClosedAsync(beyond)) continue;
-            RawAnswer answer = await beyond.ReadAsync();
-            Assert.True(answer["Connection"] != "close" || await beyond.IsClosedAsync());
-            return answer;
-        }
-
-        async Task<bool> IsClosedAsync(RawConnection connection)
-        {
-            try
-            {
-                await SendAsync(connection, method, path);
-            }
-            catch (SocketException)
-            {
-                return true;
-            }
-
-            return await connection.IsClosedAsync();
-        }
-    }
+        using RawConnection beyond = await RawConnection.OpenAsync(address);
+        await SendAsync(beyond, method, path);
+        RawAnswer answer = await beyond.ReadAsync();
+        Assert.True(answer["Connection"] != "close" || await beyond.IsClosedAsync());
+        return answer;
+    });
 
     private static async Task<RawAnswer> AskAsync(RawConnection connection, string method, string path)
     {

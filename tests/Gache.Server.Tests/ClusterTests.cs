@@ -9,6 +9,7 @@ using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
 using Gache.Server.Http.Cluster;
 using Gache.Store.Slots;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests;
@@ -16,7 +17,7 @@ namespace Gache.Server.Tests;
 /// <summary>Checks the answers to GET /cluster and to join requests.</summary>
 public sealed class ClusterTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1); // of a node that asks another one
     private static readonly string JoinerId = new NodeId(9).ToString();
 
     [Fact]
@@ -148,24 +149,20 @@ public sealed class ClusterTests
 
     /// <summary>P11: the leader may have carried it out.</summary>
     [Fact]
-    public async Task A_forwarded_join_without_an_answer_is_not_reported_as_not_applied()
+    public Task A_forwarded_join_without_an_answer_is_not_reported_as_not_applied() => StallMeter.RoundAsync(ConnectTimeout, async () =>
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
         await using TestNode follower = await TestNode.StartAsync();
         follower.Shard.JoinAnswer = NotLeader(silent.LocalEndpoint.ToString()!);
-        Task<RawAnswer>? asked = null;
-        int received = 0;
-        for (int tries = 0; tries < 10 && received == 0; tries++) // on a busy machine, the follower may give up before it is connected
+        Task<RawAnswer> asked = follower.AskAsync("GET", "/join?addr=127.0.0.1:7002");
+        using (Socket leader = await silent.AcceptSocketAsync(TestContext.Current.CancellationToken))
         {
-            asked = follower.AskAsync("GET", "/join?addr=127.0.0.1:7002");
-            using Socket leader = await silent.AcceptSocketAsync(TestContext.Current.CancellationToken);
-            received = await leader.ReceiveAsync(new byte[64 * 1024], TestContext.Current.CancellationToken); // and then the leader dies
+            Assert.NotEqual(0, await leader.ReceiveAsync(new byte[64 * 1024], TestContext.Current.CancellationToken)); // then it dies
         }
 
-        Assert.NotEqual(0, received);
-        AssertProblem.Is(await asked!, 504, "timeout", "unknown");
-    }
+        AssertProblem.Is(await asked, 504, "timeout", "unknown");
+    });
 
     [Theory]
     [InlineData(JoinRefusal.AddressInUse, "address-in-use", true)]
@@ -377,19 +374,12 @@ public sealed class ClusterTests
         Assert.Empty(await client.ResolveAsync("nonsense", cancel));
     }
 
-    /// <summary>Asks again while there is no answer. The client gives up after a second or two, and a busy machine may need longer.</summary>
-    private static async Task<T> AnswerAsync<T>(Func<Task<T?>> ask)
-        where T : class
-    {
-        long began = Stopwatch.GetTimestamp();
-        while (true)
-        {
-            if (await ask() is { } answer) return answer;
-            Assert.True(Stopwatch.GetElapsedTime(began) < Patience, "there is no answer");
-        }
-    }
+    /// <summary>Returns the answer, which must not be missing.</summary>
+    private static Task<T> AnswerAsync<T>(Func<Task<T?>> ask)
+        where T : class =>
+        StallMeter.ResultAsync(ConnectTimeout, async () => await ask() ?? throw new TimeoutException("there is no answer"));
 
-    /// <summary>Sends a follower a join, again while it does not reach the leader.</summary>
+    /// <summary>Sends a follower a join, which must reach the leader.</summary>
     private static Task<RawAnswer> ForwardedAsync(TestNode follower, TestNode leader)
     {
         int before = leader.Shard.Joins.Count;

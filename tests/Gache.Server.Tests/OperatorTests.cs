@@ -10,6 +10,7 @@ using Gache.Server.Http.Cluster.Operate;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests;
@@ -302,21 +303,15 @@ public sealed class OperatorTests
 
     /// <summary>As after a short pause of the leader. Scripts of operators then need no repeats.</summary>
     [Fact]
-    public async Task A_request_waits_a_moment_for_a_new_leader()
+    public Task A_request_waits_a_moment_for_a_new_leader() => StallMeter.RoundAsync(TimeSpan.FromSeconds(1), async () =>
     {
         await using TestNode node = await TestNode.StartAsync();
-        int status = 503;
-        for (int tries = 0; tries < 5 && status == 503; tries++) // on a busy machine, the leader may come after the moment
-        {
-            node.Shard.Status = MemoryShard.Leading() with { Role = ReplicaRole.Follower, LeaderApi = null, IsLeaderHeard = false };
-            Task<RawAnswer> answer = node.AskAsync("POST", "/cluster/transfer", body: "{}");
-            await Task.Delay(100, TestContext.Current.CancellationToken); // if the request is later than that, it need not wait
-            node.Shard.Status = MemoryShard.Leading();
-            status = (await answer).Status;
-        }
-
-        Assert.Equal(202, status);
-    }
+        node.Shard.Status = MemoryShard.Leading() with { Role = ReplicaRole.Follower, LeaderApi = null, IsLeaderHeard = false };
+        Task<RawAnswer> answer = node.AskAsync("POST", "/cluster/transfer", body: "{}");
+        await Task.Delay(100, TestContext.Current.CancellationToken); // if the request is later than that, it need not wait
+        node.Shard.Status = MemoryShard.Leading();
+        Assert.Equal(202, (await answer).Status);
+    });
 
     [Fact]
     public void Moves_and_problems_of_other_nodes_are_read_as_they_were_written()

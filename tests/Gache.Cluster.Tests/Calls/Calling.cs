@@ -10,7 +10,7 @@ namespace Gache.Cluster.Tests.Calls;
 /// <summary>The calling side of a test.</summary>
 internal static class Calling
 {
-    public static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan Long = PatientTime.Long;
 
     public static readonly ClusterIdentity Me = new(new NodeId(9), Port.Cluster, 42);
 

@@ -6,13 +6,16 @@ namespace Gache.Cluster.Tests.Calls;
 /// </summary>
 internal sealed class PatientTime : TimeProvider
 {
+    /// <summary>The length of every limit.</summary>
+    public static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
+
     private static readonly TimeSpan Shortest = TimeSpan.FromSeconds(1); // shorter waits are pauses, not limits
 
     public static PatientTime Instance { get; } = new();
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        bool isLimit = dueTime >= Shortest && dueTime < Calling.Long; // also a port's periodic check for slow senders
-        return base.CreateTimer(callback, state, isLimit ? Calling.Long : dueTime, period);
+        bool isLimit = dueTime >= Shortest && dueTime < Long; // also a port's periodic check for slow senders
+        return base.CreateTimer(callback, state, isLimit ? Long : dueTime, period);
     }
 }

@@ -5,6 +5,12 @@ namespace Gache.EndToEnd.Harness;
 /// <summary>Nodes of one shard, started as the README says.</summary>
 internal sealed class Shard : IAsyncDisposable
 {
+    /// <summary>Options for a test that expects no election and no timeout, although a busy machine may pause its nodes.</summary>
+    public static readonly string[] Steady = ["--election-timeout", "1500ms", "--request-timeout", "60s"];
+
+    /// <summary>The time for which a node waits for a leader before it refuses a request.</summary>
+    public static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(3);
+
     private readonly TestFolder folder = new();
     private readonly List<Node> added = [];
 
@@ -56,30 +62,6 @@ internal sealed class Shard : IAsyncDisposable
         {
             await shard.DisposeAsync();
             throw;
-        }
-    }
-
-    /// <summary>
-    /// Runs a test whose client repeats no write. If it fails after an election, which leaves the outcome of some writes unknown, a new shard
-    /// has to show it. The nodes answer late rather than with an error, because a busy machine may pause them for some seconds.
-    /// </summary>
-    public static async Task WithoutElectionAsync(int size, Func<Shard, Task> test)
-    {
-        const int Attempts = 10;
-        for (int attempt = 1; ; attempt++)
-        {
-            await using Shard shard = await StartAsync(size, "--request-timeout", "30s");
-            string term = await shard.TermAsync();
-            try
-            {
-                await test(shard);
-                return;
-            }
-            catch (Exception e)
-            {
-                if (attempt == Attempts || await shard.TermAsync() == term) throw;
-                TestContext.Current.TestOutputHelper?.WriteLine($"repeated after an election: {e}");
-            }
         }
     }
 

@@ -1,4 +1,5 @@
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Locking;
 
@@ -118,21 +119,16 @@ public sealed class TerminalTests
     }
 
     /// <summary>Checks that a stopped command's lock lasts long without renewals, and then continues.</summary>
-    /// <remarks>Begins again if the lock does not last long. On a busy machine, the node may not answer in time when the command stops.</remarks>
-    private static async Task AfterStopAsync(Func<LockNode, PseudoTerminal, Task> stop, Func<LockNode, PseudoTerminal, Task> proceed)
+    /// <remarks>When the command stops, the program waits only a moment for the node to extend the lock.</remarks>
+    private static Task AfterStopAsync(Func<LockNode, PseudoTerminal, Task> stop, Func<LockNode, PseudoTerminal, Task> proceed) =>
+        StallMeter.RoundWithDiskAsync(TimeSpan.FromSeconds(1), async () =>
     {
-        for (int tries = 1; ; tries++)
-        {
-            await using LockNode node = await LockNode.StartAsync();
-            await using var terminal = new PseudoTerminal(node.Folder);
-            await stop(node, terminal);
-            bool lastsLong = await node.LeftAsync("a") > TimeSpan.FromMinutes(1);
-            if (!lastsLong && tries < 5) continue;
-            Assert.True(lastsLong);
-            await proceed(node, terminal);
-            return;
-        }
-    }
+        await using LockNode node = await LockNode.StartAsync();
+        await using var terminal = new PseudoTerminal(node.Folder);
+        await stop(node, terminal);
+        Assert.True(await node.LeftAsync("a") > TimeSpan.FromMinutes(1));
+        await proceed(node, terminal);
+    });
 
     private static bool IsAlive(int process)
     {

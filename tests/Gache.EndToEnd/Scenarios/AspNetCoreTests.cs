@@ -17,8 +17,9 @@ public sealed class AspNetCoreTests
 
     /// <summary>The second application can read the cookie only with the keys that the first one stored, and the session only from the cache.</summary>
     [Fact]
-    public Task Two_applications_share_sessions_cached_values_and_the_keys_of_cookies() => Shard.WithoutElectionAsync(size: 3, async shard =>
+    public async Task Two_applications_share_sessions_cached_values_and_the_keys_of_cookies()
     {
+        await using Shard shard = await Shard.StartAsync(size: 3, Shard.Steady);
         string at = $"{string.Join(',', shard.Nodes.Select(node => node.Api))},{RedisPatience.Options}";
         string first = $"http://127.0.0.1:{Ports.Free()}", second = $"http://127.0.0.1:{Ports.Free()}";
         await using WebApplication one = await StartAsync(at, first), two = await StartAsync(at, second);
@@ -39,7 +40,7 @@ public sealed class AspNetCoreTests
         await using WebApplication three = await StartAsync(at, third);
         Assert.NotEqual(computed, await browser.GetStringAsync($"{third}/computed", Cancel));
         Assert.Equal("ann", await browser.GetStringAsync($"{third}/who", Cancel));
-    });
+    }
 
     private static async Task<WebApplication> StartAsync(string at, string url)
     {

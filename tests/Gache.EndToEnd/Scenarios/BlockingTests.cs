@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -41,65 +42,67 @@ public sealed class BlockingTests
     }
 
     [Fact]
-    public async Task A_client_that_pushes_and_pops_does_not_overtake_a_waiting_one()
+    public Task A_client_that_pushes_and_pops_does_not_overtake_a_waiting_one() =>
+        StallMeter.RoundAsync(TimeSpan.FromSeconds(0.5), async () =>
     {
         await using Shard shard = await Shard.StartAsync(1, Patient);
         using RespClient first = await ConnectAsync(shard.First), second = await ConnectAsync(shard.First);
         await first.SendAsync(Encode("BLPOP token 0"));
         await BlockedAsync(second, 1);
 
-        // A node reports a client as blocked just before the leader has it in line. The first reply of nil shows that it has.
-        await Wait.UntilAsync("the second client finds no token", async () =>
-            (await second.AskLinesAsync("RPUSH token t", "BLPOP token 1"))[1] == "nil");
+        // A node reports a client as blocked just before the leader has it in line. A later wait gives it the time to get there.
+        Assert.Equal("nil", await second.AskLineAsync("BLPOP none 0.5"));
+        Assert.Equal([":1", "nil"], await second.AskLinesAsync("RPUSH token t", "BLPOP token 0.5"));
         Assert.Equal("[\"token\" \"t\"]", await first.ReadAsync());
-    }
+    });
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Commands_at_followers_wait_through_a_killed_leader_and_miss_no_entry(bool hasClusterPorts)
+    public Task Commands_at_followers_wait_through_a_killed_leader_and_miss_no_entry(bool hasClusterPorts) =>
+        StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>
     {
         await using Shard shard = hasClusterPorts ? await Shard.StartOfClusterAsync(3, Patient) : await Shard.StartAsync(3, Patient);
         Node leader = await shard.LeaderAsync();
         Node[] others = [.. shard.Nodes.Where(node => node != leader)];
         using RespClient worker = await ConnectAsync(others[0]), reader = await ConnectAsync(others[0]);
         using RespClient observer = await ConnectAsync(others[0]), producer = await ConnectAsync(others[1]);
-        await AskUntilTakenAsync(producer, "XADD events 1-1 old entry");
+        Assert.Equal("\"1-1\"", await producer.AskLineAsync("XADD events 1-1 old entry"));
         await worker.SendAsync(Encode("BRPOP jobs 0"));
         await reader.SendAsync(Encode("XREAD BLOCK 0 STREAMS events $"));
         await BlockedAsync(observer, 2);
-        await AskUntilTakenAsync(producer, "SET jobs text"); // the try at the next leader finds it, and the wait must go on
+        Assert.Equal("OK", await producer.AskLineAsync("SET jobs text")); // the try at the next leader finds it, and must go on waiting
 
         await leader.Process.KillAsync();
-        await AskUntilTakenAsync(producer, "SET other text");
+        Assert.Equal("OK", await producer.AskLineAsync("SET other text"));
         Assert.Equal("nil", await observer.AskLineAsync("BLPOP none 0.5")); // the same node has waited at the next leader meanwhile
-        await AskUntilTakenAsync(producer, "DEL jobs");
-        Assert.Equal(":1", await AskUntilTakenAsync(producer, "LPUSH jobs a"));
-        await AskUntilTakenAsync(producer, "XADD events 2-1 new entry");
+        Assert.Equal(":1", await producer.AskLineAsync("DEL jobs"));
+        Assert.Equal(":1", await producer.AskLineAsync("LPUSH jobs a"));
+        Assert.Equal("\"2-1\"", await producer.AskLineAsync("XADD events 2-1 new entry"));
         Assert.Equal("[\"jobs\" \"a\"]", await worker.ReadAsync());
         Assert.Equal("[[\"events\" [[\"2-1\" [\"new\" \"entry\"]]]]]", await reader.ReadAsync());
-    }
+    });
 
     [Fact]
     public async Task A_client_that_has_closed_its_sending_side_gets_the_item_or_leaves_it_in_the_list()
     {
-        await using Shard shard = await Shard.StartAsync(2, Patient);
+        await using Shard shard = await Shard.StartAsync(2, Shard.Steady);
         using RespClient producer = await ConnectAsync(shard.First);
-        int stalled = 0; // rounds that may have outlasted the second for which a node waits for the outcome of a pop
+        TimeSpan waitForPop = TimeSpan.FromSeconds(1); // a node waits this long for the outcome of such a client's pop
+        int rounds = 0;
         for (int i = 0; i < 20; i++)
         {
-            await AskUntilTakenAsync(producer, $"RPUSH jobs{i} a");
-            using RespClient worker = await ConnectAsync(shard.Nodes[i % 2]);
-            await worker.AskLineAsync("PING");
-            await worker.SendAsync(Encode($"BLPOP jobs{i} 0"));
-            var clock = Stopwatch.StartNew();
-            worker.EndSending();
-            bool hasNoReply = await worker.IsClosedAsync();
-            if (hasNoReply && clock.Elapsed > TimeSpan.FromSeconds(0.9)) stalled++;
-            else Assert.Equal(hasNoReply ? ":1" : ":0", await AskUntilTakenAsync(producer, $"DEL jobs{i}"));
+            await StallMeter.RoundWithDiskAsync(waitForPop, async () =>
+            {
+                string jobs = $"jobs{rounds++}";
+                Assert.Equal(":1", await producer.AskLineAsync($"RPUSH {jobs} a"));
+                using RespClient worker = await ConnectAsync(shard.Nodes[i % 2]);
+                await worker.AskLineAsync("PING");
+                await worker.SendAsync(Encode($"BLPOP {jobs} 0"));
+                worker.EndSending();
+                Assert.Equal(await worker.IsClosedAsync() ? ":1" : ":0", await producer.AskLineAsync($"DEL {jobs}"));
+            });
         }
-
-        Assert.InRange(stalled, 0, 2);
     }
 
     [Fact]
@@ -107,7 +110,7 @@ public sealed class BlockingTests
     {
         await using Shard shard = await Shard.StartAsync(2);
         using RespClient reader = await ConnectAsync(shard.First), producer = await ConnectAsync(shard.First);
-        await AskUntilTakenAsync(producer, "XADD events 1-1 old entry");
+        Assert.Equal("\"1-1\"", await producer.AskLineAsync("XADD events 1-1 old entry"));
         await shard.Nodes[1].Process.KillAsync();
 
         await reader.SendAsync(Encode("XREAD BLOCK 0 COUNT 1 STREAMS events $"));
@@ -122,7 +125,8 @@ public sealed class BlockingTests
     }
 
     [Fact]
-    public async Task More_clients_than_other_calls_may_wait_do_so_at_another_shard_while_their_slot_moves()
+    public Task More_clients_than_other_calls_may_wait_do_so_at_another_shard_while_their_slot_moves() =>
+        StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>
     {
         const int Workers = 1_100;
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(1, Patient);
@@ -142,7 +146,7 @@ public sealed class BlockingTests
             await BlockedAsync(producer, Workers);
             await MoveAsync(shards[1]);
             string[] jobs = [.. Enumerable.Range(0, Workers).Select(static i => $"{i}")];
-            Assert.Equal($":{Workers}", await AskUntilTakenAsync(producer, $"RPUSH jobs {string.Join(' ', jobs)}"));
+            Assert.Equal($":{Workers}", await producer.AskLineAsync($"RPUSH jobs {string.Join(' ', jobs)}"));
             string[] taken = await Task.WhenAll(workers.Select(static worker => worker.ReadAsync()));
             Assert.Equal(jobs.Select(static job => $"[\"jobs\" \"{job}\"]").Order(), taken.Order());
         }
@@ -156,20 +160,20 @@ public sealed class BlockingTests
             await cluster.MoveAsync(cluster.Nodes[0], $"[[{slot},{slot}]]", target);
             await Wait.UntilAsync("the slot has moved", async () => await cluster.MovesLeftAsync() == 0);
         }
-    }
+    });
 
     [Fact]
     public async Task One_command_reads_or_removes_a_hundred_thousand_items_and_a_larger_one_changes_nothing()
     {
-        await using Shard shard = await Shard.StartAsync(3, Patient);
+        await using Shard shard = await Shard.StartAsync(3, Shard.Steady);
         Node leader = await shard.LeaderAsync();
         using RespClient client = await ConnectAsync(shard.Nodes.First(node => node != leader));
-        for (int i = 0; i < 50; i++) await AskUntilTakenAsync(client, $"RPUSH list {string.Join(' ', Enumerable.Repeat('x', 10_000))}");
-        string refusal = await AskUntilTakenAsync(client, "LTRIM list 0 0");
+        for (int i = 0; i < 50; i++) await client.AskLineAsync($"RPUSH list {string.Join(' ', Enumerable.Repeat('x', 10_000))}");
+        string refusal = await client.AskLineAsync("LTRIM list 0 0");
         Assert.StartsWith("-ERR these commands take too long", refusal, StringComparison.Ordinal);
-        Assert.Equal(100_000, (await AskUntilTakenAsync(client, "LRANGE list 1 100000")).Count(static letter => letter == 'x'));
-        Assert.Equal("OK", await AskUntilTakenAsync(client, "LTRIM list 100000 -1"));
-        Assert.Equal(":400000", await AskUntilTakenAsync(client, "LLEN list"));
+        Assert.Equal(100_000, (await client.AskLineAsync("LRANGE list 1 100000")).Count(static letter => letter == 'x'));
+        Assert.Equal("OK", await client.AskLineAsync("LTRIM list 100000 -1"));
+        Assert.Equal(":400000", await client.AskLineAsync("LLEN list"));
     }
 
     [Fact]
@@ -192,8 +196,4 @@ public sealed class BlockingTests
 
     private static Task BlockedAsync(RespClient client, int count) => Wait.UntilAsync($"{count} clients are blocked", async () =>
         System.Text.RegularExpressions.Regex.IsMatch(await client.AskLineAsync("INFO clients"), $@"blocked_clients:{count}\D"));
-
-    /// <summary>On a busy machine an election may take longer than a node waits for a leader. The node then refuses the command.</summary>
-    private static Task<string> AskUntilTakenAsync(RespClient client, string line) => Wait.ForAsync("a command is not refused", async () =>
-        await client.AskLineAsync(line) is var reply && RedisCaller.IsRefusal(reply) ? null : reply);
 }

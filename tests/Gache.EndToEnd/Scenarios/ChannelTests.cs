@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -34,7 +35,8 @@ public sealed class ChannelTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Subscribers_at_living_nodes_miss_no_message_and_are_counted_while_leaders_are_killed(bool hasClusterPorts)
+    public Task Subscribers_at_living_nodes_miss_no_message_and_are_counted_while_leaders_are_killed(bool hasClusterPorts) =>
+        StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>
     {
         string[] options = ["--request-timeout", "60s"];
         await using Shard shard = hasClusterPorts ? await Shard.StartOfClusterAsync(3, options) : await Shard.StartAsync(3, options);
@@ -68,27 +70,27 @@ public sealed class ChannelTests
         {
             foreach (RespClient client in subscribers.Values) client.Dispose();
         }
-    }
+    });
 
+    /// <summary>A node waits a second for the leader to take its report, and confirms the command then at the latest.</summary>
     [Fact]
-    public async Task The_count_at_the_leader_is_right_as_soon_as_a_client_has_left_many_channels()
+    public Task The_count_at_the_leader_is_right_as_soon_as_a_client_has_left_many_channels() =>
+        StallMeter.RoundWithDiskAsync(TimeSpan.FromSeconds(1), async () =>
     {
-        await using Shard shard = await Shard.StartAsync(2, "--request-timeout", "60s");
+        await using Shard shard = await Shard.StartAsync(2, Shard.Steady);
         Node leader = await shard.LeaderAsync();
         using RespClient client = await ConnectAsync(shard.Nodes.First(node => node != leader)), publisher = await ConnectAsync(leader);
         foreach ((string command, int count) in new[] { ("SUBSCRIBE", 1), ("UNSUBSCRIBE", 0) })
         {
             await client.AskAsync([command, .. Enumerable.Range(0, 3_000).Select(static i => $"c{i}")]);
             for (int i = 1; i < 3_000; i++) await client.ReadAsync();
-
-            // A node waits only a second for the leader, and a busy machine may need longer. A lost report would count for three.
-            await Wait.UntilAsync("the count is right", async () =>
-                await publisher.AskLineAsync("PUBSUB NUMSUB c2999") == $"[\"c2999\" :{count}]", TimeSpan.FromSeconds(2.5));
+            Assert.Equal($"[\"c2999\" :{count}]", await publisher.AskLineAsync("PUBSUB NUMSUB c2999"));
         }
-    }
+    });
 
     [Fact]
-    public async Task Messages_cross_shards_and_keep_their_order_while_their_slots_move()
+    public Task Messages_cross_shards_and_keep_their_order_while_their_slots_move() =>
+        StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(1, "--request-timeout", "60s");
         string[] shards = await cluster.ShardIdsAsync();
@@ -105,7 +107,7 @@ public sealed class ChannelTests
         }
 
         for (int i = 0; i < next; i++) Assert.Equal(Message("news", i), await subscriber.ReadAsync());
-    }
+    });
 
     [Fact]
     public async Task A_subscriber_that_reads_nothing_is_disconnected_and_holds_up_nobody()
@@ -129,18 +131,14 @@ public sealed class ChannelTests
     private static async Task<RespClient> SubscribeAsync(Node node)
     {
         RespClient client = await ConnectAsync(node);
-        Assert.Equal("[\"subscribe\" \"news\" :1]", await AskUntilTakenAsync(client, "SUBSCRIBE news"));
+        Assert.Equal("[\"subscribe\" \"news\" :1]", await client.AskLineAsync("SUBSCRIBE news"));
         return client;
     }
 
     private static async Task<int> PublishAsync(RespClient client, string channel, int number)
     {
-        string reply = await AskUntilTakenAsync(client, $"PUBLISH {channel} {number}");
+        string reply = await client.AskLineAsync($"PUBLISH {channel} {number}");
         Assert.StartsWith(":", reply, StringComparison.Ordinal);
         return int.Parse(reply[1..], CultureInfo.InvariantCulture);
     }
-
-    /// <summary>On a busy machine an election may take longer than a node waits for a leader. The node then refuses the command.</summary>
-    private static Task<string> AskUntilTakenAsync(RespClient client, string line) => Wait.ForAsync($"{line} is not refused", async () =>
-        await client.AskLineAsync(line) is var reply && RedisCaller.IsRefusal(reply) ? null : reply);
 }

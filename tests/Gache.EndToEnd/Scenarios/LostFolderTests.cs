@@ -92,36 +92,30 @@ public sealed class LostFolderTests
 
     /// <summary>
     /// The copy lacks entries that this member had acknowledged. If it voted, these could be lost. Only the leader that got the
-    /// acknowledgements knows this, so after an election there is another round.
+    /// acknowledgements knows this, so there must be no election.
     /// </summary>
     [Fact]
     public async Task A_node_with_a_folder_restored_from_an_old_copy_rejoins_empty_and_keeps_the_copy()
     {
-        await using Shard shard = await Shard.StartAsync();
+        await using Shard shard = await Shard.StartAsync(3, Shard.Steady);
         await using var writers = new Writers(shard.Nodes);
         Node restored = shard.Nodes[2];
-        bool isKept = false;
-        for (int round = 0; !isKept; round++)
-        {
-            await writers.GoOnAsync();
-            await restored.StopAsync();
-            TestFolder.Copy(restored.Folder, shard.Folder["copy"]);
-            await restored.StartReadyAsync();
-            string term = await shard.TermAsync();
-            await shard.WriteAsync(shard.First, "since-the-copy", $"{round}");
-            await restored.HasAsync("since-the-copy", $"{round}");
-            await writers.GoOnAsync();
-            await restored.StopAsync();
-            Directory.Delete(restored.Folder, recursive: true);
-            Directory.Move(shard.Folder["copy"], restored.Folder);
+        await writers.GoOnAsync();
+        await restored.StopAsync();
+        TestFolder.Copy(restored.Folder, shard.Folder["copy"]);
+        await restored.StartReadyAsync();
+        await shard.WriteAsync(shard.First, "since-the-copy", "1");
+        await restored.HasAsync("since-the-copy", "1");
+        await writers.GoOnAsync();
+        await restored.StopAsync();
+        Directory.Delete(restored.Folder, recursive: true);
+        Directory.Move(shard.Folder["copy"], restored.Folder);
 
-            await restored.StartReadyAsync();
-            await shard.VotersAsync(3);
-            await writers.GoOnAsync();
-            await Wait.UntilAsync("it says that it keeps its old data, or the term has changed", async () =>
-                (isKept = restored.Process.Log.Contains($"keeps its old data in {restored.Folder}")) || await shard.TermAsync() != term);
-            Assert.True(isKept || round < 9, restored.Process.Log.ToString());
-        }
+        await restored.StartReadyAsync();
+        await shard.VotersAsync(3);
+        await writers.GoOnAsync();
+        await Wait.UntilAsync("it says that it keeps its old data", () =>
+            restored.Process.Log.Contains($"keeps its old data in {restored.Folder}"));
 
         await writers.VerifyAsync(shard);
     }

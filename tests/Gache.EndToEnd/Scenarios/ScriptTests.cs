@@ -1,4 +1,5 @@
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -15,8 +16,9 @@ public sealed class ScriptTests
     ];
 
     [Fact]
-    public Task Harmful_scripts_end_with_an_error_and_cause_no_election() => Shard.WithoutElectionAsync(3, async shard =>
+    public async Task Harmful_scripts_end_with_an_error_and_cause_no_election()
     {
+        await using Shard shard = await Shard.StartAsync(3, Shard.Steady);
         Node leader = await shard.LeaderAsync();
         string term = await shard.TermAsync();
         using RespClient client = await RespClient.OpenAsync(leader.Port);
@@ -27,10 +29,11 @@ public sealed class ScriptTests
         }
 
         Assert.Equal(("nil", term), (await client.AskLineAsync("GET k"), await shard.TermAsync()));
-    });
+    }
 
     [Fact]
-    public async Task A_connection_that_outlives_a_failover_sees_no_missing_script_and_counts_once()
+    public Task A_connection_that_outlives_a_failover_sees_no_missing_script_and_counts_once() =>
+        StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>
     {
         await using Shard shard = await Shard.StartAsync(3, "--request-timeout", "60s");
         Node leader = await shard.LeaderAsync();
@@ -42,7 +45,7 @@ public sealed class ScriptTests
         {
             if (count == 20) killing ??= leader.Process.KillAsync();
             string reply = await (count % 2 == 0 ? first : second).AskAsync("EVALSHA", hash, "0");
-            if (!RedisCaller.IsRefusal(reply)) Assert.Equal($":{count++}", reply); // an election may take long on a busy machine
+            Assert.Equal($":{count++}", reply);
         }
-    }
+    });
 }

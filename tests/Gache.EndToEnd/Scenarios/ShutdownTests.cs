@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -52,69 +53,15 @@ public sealed class ShutdownTests
 
     /// <summary>A slow client must not delay the shard while the node stops.</summary>
     [Fact]
-    public async Task A_stopping_leader_hands_over_at_once_though_a_slow_client_holds_a_request_open()
+    public Task A_stopping_leader_hands_over_at_once_though_a_slow_client_holds_a_request_open() =>
+        StallMeter.RoundWithDiskAsync(SlowClientBound, async () =>
     {
-        const int Attempts = 10;
-        await using Shard shard = await Shard.StartAsync();
+        await using Shard shard = await Shard.StartAsync(3, Shard.Steady);
         await using var writers = new Writers(shard.Nodes);
         await writers.GoOnAsync();
-        for (int attempt = 1; !await HandsOverInTimeAsync(shard, writers); attempt++)
-            Assert.True(attempt < Attempts, $"it never handed over within {SlowClientBound}"); // on a busy machine the other nodes may answer late
-
-        await writers.VerifyAsync(shard);
-    }
-
-    /// <summary><c>timeout</c> and some other programs send a signal that the terminal has already sent.</summary>
-    [Fact]
-    public async Task A_signal_that_is_sent_twice_at_once_counts_once()
-    {
-        const int Attempts = 10;
-        await using Shard shard = await Shard.StartAsync(size: 1);
-        Node node = shard.First;
-        for (int attempt = 1; ; attempt++)
-        {
-            using SlowUpload slow = await SlowUpload.BeginAsync(node, "slow");
-            var clock = Stopwatch.StartNew();
-            node.Process.Send(UnixSignal.Terminate);
-            SpinWait.SpinUntil(() => !IsPending(node.Process.Id, UnixSignal.Terminate)); // wait until the first signal is delivered; two pending ones would become one
-            node.Process.Send(UnixSignal.Terminate);
-            int code = await node.Process.ExitAsync();
-            if (code == 0) return;
-
-            // On a busy machine the second signal may arrive too late for this test.
-            Assert.True(clock.Elapsed > Echo && attempt < Attempts, $"exit code {code} after {clock.Elapsed}");
-            await node.StartReadyAsync();
-        }
-    }
-
-    [Fact]
-    public async Task A_later_SIGTERM_ends_the_process_at_once()
-    {
-        const int Attempts = 10;
-        await using Shard shard = await Shard.StartAsync(size: 1);
-        Node node = shard.First;
-        for (int attempt = 1; ; attempt++)
-        {
-            using SlowUpload slow = await SlowUpload.BeginAsync(node, "slow");
-            var clock = Stopwatch.StartNew();
-            node.Process.Send(UnixSignal.Terminate);
-            await Wait.UntilAsync("a later signal ends it", () => Task.FromResult(HasEndedAfterSignal(node)));
-            int code = await node.Process.ExitAsync();
-            if (code == 128 + 15) return; // the signal ended the process
-
-            // An orderly end waits for the slow client and has the exit code 0. On a busy machine it may come before the later signal.
-            Assert.True(code == 0 && clock.Elapsed > Echo && attempt < Attempts, $"exit code {code} after {clock.Elapsed}");
-            await node.StartReadyAsync();
-        }
-    }
-
-    private static async Task<bool> HandsOverInTimeAsync(Shard shard, Writers writers)
-    {
         Node leader = await shard.LeaderAsync();
-        Node other = shard.Nodes.First(node => node != leader);
         using SlowUpload slow = await SlowUpload.BeginAsync(leader, "slow");
 
-        var clock = Stopwatch.StartNew();
         leader.Process.Send(UnixSignal.Terminate);
         Node next = await Wait.ForAsync("another node accepts a write itself", async () =>
         {
@@ -122,25 +69,41 @@ public sealed class ShutdownTests
                 if ((await shard.Client.SendAsync(HttpMethod.Post, node.Key("after"), [1])).Status == 200) return node;
             return null;
         });
-        string answer = "";
-        try
-        {
-            answer = await slow.EndAsync();
-        }
-        catch (IOException) when (clock.Elapsed >= SlowClientBound)
-        {
-            // it was cut off
-        }
 
-        // The answer shows that the slow client outlasted the hand-over. It is 503 if the old leader hears of the new one late.
-        bool isInTime = clock.Elapsed < SlowClientBound && !answer.StartsWith("HTTP/1.1 503", StringComparison.Ordinal);
-        if (isInTime) Assert.True(answer.StartsWith("HTTP/1.1 307", StringComparison.Ordinal) && answer.Contains($"Location: {next.Key("slow")}\r\n", StringComparison.Ordinal), answer);
+        // The answer shows that the slow client outlasted the hand-over.
+        string answer = await slow.EndAsync();
+        Assert.StartsWith("HTTP/1.1 307", answer, StringComparison.Ordinal);
+        Assert.Contains($"Location: {next.Key("slow")}\r\n", answer, StringComparison.Ordinal);
         Assert.Equal(0, await leader.Process.ExitAsync());
         await leader.StartReadyAsync();
         await writers.GoOnAsync();
-        Assert.Null(await shard.ReadAsync(other, "slow"));
-        return isInTime;
-    }
+        Assert.Null(await shard.ReadAsync(next, "slow"));
+        await writers.VerifyAsync(shard);
+    });
+
+    /// <summary><c>timeout</c> and some other programs send a signal that the terminal has already sent.</summary>
+    [Fact]
+    public Task A_signal_that_is_sent_twice_at_once_counts_once() => StallMeter.RoundAsync(Echo, async () =>
+    {
+        await using Shard shard = await Shard.StartAsync(size: 1);
+        Node node = shard.First;
+        using SlowUpload slow = await SlowUpload.BeginAsync(node, "slow");
+        node.Process.Send(UnixSignal.Terminate);
+        SpinWait.SpinUntil(() => !IsPending(node.Process.Id, UnixSignal.Terminate)); // two pending signals would become one
+        node.Process.Send(UnixSignal.Terminate);
+        Assert.Equal(0, await node.Process.ExitAsync());
+    });
+
+    [Fact]
+    public Task A_later_SIGTERM_ends_the_process_at_once() => StallMeter.RoundAsync(SlowClientBound - Echo, async () =>
+    {
+        await using Shard shard = await Shard.StartAsync(size: 1);
+        Node node = shard.First;
+        using SlowUpload slow = await SlowUpload.BeginAsync(node, "slow");
+        node.Process.Send(UnixSignal.Terminate);
+        await Wait.UntilAsync("a later signal ends it", () => Task.FromResult(HasEndedAfterSignal(node)));
+        Assert.Equal(128 + 15, await node.Process.ExitAsync()); // an orderly end waits for the slow client, and has the exit code 0
+    });
 
     private static bool HasEndedAfterSignal(Node node)
     {

@@ -10,8 +10,9 @@ public sealed class StackExchangeRedisTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public Task Values_locks_and_transactions_work(int size) => Shard.WithoutElectionAsync(size, async shard =>
+    public async Task Values_locks_and_transactions_work(int size)
     {
+        await using Shard shard = await Shard.StartAsync(size, Shard.Steady);
         await using ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync($"{shard.Nodes[^1].Api},{RedisPatience.Options}");
         IDatabase keys = redis.GetDatabase();
         Assert.True(await keys.StringSetAsync("a", "1", TimeSpan.FromMinutes(1)));
@@ -40,7 +41,7 @@ public sealed class StackExchangeRedisTests
         await Task.WhenAll(Enumerable.Range(0, 2_000).Select(i => keys.StringSetAsync($"k{i}", i)));
         RedisValue[] values = await Task.WhenAll(Enumerable.Range(0, 2_000).Select(i => keys.StringGetAsync($"k{i}")));
         Assert.Equal(Enumerable.Range(0, 2_000), values.Select(value => (int)value));
-    });
+    }
 
     [Fact]
     public async Task Everything_acknowledged_is_there_after_a_killed_leader()

@@ -1,19 +1,16 @@
 using System.Globalization;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>A Redis client at a living member sees no failover: it gets no error, and each of its commands is applied once (P11).</summary>
-/// <remarks>
-/// The long form needs a quiet machine. It allows no error at all, and bounds the time of every reply. The short form also passes on a busy
-/// machine: there an election may take longer than a node waits for a leader, and the node then refuses commands.
-/// </remarks>
+/// <remarks>The long form also bounds the time of every reply, so it needs a quiet machine.</remarks>
 public sealed class UnseenFailoverTests
 {
     private const int ShortFormFailovers = 3;
 
     private static readonly TimeSpan SlowestReply = TimeSpan.FromSeconds(1.5);
-    private static readonly TimeSpan WaitForLeader = TimeSpan.FromSeconds(2.9); // three seconds, less the coarseness of timers
 
     private static readonly int? LongFormFailovers =
         int.TryParse(Environment.GetEnvironmentVariable("GACHE_FAILOVERS"), CultureInfo.InvariantCulture, out int count) ? count : null;
@@ -49,7 +46,8 @@ public sealed class UnseenFailoverTests
     });
 
     /// <summary>Lets one leader after the other fail, and checks what the clients at the other members have seen.</summary>
-    private static async Task FailOverAsync(Func<Node, CountingLoad, Task> failAndReturn)
+    private static Task FailOverAsync(Func<Node, CountingLoad, Task> failAndReturn) =>
+        StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>
     {
         await using Shard shard = await Shard.StartAsync(size: 3, IsLong ? [] : ["--request-timeout", "60s"]);
         await using var load = new CountingLoad(shard.Nodes, clientsPerNode: IsLong ? 4 : 2, spansSlots: true);
@@ -70,9 +68,9 @@ public sealed class UnseenFailoverTests
         TestContext.Current.SendDiagnosticMessage(
             $"{slowest.Count} failovers, {load.Added} additions, {errors.Count} errors; the slowest reply of a failover took "
             + $"{slowest[slowest.Count / 2].TotalMilliseconds:0} ms in the median, and {slowest[^1].TotalMilliseconds:0} ms at most");
-        IsEmpty(errors.Where(static error => IsLong || !RedisCaller.IsRefusal(error.Reply) || error.Took < WaitForLeader));
+        IsEmpty(errors);
         if (IsLong) Assert.InRange(slowest[^1], TimeSpan.Zero, SlowestReply);
-    }
+    });
 
     private static void IsEmpty(IEnumerable<ClientError> errors)
     {

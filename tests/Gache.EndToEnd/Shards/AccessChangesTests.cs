@@ -4,14 +4,13 @@ using System.Text;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
 using Gache.Primitives.Keys;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
 /// <summary>Holds P13 with real processes: what an administrator changes is in force at every node, and a shard that is down closes no other.</summary>
 public sealed class AccessChangesTests : IDisposable
 {
-    private const int MostRounds = 5;
-
     private readonly TestFolder folder = new();
     private readonly ClusterKey key = ClusterKey.Create();
     private readonly HttpClient owner;
@@ -24,32 +23,30 @@ public sealed class AccessChangesTests : IDisposable
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    /// <summary>Other programs may take the machine for a while, so one round of some must be as quick as is promised.</summary>
     [Fact]
     public async Task A_revoked_token_is_refused_at_nine_nodes_within_a_second_and_its_watches_end()
     {
-        await using ShardedCluster cluster = await ShardedCluster.StartAsync(3, "--cluster-key", folder["key"]);
+        await using ShardedCluster cluster = await ShardedCluster.StartAsync(3, [.. Shard.Steady, "--cluster-key", folder["key"]]);
         await GiveAnnAsync(cluster.Nodes[4], """{"read":["a/"]}""");
-        var took = new List<TimeSpan>();
-        do
+        TimeSpan promised = TimeSpan.FromSeconds(1);
+        await StallMeter.RoundWithDiskAsync(promised, async () =>
         {
-            using HttpClient ann = await LoginAsync(cluster.Nodes[took.Count], "ann");
+            using HttpClient ann = await LoginAsync(cluster.Nodes[0], "ann");
             foreach (Node node in cluster.Nodes) await Wait.UntilAsync($"{node.Name} knows the token", async () => await StatusAsync(ann, node.Key("a/1")) == 404);
             StreamReader[] watches = [.. await Task.WhenAll(cluster.Nodes.Select(async node => new StreamReader(await WatchAsync(ann, node))))];
 
-            await RevokeAsync(cluster.Nodes[8 - took.Count]);
+            await RevokeAsync(cluster.Nodes[8]);
             long began = Stopwatch.GetTimestamp();
             await Task.WhenAll(cluster.Nodes.Select(node => Wait.UntilAsync($"{node.Name} refuses the token", async () => await StatusAsync(ann, node.Key("a/1")) == 401)));
-            took.Add(Stopwatch.GetElapsedTime(began));
+            TimeSpan took = Stopwatch.GetElapsedTime(began);
             foreach (StreamReader watch in watches)
             {
                 Assert.Contains("access-changed", await watch.ReadToEndAsync(Cancel), StringComparison.Ordinal);
                 watch.Dispose();
             }
-        }
-        while (took[^1] > TimeSpan.FromSeconds(1) && took.Count < MostRounds);
 
-        Assert.True(took[^1] <= TimeSpan.FromSeconds(1), $"it took {string.Join(", ", took.Select(time => $"{time.TotalMilliseconds:0} ms"))}");
+            Assert.InRange(took, TimeSpan.Zero, promised);
+        });
     }
 
     [Fact]
@@ -107,8 +104,7 @@ public sealed class AccessChangesTests : IDisposable
     }
 
     /// <summary>
-    /// The node wakes up with a read and a write that wait for a change. The change arrives before the node can hear of the revocation. Other programs may take the
-    /// machine for so long that the node gives up its question, so one round of some must succeed.
+    /// The node wakes up with a read and a write that wait for a change. The change arrives before the node can hear of the revocation.
     /// </summary>
     [Fact]
     public async Task A_node_that_was_paused_ends_what_waits_there_for_a_client_whose_token_was_revoked_meanwhile()
@@ -117,8 +113,8 @@ public sealed class AccessChangesTests : IDisposable
         (Node keeper, Node paused) = (cluster.Nodes[0], cluster.Nodes[1]); // the rights are in slot 2955
         string name = Enumerable.Range(0, 1000).Select(number => $"a/{number}").First(one => ShardedCluster.ShardOf(Gache.Store.Slots.Slot.Of(Encoding.UTF8.GetBytes(one))) == 1);
         await GiveAnnAsync(keeper, """{"read":["a/"],"write":["a/"]}""");
-        var outcomes = new List<(int Change, int Read, int Write, string Value)>();
-        do
+        TimeSpan margin = TimeSpan.FromSeconds(0.5); // after this further delay, the node gives up its question about the rights
+        await StallMeter.RoundWithDiskAsync(margin, async () =>
         {
             using HttpClient ann = await LoginAsync(keeper, "ann");
             using HttpResponseMessage stored = await StoreAsync(keeper.Key(name), "before"); // this also opens the connection for the change
@@ -138,11 +134,9 @@ public sealed class AccessChangesTests : IDisposable
             await Task.WhenAny(wait, Task.Delay(TimeSpan.FromMilliseconds(200), Cancel)); // a node that does not ask again answers at once
             keeper.Process.Send(UnixSignal.Continue);
             using HttpResponseMessage changed = await change, answer = await wait, written = await writes;
-            outcomes.Add(((int)changed.StatusCode, (int)answer.StatusCode, (int)written.StatusCode, await ReadAsync(paused.Key(name))));
-        }
-        while (outcomes[^1] != (200, 401, 401, "after") && outcomes.Count < MostRounds);
-
-        Assert.Equal((200, 401, 401, "after"), outcomes[^1]);
+            Assert.Equal((200, 401, 401), ((int)changed.StatusCode, (int)answer.StatusCode, (int)written.StatusCode));
+            Assert.Equal("after", await ReadAsync(paused.Key(name)));
+        });
     }
 
     /// <summary>

@@ -9,7 +9,6 @@ namespace Gache.EndToEnd.Shards;
 public sealed class ClusterAdminTests
 {
     private const int Removed = 77;
-    private const int MostRounds = 3;
 
     [Fact]
     public async Task Slots_move_there_and_back_with_their_keys_whichever_node_is_asked()
@@ -87,7 +86,7 @@ public sealed class ClusterAdminTests
     public async Task Members_are_added_and_removed_and_leadership_goes_where_it_is_sent()
     {
         using var folder = new TestFolder();
-        Func<int, string, string[]> cluster = ClusterOptions(5);
+        Func<int, string, string[]> cluster = ClusterOptions(5, Shard.Steady);
         await using var first = new Node("node1", folder["node1"], null, cluster(0, "0-8000")) { From = folder.Path };
         await using var second = new Node("node2", folder["node2"], first.Api, cluster(1, "0-8000")) { From = folder.Path };
         await using var third = new Node("node3", folder["node3"], first.Api, cluster(2, "0-8000")) { From = folder.Path };
@@ -98,18 +97,15 @@ public sealed class ClusterAdminTests
         await Wait.UntilAsync("a key is written", async () => (await asked.Client.FollowAsync(HttpMethod.Post, asked.Key("{a}"), "v"u8.ToArray())).Status == 200);
 
         string secondId = await NodeIdAsync(second);
-        await Wait.UntilAsync("the second leads, and still does after a second request", async () =>
+        for (int times = 0; times < 2; times++) // a request that chose just any voter would take the leadership away again
         {
-            // An election may take the leadership away again. Then all is repeated. If the requests sent it to just any voter, it would never stay.
-            for (int times = 0; times < 2; times++)
-            {
-                Answer sent = await AskUntilTakenAsync(asked, "/cluster/transfer", $$"""{"to":"{{secondId}}"}""");
-                Assert.True(sent.Status == 202, sent.ToString());
-                if (sent.Json.GetProperty("leader").GetString() != second.Api) return false;
-            }
+            Answer sent = await AskUntilTakenAsync(asked, "/cluster/transfer", $$"""{"to":"{{secondId}}"}""");
+            Assert.True(sent.Status == 202, sent.ToString());
+            Assert.Equal(second.Api, sent.Json.GetProperty("leader").GetString());
+        }
 
-            return (await ShardAsync(asked, shard))?.GetProperty("leader").GetString() == second.Api;
-        });
+        await Wait.UntilAsync("the other shard knows the new leader", async () =>
+            (await ShardAsync(asked, shard))?.GetProperty("leader").GetString() == second.Api);
 
         // A removed follower ends and says why. A restart says the same.
         string thirdId = await NodeIdAsync(third);
@@ -141,24 +137,13 @@ public sealed class ClusterAdminTests
         Assert.Equal((409, "last-voter"), (nobody.Status, nobody.Code));
     }
 
-    /// <summary>
-    /// The request may reach the leader itself, which it ends, or a follower. Writes that are acknowledged meanwhile stay. Another node may be elected before the
-    /// program looks who leads, so one round of some must remove a leader.
-    /// </summary>
+    /// <summary>The request may reach the leader itself, which it ends, or a follower. Acknowledged writes stay.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task An_operator_who_removes_the_leader_types_one_line(bool isLeaderAsked)
     {
-        bool hasLed = false;
-        for (int round = 0; round < MostRounds && !hasLed; round++) hasLed = await RemoveLeaderAsync(isLeaderAsked);
-        Assert.True(hasLed, "the program never saw that the node leads");
-    }
-
-    /// <summary>Removes the leader of a new shard. Returns false if the program saw another node lead.</summary>
-    private static async Task<bool> RemoveLeaderAsync(bool isLeaderAsked)
-    {
-        await using Shard shard = await Shard.StartAsync();
+        await using Shard shard = await Shard.StartAsync(3, Shard.Steady);
         await using var writers = new Writers(shard.Nodes);
         await writers.GoOnAsync();
         Node leader = await shard.LeaderAsync();
@@ -169,14 +154,13 @@ public sealed class ClusterAdminTests
         int code = await typed.ExitAsync(TimeSpan.FromSeconds(60));
 
         Assert.True(code == 0, $"{typed.Output}{typed.Errors}");
-        bool hasLed = typed.Output.ToString().Contains($"({leader.Api}), leader, from shard", StringComparison.Ordinal);
-        Assert.Equal(hasLed, typed.Output.ToString().Contains("it leads, so it hands over to another voter first", StringComparison.Ordinal));
+        Assert.Contains($"({leader.Api}), leader, from shard", typed.Output.ToString(), StringComparison.Ordinal);
+        Assert.Contains("it leads, so it hands over to another voter first", typed.Output.ToString(), StringComparison.Ordinal);
         Assert.Contains($"({leader.Api}) is no longer a member", typed.Output.ToString(), StringComparison.Ordinal);
         Assert.Equal(Removed, await leader.Process.ExitAsync());
         await shard.VotersAsync(2);
         await writers.GoOnAsync();
         await writers.VerifyAsync(shard, staying[0], staying);
-        return hasLed;
     }
 
     /// <summary>The missing members tell an operator which nodes to start.</summary>
@@ -236,19 +220,14 @@ public sealed class ClusterAdminTests
     [Fact]
     public async Task In_a_shard_without_cluster_ports_a_follower_sends_the_operator_to_the_leader()
     {
-        await using Shard shard = await Shard.StartAsync();
-        await Wait.UntilAsync("a follower names the leader, which hands over", async () =>
-        {
-            // An election between two of these steps changes their answers. Then all begin again with the next leader.
-            Node leader = await shard.LeaderAsync();
-            Node follower = shard.Nodes.First(node => node != leader);
-            Answer direct = await AskAsync(follower, HttpMethod.Post, "/cluster/transfer", "{}");
-            TestContext.Current.TestOutputHelper?.WriteLine($"{leader.Name} leads, and {follower.Name} answers {direct} {direct.Location}");
-            if ((direct.Status, direct.Location) != (307, $"{leader.Url}/cluster/transfer")) return false;
-            Answer followed = await shard.Client.FollowAsync(HttpMethod.Post, $"{follower.Url}/cluster/transfer", "{}"u8.ToArray());
-            TestContext.Current.TestOutputHelper?.WriteLine($"then {followed}");
-            return followed.Status == 202 && await shard.LeaderAsync() != leader;
-        });
+        await using Shard shard = await Shard.StartAsync(3, Shard.Steady);
+        Node leader = await shard.LeaderAsync();
+        Node follower = shard.Nodes.First(node => node != leader);
+        Answer direct = await AskAsync(follower, HttpMethod.Post, "/cluster/transfer", "{}");
+        Assert.Equal((307, $"{leader.Url}/cluster/transfer"), (direct.Status, direct.Location));
+        Answer followed = await shard.Client.FollowAsync(HttpMethod.Post, $"{follower.Url}/cluster/transfer", "{}"u8.ToArray());
+        Assert.True(followed.Status == 202, followed.ToString());
+        Assert.NotSame(leader, await shard.LeaderAsync());
     }
 
     /// <summary>The folder holds the node's identity. Its addresses may change.</summary>
@@ -326,10 +305,14 @@ public sealed class ClusterAdminTests
     /// <summary>
     /// Returns the arguments of a cluster's nodes, from a node's number and its slots. All nodes except the first name the first.
     /// </summary>
-    private static Func<int, string, string[]> ClusterOptions(int nodes)
+    private static Func<int, string, string[]> ClusterOptions(int nodes, params string[] extra)
     {
         string[] ports = [.. Enumerable.Range(0, nodes).Select(_ => Ports.Free().ToString(CultureInfo.InvariantCulture))];
-        return (number, slots) => ["--cluster-port", ports[number], "--cluster-slot", slots, .. number == 0 ? [] : new[] { "--cluster-members", $"127.0.0.1:{ports[0]}" }];
+        return (number, slots) =>
+        [
+            .. extra, "--cluster-port", ports[number], "--cluster-slot", slots,
+            .. number == 0 ? [] : new[] { "--cluster-members", $"127.0.0.1:{ports[0]}" },
+        ];
     }
 
     private static Task<Answer> AskAsync(Node node, HttpMethod method, string path, string body) =>

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
 using Gache.Store.Slots;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
@@ -14,31 +15,23 @@ public sealed class LargeValuesTests
     private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(2); // a busy machine needs long for 51 MB
 
     [Fact]
-    public async Task A_batch_and_a_pipeline_get_all_large_values_of_all_shards()
+    public Task A_batch_and_a_pipeline_get_all_large_values_of_all_shards() =>
+        StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1, "--request-timeout", "30s");
         string[] keys = [.. SlotsOfShards.Select(least => Enumerable.Range(0, 1_000).Select(i => $"k{i}").First(key => Slot.Of(Encoding.ASCII.GetBytes(key)) is var slot && slot >= least && slot < least + 4_000))];
         foreach (string key in keys) await cluster.WriteAsync(cluster.Nodes[0], key, key + new string('x', Bytes));
         string[] all = [.. keys.SelectMany(key => Enumerable.Repeat(key, Times))];
 
-        // A node that stood still for some seconds is not asked at first. Only then all is read again.
         using var patient = new Client(LongWait);
         byte[] batch = Encoding.ASCII.GetBytes(string.Concat(all.Select(key => $$"""{"op":"get","key":"{{key}}"}""" + "\n")));
-        string[] lines = await Wait.ForAsync("all shards answer the batch", async () =>
-        {
-            string text = (await patient.SendAsync(HttpMethod.Post, $"{cluster.Nodes[0].Url}/batch", batch)).Text;
-            return text.Contains("\"code\":\"no-leader\"", StringComparison.Ordinal) ? null : text.TrimEnd('\n').Split('\n');
-        }, LongWait);
+        string[] lines = (await patient.SendAsync(HttpMethod.Post, $"{cluster.Nodes[0].Url}/batch", batch)).Text.TrimEnd('\n').Split('\n');
         Assert.Equal(all, lines.Select(line => JsonElement.Parse(line) is var one && one.TryGetProperty("value", out JsonElement value) ? value.GetString()!.TrimEnd('x') : line));
 
         using RespClient redis = await RespClient.OpenAsync(cluster.Nodes[0].Port);
-        string[] replies = await Wait.ForAsync("all shards answer the pipeline", async () =>
-        {
-            await redis.SendAllAsync([.. all.Select(key => RespClient.Encode("GET", key))]);
-            string[] read = new string[all.Length];
-            for (int i = 0; i < read.Length; i++) read[i] = (await redis.ReadAsync()).Trim('"').TrimEnd('x');
-            return Array.Exists(read, static reply => reply.StartsWith("-CLUSTERDOWN ", StringComparison.Ordinal)) ? null : read;
-        }, LongWait);
+        await redis.SendAllAsync([.. all.Select(key => RespClient.Encode("GET", key))]);
+        string[] replies = new string[all.Length];
+        for (int i = 0; i < replies.Length; i++) replies[i] = (await redis.ReadAsync()).Trim('"').TrimEnd('x');
         Assert.Equal(all, replies);
-    }
+    });
 }

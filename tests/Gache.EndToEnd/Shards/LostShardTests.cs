@@ -3,6 +3,7 @@ using System.Text.Json;
 using Gache.Cluster.Gossip.Peers;
 using Gache.EndToEnd.Harness;
 using Gache.Store.Slots;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
@@ -13,14 +14,11 @@ public sealed class LostShardTests : IDisposable
 {
     private const int Keys = 400;
     private const int LastMoving = 4_000;
-    private const int MostRounds = 5;
     private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(2);
 
     private readonly Client patient = new(TimeSpan.FromMinutes(1)); // a busy machine may need long to write thousands of slots
 
-    /// <summary>
-    /// The lost shard asks the others before it serves. On a busy machine their answers may come too late, so one start of some must be silent from the beginning.
-    /// </summary>
+    /// <summary>The lost shard asks the others before it serves, and waits a moment for their answers.</summary>
     [Fact]
     public async Task Adopted_slots_begin_empty_unless_their_source_still_has_them_and_the_lost_shard_stays_silent()
     {
@@ -56,23 +54,20 @@ public sealed class LostShardTests : IDisposable
         await cluster.WriteAsync(source, moved, "new");
         string left = cluster.Folder["left"];
         Directory.Move(lost.Folder, left);
-        bool hasServed = true;
-        for (int round = 0; round < MostRounds && hasServed; round++)
+        await StallMeter.RoundWithDiskAsync(TimeSpan.FromSeconds(1), async () =>
         {
             await lost.Process.KillAsync();
             if (Directory.Exists(lost.Folder)) Directory.Delete(lost.Folder, recursive: true);
             TestFolder.Copy(left, lost.Folder);
-            hasServed = false;
             lost.Start();
             await Wait.UntilAsync("it says who has its slots", async () =>
             {
                 Answer said = await lost.Client.SendAsync(HttpMethod.Get, $"{lost.Url}/readyz");
-                hasServed |= said.Status == 200;
-                return said.Status != 200 && said.Text.Contains(shards[1], StringComparison.Ordinal);
+                Assert.NotEqual(200, said.Status);
+                return said.Text.Contains(shards[1], StringComparison.Ordinal);
             });
-        }
+        });
 
-        Assert.False(hasServed, "it served at first after each start");
         Assert.Equal("new", await cluster.ReadAsync(lost, moved));
         Assert.Equal("new", await cluster.ReadAsync(source, moved));
     }

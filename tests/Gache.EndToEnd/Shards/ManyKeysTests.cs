@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
 using Gache.Store.Slots;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
@@ -87,23 +88,9 @@ public sealed class ManyKeysTests
             $"{Scans} scans of {Stable} keys in {pages} pages, median {seconds[Scans / 2]:0.00} s, longest {seconds[^1]:0.00} s, while {mover.Slots} slots moved and {writers.Acknowledged.Count} keys were written: every key once in each"));
     }
 
-    /// <summary>
-    /// A page asks all shards for the point to watch from. Its keys must not wait for a shard that is down. Other programs may take the machine for a while, so one
-    /// round of some must be quick. Each round starts a new cluster, because a node remembers which shards did not answer.
-    /// </summary>
+    /// <summary>A page asks all shards for the point to watch from. Its keys must not wait for a shard that is down.</summary>
     [Fact]
-    public async Task A_page_comes_soon_while_another_shard_is_down()
-    {
-        const int MostRounds = 3;
-        var took = new List<TimeSpan>();
-        do took.Add(await TimeOfPageAsync());
-        while (took[^1] > TimeSpan.FromSeconds(3) && took.Count < MostRounds);
-
-        Assert.True(took[^1] <= TimeSpan.FromSeconds(3), $"it took {string.Join(", ", took.Select(time => $"{time.TotalMilliseconds:0} ms"))}");
-    }
-
-    /// <summary>Returns how long the first page of a node takes after another shard went down.</summary>
-    private static async Task<TimeSpan> TimeOfPageAsync()
+    public Task A_page_comes_soon_while_another_shard_is_down() => StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1);
         Node first = cluster.Nodes[0];
@@ -116,8 +103,8 @@ public sealed class ManyKeysTests
         TimeSpan took = Stopwatch.GetElapsedTime(began);
         Assert.Equal(200, page.Status);
         Assert.Contains("soon-", page.Text, StringComparison.Ordinal);
-        return took;
-    }
+        Assert.InRange(took, TimeSpan.Zero, Shard.LeaderTimeout);
+    });
 
     /// <summary>Pages that wait for a leader must not hold the memory for their answer, as there is room for only 64 answers.</summary>
     [Fact]
@@ -139,10 +126,11 @@ public sealed class ManyKeysTests
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1);
         for (int i = 0; i < 20; i++) await cluster.WriteAsync(cluster.Nodes[i % 3], $"both:{i}", "old");
-        Answer page = await Wait.ForAsync("a page that tells where to watch from", async () => // not where a shard is a second late, on a busy machine
+        Answer page = await StallMeter.ResultAsync(TimeSpan.FromSeconds(1), async () => // a page waits this long for the other shards
         {
             Answer first = await cluster.Client.SendAsync(HttpMethod.Get, $"{cluster.Nodes[0].Url}/keys?prefix=both:&limit=5&values=true");
-            return first.Json.TryGetProperty("watch", out _) ? first : null;
+            Assert.True(first.Json.TryGetProperty("watch", out _), first.Text);
+            return first;
         });
         string from = page.Json.GetProperty("watch").GetString()!;
         var seen = new Dictionary<string, string>();

@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Store.Slots;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
@@ -9,7 +10,6 @@ public sealed class RedisTests
 {
     private const int Keys = 40;
     private const int Many = 1_500; // more than fit into one call between nodes
-    private const int MostRounds = 3;
 
     [Fact]
     public async Task Pipelined_commands_on_one_key_keep_their_order_while_its_slot_moves()
@@ -71,8 +71,8 @@ public sealed class RedisTests
         using RespClient client = await RespClient.OpenAsync(cluster.Nodes[0].Port);
         string[] keys = [.. Enumerable.Range(0, 3).Select(static shard => Enumerable.Range(0, Many).Select(static key => $"k{key}").First(key => ShardedCluster.ShardOf(Slot.Of(Encoding.ASCII.GetBytes(key))) == shard))];
 
-        // The asked node gives up on the leader 0.4 s before it gives up on all three commands. A busy machine may use up that time.
-        for (int round = 1; ; round++)
+        // The asked node gives up on the leader 0.4 s before it gives up on all three commands.
+        await StallMeter.RoundWithDiskAsync(TimeSpan.FromSeconds(0.4), async () =>
         {
             foreach (string key in keys) Assert.Equal("OK", await client.RepeatAsync("SET", key, "old"));
             cluster.Nodes[1].Process.Send(UnixSignal.Stop);
@@ -80,10 +80,9 @@ public sealed class RedisTests
             string[] replies = [await client.ReadAsync(), await client.ReadAsync(), await client.ReadAsync()];
             cluster.Nodes[1].Process.Send(UnixSignal.Continue);
 
-            Assert.NotEqual("OK", replies[1]);
-            if (replies is ["OK", var silent, "OK"] && silent.StartsWith("-ERR outcome unknown", StringComparison.Ordinal)) return;
-            Assert.True(round < MostRounds, string.Join('\n', replies));
-        }
+            Assert.Equal(("OK", "OK"), (replies[0], replies[2]));
+            Assert.StartsWith("-ERR outcome unknown", replies[1], StringComparison.Ordinal);
+        });
     }
 
     [Fact]

@@ -1,12 +1,11 @@
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.Outside.Libraries;
 
 /// <summary>Runs real libraries for locks, limiters, caches and backplanes, unchanged. DESIGN.md lists the scenarios.</summary>
 public sealed class RedisLibraryTests
 {
-    private const int Attempts = 3;
-
     // The nodes answer late rather than with an error, because a busy machine may pause them for some seconds.
     private static readonly string[] Options = ["--redis-mode", "standalone", "--request-timeout", "30s"];
     private static readonly string Sources = Path.Combine(ServerBinary.Root, "tests/Gache.Outside/Libraries");
@@ -31,29 +30,19 @@ public sealed class RedisLibraryTests
     }
 
     [Fact]
-    public async Task The_scenarios_pass_at_two_followers_while_the_leader_is_killed()
+    public Task The_scenarios_pass_at_two_followers_while_the_leader_is_killed() =>
+        StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>
     {
-        for (int attempt = 1; ; attempt++)
+        await using Shard shard = await Shard.StartAsync(3, Options);
+        Node leader = await shard.LeaderAsync();
+
+        await PlayAsync(shard.Folder, [.. shard.Nodes.Where(node => node != leader).Select(node => node.Api)], async () =>
         {
-            await using Shard shard = await Shard.StartAsync(3, Options);
-            Node leader = await shard.LeaderAsync();
-            try
-            {
-                await PlayAsync(shard.Folder, [.. shard.Nodes.Where(node => node != leader).Select(node => node.Api)], async () =>
-                {
-                    await shard.TransferToAsync(leader); // a busy machine may have elected a node that the libraries use
-                    await leader.Process.KillAsync();
-                    await shard.LeaderAsync();
-                });
-                return;
-            }
-            catch (Exception e) when (attempt < Attempts && shard.Nodes.Any(node => node.Process.Log.Contains("answered CLUSTERDOWN")))
-            {
-                // A node waits only three seconds for a leader. Elections on a very busy machine can take longer.
-                TestContext.Current.TestOutputHelper?.WriteLine($"repeated after a long election: {e}");
-            }
-        }
-    }
+            await shard.TransferToAsync(leader); // a busy machine may have elected a node that the libraries use
+            await leader.Process.KillAsync();
+            await shard.LeaderAsync();
+        });
+    });
 
     /// <summary>Starts the programs of all languages, causes the fault while all scenarios run, and lets them finish.</summary>
     private static async Task PlayAsync(TestFolder folder, string[] addresses, Func<Task>? fault = null)

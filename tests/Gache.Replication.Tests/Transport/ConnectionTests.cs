@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Gache.Primitives;
 using Gache.Replication.Transport;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.Transport;
@@ -78,23 +79,22 @@ public sealed class ConnectionTests
     [Fact]
     public void A_disconnect_is_reported_within_50_milliseconds_after_the_peer_ended()
     {
-        // One of many tries is enough, because a busy machine may delay any of them. A wrong implementation (a timeout, a poll) would delay all.
-        TimeSpan limit = TimeSpan.FromMilliseconds(50), shortest = TimeSpan.MaxValue;
-        for (int i = 0; i < 100 && shortest >= limit; i++)
+        TimeSpan limit = TimeSpan.FromMilliseconds(50);
+        TimeOfDisconnect(); // the runtime compiles this path at its first use
+        StallMeter.Round(limit, () => Assert.InRange(TimeOfDisconnect(), TimeSpan.MinValue, limit));
+
+        static TimeSpan TimeOfDisconnect()
         {
             (Peer a, Peer b) = Peer.Pair();
             using (a)
             {
-                long end = Stopwatch.GetTimestamp();
                 b.Dispose();
+                long end = Stopwatch.GetTimestamp();
                 Peer.Until(() => a.Replica.IsDisconnected(b.Id), "the end of b is noticed");
-                TimeSpan took = Stopwatch.GetElapsedTime(end, a.Replica.News.Last(n => !n.IsConnected).Timestamp);
-                if (took < shortest) shortest = took;
                 Assert.Equal(0, a.Transport.Counters.ConnectedPeers);
+                return Stopwatch.GetElapsedTime(end, a.Replica.News.Last(n => !n.IsConnected).Timestamp);
             }
         }
-
-        Assert.True(shortest < limit, $"{shortest}");
     }
 
     [Fact]

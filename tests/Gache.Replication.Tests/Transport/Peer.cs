@@ -5,6 +5,7 @@ using Gache.Primitives.Keys;
 using Gache.Raft.Log;
 using Gache.Raft.Messages;
 using Gache.Replication.Transport;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.Transport;
@@ -60,31 +61,14 @@ internal sealed class Peer : IDisposable
         return (a, b);
     }
 
-    /// <summary>
-    /// Runs a check with a pair. Begins again with a new pair if the two lost each other: on a busy machine keep-alives may come too late, and the messages
-    /// on the way are lost.
-    /// </summary>
-    public static void WithPair(Action<Peer, Peer> check, bool keepsMessages = true, ClusterKey? key = null)
+    /// <summary>Runs a check with a pair. By default, its only time limit is the silence that ends a connection.</summary>
+    public static void WithPair(Action<Peer, Peer> check, bool keepsMessages = true, ClusterKey? key = null, TimeSpan? limit = null) =>
+        StallMeter.Round(limit ?? TransportTimes.Silence, () =>
     {
-        const int MostTries = 5;
-        for (int tries = 1; ; tries++)
-        {
-            (Peer a, Peer b) = Pair(keepsMessages, key);
-            using (a)
-            using (b)
-            {
-                try
-                {
-                    check(a, b);
-                    return;
-                }
-                catch (Exception) when (tries < MostTries && a.Replica.Disconnects(b.Id) + b.Replica.Disconnects(a.Id) > 0)
-                {
-                    // begins again
-                }
-            }
-        }
-    }
+        (Peer a, Peer b) = Pair(keepsMessages, key);
+        using (a)
+        using (b) check(a, b);
+    });
 
     /// <summary>
     /// Greets another peer until a greeting has arrived over each of the two connections. A single message may get lost: the other end drops a new
@@ -113,16 +97,9 @@ internal sealed class Peer : IDisposable
         }
     }
 
-    /// <summary>Probes another peer until it answers. On a busy machine, some answers come too late.</summary>
-    public async Task<PeerIdentity> ProbeAsync(Peer other)
-    {
-        long begin = Stopwatch.GetTimestamp();
-        while (true)
-        {
-            if (await Transport.ProbeAsync(other.Identity.RaftAddress) is { } met) return met;
-            Assert.True(Stopwatch.GetElapsedTime(begin) < Patience, "no probe was answered");
-        }
-    }
+    /// <summary>Probes another peer, which must answer.</summary>
+    public Task<PeerIdentity> ProbeAsync(Peer other) => StallMeter.ResultAsync(TransportTimes.Probe, async () =>
+        await Transport.ProbeAsync(other.Identity.RaftAddress) ?? throw new TimeoutException("the probe was not answered"));
 
     public void ChangeIdentity(Func<PeerIdentity, PeerIdentity> change)
     {

@@ -3,6 +3,7 @@ using Gache.Raft;
 using Gache.Replication.Transport;
 using Gache.Replication.Transport.Outbound;
 using Gache.Replication.Transport.Wire;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.Transport;
@@ -12,7 +13,7 @@ public sealed class PressureTests
     private static readonly TimeSpan Prompt = TimeSpan.FromMilliseconds(250);
 
     [Fact]
-    public void Sending_to_a_stopped_peer_never_blocks_and_drops_messages_over_the_limit()
+    public void Sending_to_a_stopped_peer_never_blocks_and_drops_messages_over_the_limit() => StallMeter.Round(Prompt, static () =>
     {
         using Peer a = new(1), b = new(2);
         using var release = new ManualResetEventSlim();
@@ -22,22 +23,20 @@ public sealed class PressureTests
             a.Transport.SetPeers([b.Address]);
             Peer.Until(() => a.Replica.Connects(b.Id) >= 1, "they are connected");
             CoreMessage append = a.Append(b.Id, 64, 4096);
-            int slow = 0;
             for (int i = 0; i < 2000 && a.Transport.Counters.MessagesDropped < 100; i++)
             {
                 long begin = Stopwatch.GetTimestamp();
                 a.Transport.Send(append);
-                if (Stopwatch.GetElapsedTime(begin) > Prompt) slow++;
+                Assert.InRange(Stopwatch.GetElapsedTime(begin), TimeSpan.Zero, Prompt);
             }
 
             Assert.True(a.Transport.Counters.MessagesDropped >= 100, "the queue is bounded");
-            Assert.True(slow < 10, $"{slow} sends took longer than {Prompt}"); // a busy machine delays a few
         }
         finally
         {
             release.Set();
         }
-    }
+    });
 
     [Fact]
     public void A_full_window_and_the_message_that_exceeds_it_fit_into_the_bulk_queue()

@@ -3,54 +3,45 @@ using System.Net.Sockets;
 using Gache.Primitives;
 using Gache.Replication.Transport;
 using Gache.Replication.Transport.Wire;
+using Gache.Tests;
 
 namespace Gache.Replication.Tests.Transport;
 
 /// <summary>Connects to a raft port and sends any bytes, valid or not.</summary>
 internal sealed class RawPeer : IDisposable
 {
-    private const int MostTries = 5;
-
     private readonly int port;
-    private Socket socket;
+    private Socket? socket;
 
-    public RawPeer(Peer target)
-    {
-        port = target.Port;
-        socket = Connect();
-    }
+    public RawPeer(Peer target) => port = target.Port;
 
-    public void Send(ReadOnlySpan<byte> bytes) => socket.Send(bytes);
+    /// <summary>The connection. It begins with its first use, because the other end allows only a second for the preamble.</summary>
+    private Socket Socket => socket ??= Connect();
 
-    /// <summary>
-    /// Sends a preamble, reads the answer, and confirms it if it was accepted. Connects again if there is no answer: the other end allows a second for a preamble,
-    /// which is too little on a busy machine.
-    /// </summary>
+    public void Send(ReadOnlySpan<byte> bytes) => Socket.Send(bytes);
+
+    /// <summary>Sends a preamble, reads the answer, and confirms it if it was accepted.</summary>
     public PreambleAnswer Introduce(PeerIdentity identity, NodeId expected, ConnectionKind kind = ConnectionKind.Control)
     {
-        for (int tries = 1; ; tries++)
+        PreambleAnswer? answer = null;
+        StallMeter.Round(TransportTimes.Preamble, () =>
         {
-            try
-            {
-                return IntroduceOnce(identity, expected, kind);
-            }
-            catch (Exception late) when (late is IOException or SocketException && tries < MostTries)
-            {
-                socket.Dispose();
-                socket = Connect();
-            }
-        }
+            socket?.Dispose(); // of a round that a stall has spoiled
+            socket = Connect();
+            answer = IntroduceOnce(identity, expected, kind);
+        });
+        return answer!;
     }
 
     /// <summary>Returns whether the other end has closed the connection.</summary>
     public bool IsClosed()
     {
-        if (!socket.Poll(0, SelectMode.SelectRead)) return false;
-        int count = socket.Receive(new byte[256], 0, 256, SocketFlags.None, out SocketError error);
+        if (!Socket.Poll(0, SelectMode.SelectRead)) return false;
+        int count = Socket.Receive(new byte[256], 0, 256, SocketFlags.None, out SocketError error);
         return count == 0 || error == SocketError.ConnectionReset;
     }
 
-    public void Dispose() => socket.Dispose();
+    public void Dispose() => socket?.Dispose();
 
     private Socket Connect()
     {
@@ -74,7 +65,7 @@ internal sealed class RawPeer : IDisposable
         byte[] bytes = new byte[count];
         for (int received = 0; received < count;)
         {
-            int now = socket.Receive(bytes.AsSpan(received));
+            int now = Socket.Receive(bytes.AsSpan(received));
             if (now == 0) throw new EndOfStreamException();
             received += now;
         }

@@ -11,6 +11,9 @@ public sealed class RefusalTests
     private const int RefusedDialler = 303;
     private const int DialFailed = 304;
 
+    /// <summary>A keep-alive may be this late before its sender counts as silent.</summary>
+    private static readonly TimeSpan KeepAliveMargin = TransportTimes.Replaceable - TransportTimes.KeepAlive;
+
     [Fact]
     public void The_last_fault_of_a_peer_is_known_until_it_is_connected()
     {
@@ -79,7 +82,7 @@ public sealed class RefusalTests
     [Fact]
     public void Newer_of_two_live_processes_with_one_id_is_refused_until_the_older_is_silent()
     {
-        Assert.Contains(true, Enumerable.Range(0, 5).Select(_ => IsRefused())); // on a busy machine, the older one's keep-alives may come too late
+        Peer.WithPair(RefusesNewer, limit: KeepAliveMargin);
 
         using var c = new Peer(3);
         using var silent = new RawPeer(c);
@@ -91,39 +94,14 @@ public sealed class RefusalTests
         }, "the newer process is accepted after a second of silence from the older one");
         Peer.Until(() => c.Replica.Disconnects(new NodeId(2)) >= 1, "the older process is dropped");
         Peer.Until(silent.IsClosed, "the older's connection is closed");
-
-        static bool IsRefused()
-        {
-            (Peer a, Peer b) = Peer.Pair();
-            using (a)
-            using (b)
-            using (var newer = new RawPeer(a)) return newer.Introduce(b.Identity with { Nonce = 2 }, a.Id).Refusal?.Contains("another process", StringComparison.Ordinal) == true;
-        }
     }
 
     [Fact]
-    public void A_process_without_messages_still_counts_as_alive()
+    public void A_process_without_messages_still_counts_as_alive() => Peer.WithPair(static (a, b) =>
     {
-        Assert.Contains(true, Enumerable.Range(0, 5).Select(_ => CountsAsAlive())); // on a busy machine, its keep-alives may come too late
-
-        static bool CountsAsAlive()
-        {
-            (Peer a, Peer b) = Peer.Pair();
-            using (a)
-            using (b)
-            {
-                long start = TimeProvider.System.GetTimestamp();
-                while (TimeProvider.System.GetElapsedTime(start) < 2 * TransportTimes.Replaceable)
-                {
-                    using var newer = new RawPeer(a);
-                    if (newer.Introduce(b.Identity with { Nonce = 2 }, a.Id).Refusal is not { } refusal) return false;
-                    Assert.Contains("another process", refusal);
-                }
-
-                return true;
-            }
-        }
-    }
+        long start = TimeProvider.System.GetTimestamp();
+        while (TimeProvider.System.GetElapsedTime(start) < 2 * TransportTimes.Replaceable) RefusesNewer(a, b);
+    }, limit: KeepAliveMargin);
 
     [Fact]
     public void A_connection_without_a_shard_is_replaced_when_the_node_has_one()
@@ -148,5 +126,11 @@ public sealed class RefusalTests
         using (var next = new RawPeer(a)) next.Introduce(b, a.Id);
         Peer.Until(() => a.Replica.Disconnects(b.Node) == 1, "the open connection is lost");
         Assert.Single(a.Replica.News);
+    }
+
+    private static void RefusesNewer(Peer a, Peer b)
+    {
+        using var newer = new RawPeer(a);
+        Assert.Contains("another process", newer.Introduce(b.Identity with { Nonce = 2 }, a.Id).Refusal);
     }
 }

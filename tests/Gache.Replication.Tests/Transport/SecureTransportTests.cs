@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Gache.Primitives.Keys;
 using Gache.Replication.Transport;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.Transport;
@@ -143,30 +144,14 @@ public sealed class SecureTransportTests
     private static ClusterKeys Rotating() => new(Key) { RenewAfter = TimeSpan.FromMilliseconds(100) };
 
     [Fact]
-    public async Task A_client_without_a_certificate_learns_nothing()
+    public Task A_client_without_a_certificate_learns_nothing() => StallMeter.RoundAsync(TransportTimes.Preamble, async () =>
     {
         using var node = new Peer(1, key: Key);
-        int? received = null;
-        for (int tries = 0; tries < 20 && (received is null || !IsLogged()); tries++)
-        {
-            using var client = new TcpClient("127.0.0.1", node.Port);
-            await using var tls = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null);
-            try
-            {
-                await tls.AuthenticateAsClientAsync("localhost"); // in TLS 1.3 the client's part is over before the node has judged it
-                received = await tls.ReadAsync(new byte[100], TestContext.Current.CancellationToken);
-            }
-            catch (IOException)
-            {
-                continue; // on a busy machine, a handshake may take longer than the second that the node allows
-            }
+        using var client = new TcpClient("127.0.0.1", node.Port);
+        await using var tls = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null);
+        await tls.AuthenticateAsClientAsync("localhost"); // in TLS 1.3 the client's part is over before the node has judged it
 
-            Assert.Equal(0, received);
-        }
-
-        Assert.NotNull(received);
-        Peer.Until(IsLogged, "the log says why");
-
-        bool IsLogged() => node.Log.Lines.Any(log => log.Line.Contains("no certificate", StringComparison.Ordinal));
-    }
+        Assert.Equal(0, await tls.ReadAsync(new byte[100], TestContext.Current.CancellationToken));
+        Peer.Until(() => node.Log.Lines.Any(log => log.Line.Contains("no certificate", StringComparison.Ordinal)), "the log says why");
+    });
 }

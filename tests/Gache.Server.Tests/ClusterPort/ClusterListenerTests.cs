@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using Gache.Cluster.Calls;
+using Gache.Cluster.Tests.Calls;
 using Gache.Primitives;
 using Gache.Replication.Transport;
 using Gache.Server.ClusterPort;
@@ -24,12 +25,13 @@ public sealed class ClusterListenerTests
         {
             byte[] body = new byte[length];
             new Random(length).NextBytes(body);
-            CallResult result = await SendAsync(client, listener, CallKind.Forward, body);
+            CallResult result = await CallAsync(client, listener, CallKind.Forward, body);
             Assert.Equal(CallOutcome.Answered, result.Outcome);
             Assert.True(result.Body.Span.SequenceEqual(body));
         }
 
-        Task<CallResult>[] many = [.. Enumerable.Range(0, 2000).Select(i => SendAsync(client, listener, i % 2 == 0 ? CallKind.Forward : CallKind.GossipDigest, BitConverter.GetBytes(i)))];
+        Task<CallResult>[] many = [.. Enumerable.Range(0, 2000).Select(i =>
+            CallAsync(client, listener, i % 2 == 0 ? CallKind.Forward : CallKind.GossipDigest, BitConverter.GetBytes(i)))];
         CallResult[] results = await Task.WhenAll(many);
         for (int i = 0; i < results.Length; i++) Assert.Equal(i, BitConverter.ToInt32(results[i].Body.Span));
         await BecomesAsync(2, () => server.Counters.AcceptedConnections);
@@ -43,7 +45,8 @@ public sealed class ClusterListenerTests
         Assert.Equal(CallOutcome.NotSent, (await CallAsync(client, listener, CallKind.FolderState, new byte[3])).Outcome);
         using CallServer server = Server(new Echo());
         listener.Connections.Server = server;
-        Assert.Equal(CallOutcome.Answered, (await SendAsync(client, listener, CallKind.FolderState, new byte[3])).Outcome);
+        await using CallClient later = Client(); // the first one pauses before it connects again
+        Assert.Equal(CallOutcome.Answered, (await CallAsync(later, listener, CallKind.FolderState, new byte[3])).Outcome);
     }
 
     [Fact]
@@ -87,7 +90,7 @@ public sealed class ClusterListenerTests
         using CallServer server = Server(holding);
         listener.Connections.Server = server;
         await using CallClient client = Client();
-        Task<CallResult> underWay = SendAsync(client, listener, CallKind.Forward, new byte[3]);
+        Task<CallResult> underWay = CallAsync(client, listener, CallKind.Forward, new byte[3]);
         await holding.Arrived.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
         Task stopping = listener.StopAsync(Patience);
         CallResult late = await CallAsync(client, listener, CallKind.Admin, new byte[3]);
@@ -108,7 +111,7 @@ public sealed class ClusterListenerTests
         using CallServer server = Server(holding);
         listener.Connections.Server = server;
         await using CallClient client = Client();
-        Task<CallResult> underWay = SendAsync(client, listener, CallKind.Forward, new byte[3]);
+        Task<CallResult> underWay = CallAsync(client, listener, CallKind.Forward, new byte[3]);
         await holding.Arrived.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
         await listener.StopAsync(TimeSpan.FromMilliseconds(50)).WaitAsync(Patience, TestContext.Current.CancellationToken);
         Assert.Equal(CallOutcome.Unknown, (await underWay).Outcome);
@@ -123,7 +126,7 @@ public sealed class ClusterListenerTests
         using CallServer server = Server(new Echo());
         listener.Connections.Server = server;
         await using CallClient client = Client();
-        Assert.Equal(CallOutcome.Answered, (await SendAsync(client, listener, CallKind.Admin, new byte[3])).Outcome);
+        Assert.Equal(CallOutcome.Answered, (await CallAsync(client, listener, CallKind.Admin, new byte[3])).Outcome);
         var sockets = new List<Socket>();
         bool isClosed = false;
         try
@@ -152,7 +155,7 @@ public sealed class ClusterListenerTests
             sockets.ForEach(s => s.Dispose());
         }
 
-        Assert.Equal(CallOutcome.Answered, (await SendAsync(client, listener, CallKind.Forward, new byte[3])).Outcome);
+        Assert.Equal(CallOutcome.Answered, (await CallAsync(client, listener, CallKind.Forward, new byte[3])).Outcome);
     }
 
     private static Task<ClusterListener> StartAsync() =>
@@ -161,25 +164,16 @@ public sealed class ClusterListenerTests
     private static CallServer Server(ICallHandler handler) =>
         new(new CallServerOptions { Identity = () => new ClusterIdentity(new NodeId(1), new ClusterId(7), 1), Handler = handler });
 
-    private static CallClient Client() => new(new CallClientOptions { Identity = () => new ClusterIdentity(new NodeId(2), new ClusterId(7), 2) });
+    private static CallClient Client() => new(new CallClientOptions
+    {
+        Identity = () => new ClusterIdentity(new NodeId(2), new ClusterId(7), 2), Time = PatientTime.Instance,
+    });
 
     private static Task<CallResult> CallAsync(CallClient client, ClusterListener listener, CallKind kind, byte[] body)
     {
         var end = new TaskCompletionSource<CallResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         client.Call(listener.EndPoint.ToString(), default, kind, body, Patience, end.SetResult);
         return end.Task;
-    }
-
-    /// <summary>Calls again while the call was not sent. The client gives up a connection after a second or two, and a busy machine may need longer.</summary>
-    private static async Task<CallResult> SendAsync(CallClient client, ClusterListener listener, CallKind kind, byte[] body)
-    {
-        long began = Stopwatch.GetTimestamp();
-        while (true)
-        {
-            CallResult result = await CallAsync(client, listener, kind, body);
-            if (result.Outcome != CallOutcome.NotSent || Stopwatch.GetElapsedTime(began) > Patience) return result;
-            await Task.Delay(10, TestContext.Current.CancellationToken); // calls again; an answer ends it
-        }
     }
 
     /// <summary>Waits until a figure has the expected value. The server counts the end of a connection a moment after the client has seen it.</summary>

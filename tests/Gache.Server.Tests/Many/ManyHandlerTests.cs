@@ -5,6 +5,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Many;
@@ -18,19 +19,8 @@ public sealed class ManyHandlerTests
     [Theory]
     [InlineData(false, "3")]
     [InlineData(true, "1")]
-    public async Task No_further_step_begins_after_the_asking_node_has_gone(bool isGone, string stored)
-    {
-        string last = "";
-        TimeSpan took = ManyLimits.LongestGroup;
-        for (int tries = 0; tries < 10 && took >= ManyLimits.LongestGroup; tries++) // after that time no further step begins either
-        {
-            long began = Stopwatch.GetTimestamp();
-            last = await LastStoredAsync(isGone);
-            took = Stopwatch.GetElapsedTime(began);
-        }
-
-        Assert.Equal(stored, last);
-    }
+    public Task No_further_step_begins_after_the_asking_node_has_gone(bool isGone, string stored) =>
+        StallMeter.RoundAsync(ManyLimits.LongestGroup, async () => Assert.Equal(stored, await LastStoredAsync(isGone)));
 
     /// <summary>Asks for steps that set a key several times, and lets them continue when the first has begun. Returns the key's value at the end.</summary>
     private static async Task<string> LastStoredAsync(bool isGone)

@@ -9,22 +9,22 @@ namespace Gache.Server.Tests.Redis;
 /// <summary>Checks commands that take long, or that are near a limit, while other clients go on.</summary>
 public sealed class LateStepsTests
 {
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2); // the node must begin a command in this time
+
     /// <summary>The client reads the key, as the error says, and may repeat the command. The first one must not follow then.</summary>
     [Fact]
-    public async Task No_write_begins_after_its_client_was_told_that_the_outcome_is_unknown()
+    public Task No_write_begins_after_its_client_was_told_that_the_outcome_is_unknown() => StallMeter.RoundAsync(Patience, async () =>
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMilliseconds(200) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = Patience });
         node.Shard.IsOld = true;
         var reading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.GateOf = key => key == "l" ? reading.Task : null;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        string reply = "-TRYAGAIN";
-        for (int tries = 0; tries < 50 && reply.StartsWith("-TRYAGAIN", StringComparison.Ordinal); tries++) reply = await client.AskAsync("RPUSH", "l", "x"); // on a busy machine the node may not get to it in time
-        Assert.StartsWith("-ERR outcome unknown", reply, StringComparison.Ordinal);
+        Assert.StartsWith("-ERR outcome unknown", await client.AskAsync("RPUSH", "l", "x"), StringComparison.Ordinal);
         reading.SetResult();
-        for (int tries = 0; tries < 100 && await client.AskAsync("GET", "other") != "nil"; tries++) await Task.Delay(20, TestContext.Current.CancellationToken); // waits for the late one
+        Assert.Equal("nil", await client.AskAsync("GET", "other")); // waits for the late one
         Assert.Null(node.Shard.Stored("l"u8));
-    }
+    });
 
     /// <summary>The node was paused while the write was in its queue, and leads no more.</summary>
     [Fact]

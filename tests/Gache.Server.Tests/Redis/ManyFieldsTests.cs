@@ -29,19 +29,13 @@ public sealed class ManyFieldsTests
         using var server = new PipedServer(node);
         byte[] hash = RespClient.Encode("SET", "h", Hash(Fields));
         byte[] many = RespClient.Encode([command, "h", .. Enumerable.Range(Fields - words, words).Select(i => $"{prefix}{i:x5}")]);
-        TimeSpan took = TimeSpan.MaxValue;
-        for (int tries = 0; tries < 5 && took > Little; tries++)
-        {
-            await using PipedClient client = server.Connect(unread: 0);
-            await client.SendAsync(hash);
-            Assert.Equal("+OK", await client.ReadAsync());
-            TimeSpan before = Environment.CpuUsage.TotalTime;
-            await client.SendAsync(many);
-            Assert.Equal(expected, await client.ReadAsync());
-            took = Environment.CpuUsage.TotalTime - before;
-        }
-
-        Assert.InRange(took, TimeSpan.Zero, Little);
+        await using PipedClient client = server.Connect(unread: 0);
+        await client.SendAsync(hash);
+        Assert.Equal("+OK", await client.ReadAsync());
+        TimeSpan before = Environment.CpuUsage.UserTime;
+        await client.SendAsync(many);
+        Assert.Equal(expected, await client.ReadAsync());
+        Assert.InRange(Environment.CpuUsage.UserTime - before, TimeSpan.Zero, Little);
     }
 
     [Theory]

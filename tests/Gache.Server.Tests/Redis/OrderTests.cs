@@ -150,11 +150,8 @@ public sealed class OrderTests
             static settings => settings with { LeaderTimeout = TimeSpan.FromMinutes(1), RedisPatience = TimeSpan.FromSeconds(2) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         node.Shard.Refusal = Election;
-        string reply = "";
-        for (int tries = 0; tries < 5 && !reply.StartsWith("-CLUSTERDOWN", StringComparison.Ordinal); tries++) // a busy node may be late
-            reply = await client.AskAsync("GET", "a");
-
-        Assert.Equal("-CLUSTERDOWN an election is running", reply);
+        await StallMeter.RoundAsync(TimeSpan.FromMilliseconds(200), async () => // the wait ends about this long before the command's time
+            Assert.Equal("-CLUSTERDOWN an election is running", await client.AskAsync("GET", "a")));
     }
 
     [Fact]

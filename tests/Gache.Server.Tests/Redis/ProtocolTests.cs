@@ -2,6 +2,7 @@ using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Steps;
 using Gache.Replication;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -208,19 +209,14 @@ public sealed class ProtocolTests
 
     /// <summary>A client that gives up first would not know what became of its command, or would repeat it.</summary>
     [Fact]
-    public async Task The_error_for_an_unknown_outcome_comes_before_the_client_gives_up()
+    public Task The_error_for_an_unknown_outcome_comes_before_the_client_gives_up() =>
+        StallMeter.RoundAsync(TimeSpan.FromSeconds(2), async () =>
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMilliseconds(200) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromSeconds(2) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         var gate = new TaskCompletionSource();
         node.Shard.Gate = gate.Task;
-        string[] replies = ["-TRYAGAIN"];
-        for (int tries = 0; tries < 50 && replies[0].StartsWith("-TRYAGAIN", StringComparison.Ordinal); tries++) // on a busy machine the node may not get to the first command in time
-        {
-            await client.SendAllAsync(RespClient.Encode("SET", "k", "v"), RespClient.Encode("FOO"), RespClient.Encode("GET", "k"));
-            replies = [await client.ReadAsync(), await client.ReadAsync(), await client.ReadAsync()];
-        }
-
+        string[] replies = await client.AskLinesAsync("SET k v", "FOO", "GET k");
         Assert.StartsWith("-ERR outcome unknown", replies[0], StringComparison.Ordinal);
         Assert.StartsWith("-ERR unknown command", replies[1], StringComparison.Ordinal);
         Assert.StartsWith("-TRYAGAIN", replies[2], StringComparison.Ordinal);
@@ -230,7 +226,7 @@ public sealed class ProtocolTests
         node.Shard.Gate = null;
         gate.SetResult();
         Assert.Equal("\"v\"", await next);
-    }
+    });
 
     /// <summary>Later commands may wait long, each for its own shard. A client that hears nothing meanwhile would give up and repeat what was done.</summary>
     [Fact]

@@ -1,5 +1,6 @@
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -11,24 +12,18 @@ public sealed class SilentLeaderTests
 
     /// <summary>The first reply fills the leader's answer. So the second command needs another call.</summary>
     [Fact]
-    public async Task A_read_is_refused_when_the_call_ends_and_not_tried_again()
+    public Task A_read_is_refused_when_the_call_ends_and_not_tried_again() => StallMeter.RoundAsync(3 * Patience, async () =>
     {
-        const int MostTries = 5;
-        for (int tries = 1; ; tries++)
-        {
-            using var leader = new MemoryShard();
-            await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = Patience });
-            LeaderCalls calls = LeaderCalls.Follow(node, leader, answered: 1);
-            await leader.WriteAsync(TestNode.Free, Store.Commands.Command.EncodeSet("a"u8, new byte[1024 * 1024]));
-            using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-            string[] replies = await client.AskLinesAsync("GET a", "MGET b c");
-            if (replies[0][0] == '-' && tries < MostTries) continue; // on a busy machine the client's patience may end first
-            Assert.Equal('"', replies[0][0]);
-            Assert.Matches("^-(CLUSTERDOWN could not ask leader|TRYAGAIN the node did not answer in time)", replies[1]);
-            Assert.Equal(2, calls.Count);
-            return;
-        }
-    }
+        using var leader = new MemoryShard();
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = 3 * Patience });
+        LeaderCalls calls = LeaderCalls.Follow(node, leader, answered: 1);
+        await leader.WriteAsync(TestNode.Free, Store.Commands.Command.EncodeSet("a"u8, new byte[1024 * 1024]));
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        string[] replies = await client.AskLinesAsync("GET a", "MGET b c");
+        Assert.Equal('"', replies[0][0]);
+        Assert.Matches("^-(CLUSTERDOWN could not ask leader|TRYAGAIN the node did not answer in time)", replies[1]);
+        Assert.Equal(2, calls.Count);
+    });
 
     [Theory]
     [InlineData("HSET h f v")]

@@ -9,6 +9,7 @@ using Gache.Replication;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
+using Gache.Tests;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Xunit;
@@ -261,22 +262,21 @@ public sealed class ForwardBoundsTests
     }
 
     [Fact]
-    public async Task A_forwarded_transaction_that_reads_counts_towards_the_limit_too()
+    public Task A_forwarded_transaction_that_reads_counts_towards_the_limit_too() =>
+        StallMeter.RoundAsync(TimeSpan.FromSeconds(1), async () =>
     {
         await using TestNode node = await TestNode.StartAsync(settings => settings with { ReadingTransactions = 1 });
         node.Host.Parts.Router.Attach(new TwoNodes().Member, null!, () => node.Shard.Status); // it waits a second for an owner
         const string Read = """{"then":[{"op":"get","key":"{t}a"}]}""";
-        int[] statuses = [];
-        for (int tries = 0; tries < 5 && !statuses.Contains(429); tries++) // in case one of them ends before the other arrives
-            statuses = [.. (await Task.WhenAll(node.AskAsync("POST", "/txn", body: Read), node.AskAsync("POST", "/txn", body: Read))).Select(one => one.Status).Order()];
-        Assert.Equal([429, 503], statuses);
+        RawAnswer[] answers = await Task.WhenAll(node.AskAsync("POST", "/txn", body: Read), node.AskAsync("POST", "/txn", body: Read));
+        Assert.Equal([429, 503], answers.Select(one => one.Status).Order());
 
         // The memory is freed a moment after the answer.
         int status = 429;
         using var patience = new CancellationTokenSource(Patience);
         for (; status == 429; await Task.Delay(5, patience.Token)) status = (await node.AskAsync("POST", "/txn", body: Read)).Status;
         Assert.Equal(503, status);
-    }
+    });
 
     [Fact]
     public async Task The_answer_of_a_forwarded_transaction_is_returned()
