@@ -17,14 +17,19 @@ internal sealed class TransferOptions
     private readonly Option<bool> overwrite = new("--overwrite") { Description = "replace keys that exist, instead of skipping them" };
     private readonly Option<bool> dryRun = new("--dry-run") { Description = "write nothing; count, and name the keys that would fail" };
     private readonly Option<bool> verify = new("--verify") { Description = "write nothing; compare the keys of both sides" };
+    private readonly Option<bool> allowIncomplete = new("--allow-incomplete")
+    {
+        Description = "only warn if the source may not have shown all its keys",
+    };
+
     private readonly Option<string?> authority = FileOption("--redis-cacert", "the authority that has signed the certificate of Redis");
-    private readonly Option<string?> certificate = FileOption("--redis-cert", "your certificate, if Redis asks for one");
+    private readonly Option<string?> certificate = FileOption("--redis-cert", "your certificate and its chain, if Redis asks for one");
     private readonly Option<string?> privateKey = FileOption("--redis-key", "the private key of that certificate");
 
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)
     {
-        foreach (Option option in (Option[])[prefix, database, overwrite, dryRun, verify, authority, certificate, privateKey])
+        foreach (Option option in (Option[])[prefix, database, overwrite, dryRun, verify, allowIncomplete, authority, certificate, privateKey])
             command.Options.Add(option);
         cluster.AddTo(command);
     }
@@ -52,7 +57,7 @@ internal sealed class TransferOptions
             : parse.GetValue(verify) ? TransferMode.Verify
             : parse.GetValue(dryRun) ? TransferMode.DryRun
             : TransferMode.Copy;
-        using var report = new TransferReport(terminal, clock, mode);
+        using var report = new TransferReport(terminal, clock, mode) { AllowsIncomplete = parse.GetValue(allowIncomplete) };
         try
         {
             string? password = Environment.GetEnvironmentVariable(RedisUrl.PasswordVariable);

@@ -61,6 +61,9 @@ internal sealed class TransferReport : IDisposable
     /// <summary>The number of keys that the source has, or 0 if that is unknown.</summary>
     public long ExpectedKeys { get; set; }
 
+    /// <summary>True if <see cref="Doubt"/> only warns.</summary>
+    public bool AllowsIncomplete { get; init; }
+
     /// <summary>Returns the number of keys with an outcome.</summary>
     public long this[KeyOutcome outcome] => Interlocked.Read(ref counts[(int)outcome]);
 
@@ -82,6 +85,14 @@ internal sealed class TransferReport : IDisposable
             warnings.Add(warning);
             WriteError($"warning: {warning}");
         }
+    }
+
+    /// <summary>Reports that the source may have more keys than it has shown.</summary>
+    /// <exception cref="TransferException">The user has not allowed that.</exception>
+    public void Doubt(string reason)
+    {
+        if (!AllowsIncomplete) throw new TransferException($"keys may be missing: {reason}. --allow-incomplete accepts missing keys");
+        Warn($"keys may be missing: {reason}");
     }
 
     /// <summary>Writes the summary, and returns the exit code.</summary>

@@ -47,18 +47,8 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         Deliver(reader.ReadAll().Where(selection.Has), null, target);
     }
 
-    private IEnumerable<SourceKey> KeysOf(RespSession source)
-    {
-        if (!source.IsGache)
-        {
-            (long keys, long hashes) = new KeyScanner(source).Count();
-            if (selection is { Prefix: [], Database: null }) report.ExpectedKeys = keys;
-            if (hashes > 0)
-                report.Warn($"{source.Name} has hashes with fields that expire ({hashes}). These fields come over without expiry");
-        }
-
-        return new KeyReader(source, clock).ReadAll(selection);
-    }
+    private IEnumerable<SourceKey> KeysOf(RespSession source) =>
+        new WholeSource(source, selection, isVerifying: mode == TransferMode.Verify, report, clock).ReadAll();
 
     private void Deliver(IEnumerable<SourceKey> keys, RespSession? source, RespSession target)
     {

@@ -92,6 +92,7 @@ public sealed class ImportedFilesTests
             (Encoding.Latin1.GetBytes(Lines), "line 1: the text is not UTF-8"),
             (Encoding.UTF8.GetBytes(Consul[..Consul.LastIndexOf(']')]), "line 12: the JSON is not valid: the input ends too early"),
             (Encoding.UTF8.GetBytes(Etcd.Replace("\"count\"", "\"more\":true,\"count\"", StringComparison.Ordinal)), "without --limit"),
+            (Encoding.UTF8.GetBytes(Etcd.Replace("\"count\":2", "\"count\":3", StringComparison.Ordinal)), "etcd has more keys"),
             ("REDIS0010"u8.ToArray(), "a dump of Redis"),
         ];
         foreach ((byte[] file, string cause) in cases)

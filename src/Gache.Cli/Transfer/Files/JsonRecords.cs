@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Gache.Cli.Transfer.Model;
 
@@ -8,7 +9,8 @@ namespace Gache.Cli.Transfer.Files;
 /// array, or an element of <c>kvs</c> in an answer of etcd.
 /// </summary>
 /// <param name="text">The text in UTF-8.</param>
-internal sealed class JsonRecords(Stream text)
+/// <param name="report">Gets the doubt if an answer of etcd lacks keys.</param>
+internal sealed class JsonRecords(Stream text, TransferReport report)
 {
     /// <summary>The most bytes of a record. The largest value needs a third of it in Base64.</summary>
     public const int MaxBytes = 32 << 20;
@@ -63,14 +65,22 @@ internal sealed class JsonRecords(Stream text)
     private IEnumerable<(long, ReadOnlyMemory<byte>)> ReadEtcdAnswer()
     {
         Expect('{');
-        bool isPartial = false;
+        (bool isPartial, long given, long counted) = (false, 0, 0);
         while (SkipBlanks() != '}')
         {
             string name = Encoding.UTF8.GetString(TakeValue().Span);
             Expect(':');
             if (SkipBlanks() == '[' && name == "\"kvs\"")
             {
-                foreach ((long, ReadOnlyMemory<byte>) record in ReadArray()) yield return record;
+                foreach ((long, ReadOnlyMemory<byte>) record in ReadArray())
+                {
+                    given++;
+                    yield return record;
+                }
+            }
+            else if (name == "\"count\"")
+            {
+                if (long.TryParse(TakeValue().Span.Trim((byte)'"'), CultureInfo.InvariantCulture, out long count)) counted = count;
             }
             else
             {
@@ -81,7 +91,8 @@ internal sealed class JsonRecords(Stream text)
         }
 
         Expect('}');
-        if (isPartial) throw new TransferException($"line {line}: etcd has more keys than this answer holds. Run etcdctl without --limit");
+        if (isPartial || counted > given)
+            report.Doubt($"etcd has more keys than the answer in line {line} holds. Run etcdctl without --limit and other filters");
     }
 
     /// <summary>Returns the beginning of the first name in the object that comes next.</summary>

@@ -81,7 +81,7 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
     {
         try
         {
-            records ??= new JsonRecords(TextBytes.Open(file)).Read().GetEnumerator();
+            records ??= new JsonRecords(TextBytes.Open(file), report).Read().GetEnumerator();
             return records.MoveNext();
         }
         catch (Exception failure) when (failure is IOException or InvalidDataException or DecoderFallbackException)

@@ -6,7 +6,10 @@ namespace Gache.Cli.Transfer.Model;
 internal sealed record KeySelection(byte[] Prefix, int? Database)
 {
     /// <summary>Returns true if a key is one of them.</summary>
-    public bool Has(SourceKey key) => (Database ?? key.Database) == key.Database && key.Name.AsSpan().StartsWith(Prefix);
+    public bool Has(SourceKey key) => (Database ?? key.Database) == key.Database && HasPrefix(key.Name);
+
+    /// <summary>Returns true if a name begins with the prefix.</summary>
+    public bool HasPrefix(byte[] name) => name.AsSpan().StartsWith(Prefix);
 
     /// <summary>Returns the pattern for <c>SCAN</c>.</summary>
     public byte[] ToPattern() =>

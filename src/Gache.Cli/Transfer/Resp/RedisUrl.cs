@@ -71,7 +71,7 @@ internal sealed class RedisUrl
 
     /// <summary>Returns the endpoint. All files are in the PEM format.</summary>
     /// <param name="authorityFile">The certificates that may sign the server's one; null for those of the system.</param>
-    /// <param name="certificateFile">The client's certificate, or null.</param>
+    /// <param name="certificateFile">The client's certificate and then its intermediate certificates, or null.</param>
     /// <param name="keyFile">Its private key; null if the certificate's file has it.</param>
     /// <exception cref="TransferException">A file cannot be used.</exception>
     public RespEndpoint ToEndpoint(string? authorityFile, string? certificateFile, string? keyFile)
@@ -82,10 +82,10 @@ internal sealed class RedisUrl
         if (authorityFile is not null) ReadPem(authorityFile, text => authorities.ImportFromPem(text));
         if (authorityFile is not null && authorities.Count == 0)
             throw new TransferException($"{authorityFile} has no certificate in the PEM format", ToolExitCode.Usage);
-        X509Certificate2? own = null;
+        SslStreamCertificateContext? own = null;
         string? privateKey = null;
         if (keyFile is not null) ReadPem(keyFile, text => privateKey = text);
-        if (certificateFile is not null) ReadPem(certificateFile, text => own = X509Certificate2.CreateFromPem(text, privateKey ?? text));
+        if (certificateFile is not null) ReadPem(certificateFile, text => own = ContextOf(text, privateKey ?? text, authorities));
         return new RespEndpoint($"{(UsesTls ? "rediss" : "redis")}://{Address}", [Address])
         {
             Credentials = [.. Credentials.Select(Encoding.UTF8.GetBytes)],
@@ -99,6 +99,14 @@ internal sealed class RedisUrl
 
     private static TransferException Invalid(string reason) =>
         new($"the address of Redis is not valid: {reason}. Write it as in redis://USER:PASSWORD@HOST:6379", ToolExitCode.Usage);
+
+    /// <summary>Returns the first certificate of a text with its chain. The server may know only the root.</summary>
+    private static SslStreamCertificateContext ContextOf(string certificates, string privateKey, X509Certificate2Collection authorities)
+    {
+        X509Certificate2Collection chain = [.. authorities];
+        chain.ImportFromPem(certificates);
+        return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(certificates, privateKey), chain, offline: true);
+    }
 
     private static void ReadPem(string path, Action<string> use)
     {
@@ -114,7 +122,7 @@ internal sealed class RedisUrl
     }
 
     private async Task<Stream> SecureAsync(
-        Stream stream, string host, X509Certificate2Collection authorities, X509Certificate2? own, CancellationToken cancel)
+        Stream stream, string host, X509Certificate2Collection authorities, SslStreamCertificateContext? own, CancellationToken cancel)
     {
         var policy = new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck };
         if (authorities.Count > 0) policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
@@ -124,7 +132,7 @@ internal sealed class RedisUrl
         {
             TargetHost = host,
             CertificateChainPolicy = policy,
-            ClientCertificateContext = own is null ? null : SslStreamCertificateContext.Create(own, authorities, offline: true),
+            ClientCertificateContext = own,
 
             // The nodes of a cluster often announce IP addresses, while their certificate has only the name that the user gave.
             RemoteCertificateValidationCallback = (_, certificate, _, errors) => (faults = errors) == SslPolicyErrors.None

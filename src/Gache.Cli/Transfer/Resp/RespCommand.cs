@@ -30,6 +30,9 @@ internal sealed class RespCommand(byte[]? key, params RespArgument[] arguments)
     /// <summary>The database in which the command runs.</summary>
     public int Database { get; init; }
 
+    /// <summary>False if the error <c>ASK</c> of a moving slot is the reply.</summary>
+    public bool FollowsAsk { get; init; } = true;
+
     /// <summary>The reply, once the command was answered.</summary>
     public RespValue Reply { get; set; }
 

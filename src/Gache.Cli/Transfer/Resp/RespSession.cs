@@ -5,6 +5,14 @@ using Gache.Store.Slots;
 
 namespace Gache.Cli.Transfer.Resp;
 
+/// <summary>Says whether one address of a server has all keys.</summary>
+internal enum ServerMode
+{
+    Unknown,
+    Single,
+    Cluster,
+}
+
 /// <summary>
 /// Runs pipelines on gache, a single Redis or a Redis Cluster. Repeats commands until they are answered, also at another node.
 /// One thread at a time may use it. Another thread may dispose it, which ends that use with an exception.
@@ -32,6 +40,12 @@ internal sealed class RespSession : IDisposable
 
     /// <summary>True if the server is gache. Its cursors stay valid at every node.</summary>
     public bool IsGache { get; private set; }
+
+    /// <summary>The mode that the server has named.</summary>
+    public ServerMode Mode { get; private set; }
+
+    /// <summary>The number of slots for which a cluster has named no primary.</summary>
+    public int UnownedSlots { get; private set; } = Slot.Count;
 
     /// <summary>Counts lost connections and changes of the cluster. A cursor of Redis may be void after each.</summary>
     public int Disruptions { get; private set; }
@@ -120,13 +134,20 @@ internal sealed class RespSession : IDisposable
             RespLink link = LinkTo(address);
             string about = link.Ask("INFO", "server").Text;
             IsGache = about.Contains("gache_version:", StringComparison.Ordinal);
+
+            // A user may lack the right to INFO, but not that to HELLO.
+            if (!about.Contains("_mode:", StringComparison.Ordinal)) about = $"_mode:{link.Ask("HELLO", 2)["mode"].Text}";
             if (about.Contains("_mode:sentinel", StringComparison.Ordinal))
                 throw new TransferException($"{Name} is a Sentinel: give the address of the primary or of a replica", ToolExitCode.Usage);
-            if (about.Contains("_mode:standalone", StringComparison.Ordinal)) return true;
+            Mode = about.Contains("_mode:standalone", StringComparison.Ordinal) ? ServerMode.Single
+                : about.Contains("_mode:cluster", StringComparison.Ordinal) ? ServerMode.Cluster
+                : ServerMode.Unknown;
+            if (Mode == ServerMode.Single) return true;
             RespValue slots = link.Ask("CLUSTER", "SLOTS");
-            if (slots.Error is { } error && about.Contains("_mode:cluster", StringComparison.Ordinal))
+            if (slots.Error is { } error && Mode == ServerMode.Cluster)
                 throw new TransferException($"{Name} does not name the nodes of its cluster: {error}. Allow the user CLUSTER SLOTS");
-            if (slots.Items.Length > 0) owners = OwnersOf(slots, address);
+            if (slots.Items.Length > 0) (owners, Mode) = (OwnersOf(slots, address), ServerMode.Cluster);
+            else if (slots.Error?.Contains("cluster support disabled", StringComparison.Ordinal) is true) Mode = ServerMode.Single;
             return true;
         }
         catch (IOException failure)
@@ -207,6 +228,7 @@ internal sealed class RespSession : IDisposable
         if (RespErrors.IsFatal(error)) throw new TransferException($"{Name} refuses: {error.TrimEnd('.')}. Then run the command again");
         if (owners is not null && error.Split(' ') is ["MOVED" or "ASK", _, var node])
         {
+            if (error[0] == 'A' && !command.FollowsAsk) return;
             SlotChanges++;
             if (error[0] == 'A' && HostPort.TryParse(node[0] == ':' ? address.Host + node : node, out HostPort next)) asked[command] = next;
         }
@@ -254,7 +276,7 @@ internal sealed class RespSession : IDisposable
     }
 
     /// <summary>Reads the reply to <c>CLUSTER SLOTS</c>. A node without a host is on the host of the node that answered.</summary>
-    private static HostPort[] OwnersOf(RespValue slots, HostPort answering)
+    private HostPort[] OwnersOf(RespValue slots, HostPort answering)
     {
         var found = new HostPort[Slot.Count];
         foreach (RespValue range in slots.Items)
@@ -269,6 +291,7 @@ internal sealed class RespSession : IDisposable
             for (long slot = first; slot <= last; slot++) found[slot] = owner;
         }
 
+        UnownedSlots = found.AsSpan().Count(default(HostPort));
         HostPort any = Array.Find(found, static owner => owner != default);
         found.AsSpan().Replace(default, any == default ? answering : any);
         return found;

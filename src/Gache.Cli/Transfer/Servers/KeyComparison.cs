@@ -56,9 +56,10 @@ internal sealed class KeyComparison(RespSession target, TimeProvider clock, Tran
             return;
         }
 
-        foreach ((int database, List<byte[]> names) in scanner.Scan(selection))
+        foreach (KeyPage page in scanner.Scan(selection))
         {
-            RespCommand[] questions = [.. names.Select(name => RespCommand.On(database, "EXISTS", name))];
+            int database = page.Place.Database;
+            RespCommand[] questions = [.. page.Names.Select(name => RespCommand.On(database, "EXISTS", name))];
             source.Run(questions);
             foreach (RespCommand exists in questions.Where(static exists => exists.Reply.Number != 1))
                 report.Name(KeyOutcome.Extra, new SourceKey(database, exists.Key!, default, null, []), "it is only in the target");

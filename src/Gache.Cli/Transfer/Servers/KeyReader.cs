@@ -15,10 +15,6 @@ internal sealed class KeyReader(RespSession session, TimeProvider clock)
 
     private bool? hasExpireTime; // Redis 7 and later
 
-    /// <summary>Returns the selected keys of the server.</summary>
-    public IEnumerable<SourceKey> ReadAll(KeySelection selection) =>
-        new KeyScanner(session).Scan(selection).SelectMany(page => Read(page.Database, page.Names)).OfType<SourceKey>();
-
     /// <summary>Returns a key for each name, in their order. Null stands for a key that does not exist.</summary>
     public IEnumerable<SourceKey?> Read(int database, IReadOnlyList<byte[]> names)
     {

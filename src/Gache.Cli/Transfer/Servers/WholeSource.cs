@@ -1,0 +1,129 @@
+using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Resp;
+
+namespace Gache.Cli.Transfer.Servers;
+
+/// <summary>Reads the selected keys of a server, and makes sure that it has seen them all. See DESIGN.md, "The whole source".</summary>
+/// <param name="session">The server.</param>
+/// <param name="selection">The keys.</param>
+/// <param name="isVerifying">True if the keys are compared. Keys that clients write meanwhile then count as missed.</param>
+/// <param name="report">Gets the doubts.</param>
+/// <param name="clock">The clock for expiry and waits.</param>
+internal sealed class WholeSource(RespSession session, KeySelection selection, bool isVerifying, TransferReport report, TimeProvider clock)
+{
+    /// <summary>A server may still count a key that has just expired. So a count that is too high is read again.</summary>
+    private const int Recounts = 3;
+    private static readonly TimeSpan RecountPause = TimeSpan.FromMilliseconds(150);
+
+    private readonly KeyScanner scanner = new(session);
+    private readonly SourceHealth health = new(session, clock);
+    private readonly Dictionary<ShardDatabase, (long Keys, long Expiring)> listed = [];
+
+    /// <summary>A scan of gache skips no key, also under load. Only a comparison counts there, and only without a prefix.</summary>
+    private bool CountsKeys => !session.IsGache || (isVerifying && selection.Prefix is []);
+
+    /// <summary>Returns the keys. The enumeration checks the server before the first key, and after the last.</summary>
+    /// <exception cref="TransferException">Keys may be missing.</exception>
+    public IEnumerable<SourceKey> ReadAll()
+    {
+        int[] shards = session.FindShards();
+        (int slotChanges, int disruptions) = (session.SlotChanges, session.Disruptions);
+        Doubt(health.CheckSlots(selection.Prefix));
+        Dictionary<int, ShardStatus> before = session.IsGache ? [] : shards.ToDictionary(static slot => slot, Begin);
+        if (selection is { Prefix: [], Database: null })
+            report.ExpectedKeys = before.Values.Sum(static status => status.Databases.Values.Sum(static count => count.Keys));
+        if (before.Values.Sum(static status => status.HashesWithFieldExpiry) is > 0 and long hashes)
+            report.Warn($"{session.Name} has hashes with fields that expire ({hashes}). These fields come over without expiry");
+
+        foreach (SourceKey key in ReadAndCount()) yield return key;
+
+        Doubt(health.CheckSlots(selection.Prefix));
+        _ = session.FindShards();
+        if (session.SlotChanges != slotChanges)
+        {
+            Doubt("has failed over or moved slots meanwhile. Run the command again");
+            yield break;
+        }
+
+        foreach (int slot in shards)
+        {
+            ShardStatus? first = before.GetValueOrDefault(slot);
+            if (first is not null) Doubt(CompareNode(first, new ShardStatus(session, slot), session.Disruptions != disruptions));
+            if (!CountsKeys) continue;
+            foreach (ShardDatabase place in scanner.FindDatabases(slot, selection)) CompareCount(place, first);
+        }
+    }
+
+    private static string? CompareNode(ShardStatus first, ShardStatus last, bool hasReconnected)
+    {
+        if (first["run_id"] != last["run_id"] || first.Role != last.Role)
+            return "has restarted or failed over meanwhile. Check its data, and run the command again";
+        if (first["run_id"] is null && hasReconnected)
+            return "has lost the connection, and does not say whether it has restarted. Allow the user INFO, or run the command again";
+        return SourceHealth.CheckNode(last);
+    }
+
+    private ShardStatus Begin(int slot)
+    {
+        var status = new ShardStatus(session, slot);
+        Doubt(SourceHealth.CheckNode(status) ?? health.AwaitPrimary(slot, status));
+        return status;
+    }
+
+    private IEnumerable<SourceKey> ReadAndCount()
+    {
+        var reader = new KeyReader(session, clock);
+        foreach (KeyPage page in scanner.Scan(selection))
+        {
+            (long keys, long expiring) = page.IsFirst ? default : listed[page.Place];
+            foreach (SourceKey key in reader.Read(page.Place.Database, page.Names).OfType<SourceKey>())
+            {
+                if (key.ExpiresAt is not null) expiring++;
+                yield return key;
+            }
+
+            listed[page.Place] = (keys + page.Listed, expiring);
+        }
+    }
+
+    /// <summary>Compares the number of listed keys with the server's own count.</summary>
+    /// <param name="place">The database.</param>
+    /// <param name="first">The status of its node before the scan; null for gache.</param>
+    private void CompareCount(ShardDatabase place, ShardStatus? first)
+    {
+        (long keys, long expiring) = listed.GetValueOrDefault(place);
+        RespValue size = Count();
+        for (int i = 0; i < Recounts && size.Number > keys; i++)
+        {
+            Task.Delay(RecountPause, clock).Wait();
+            size = Count();
+        }
+
+        ShardStatus? last = first is null ? null : new ShardStatus(session, place.Slot);
+        if (size.Number is null && last is not { HasKeyspace: true })
+        {
+            Doubt($"does not count its keys: {size.Error?.TrimEnd('.')}. Allow the user DBSIZE or INFO");
+            return;
+        }
+
+        (long Keys, long Expiring) own = last is { HasKeyspace: true } ? last.Databases.GetValueOrDefault(place.Database) : (0, expiring);
+        long counted = Math.Max(size.Number ?? 0, own.Keys), changes = last?.CountChangesSince(first!) ?? 0;
+        if (changes > 0) report.Warn($"clients have written to {session.Name} meanwhile. Stop them before the last run");
+        if (counted <= keys) return;
+
+        // A replica and a paused primary count expired keys, but do not list them.
+        long missedWithoutExpiry = (counted - own.Expiring) - (keys - expiring);
+        string gap = $"counts {counted} keys in database {place.Database}, but has listed only {keys}";
+        if (isVerifying ? missedWithoutExpiry > 0 || changes > 0 : missedWithoutExpiry > changes)
+            Doubt($"{gap}. Stop its writers, and check that no proxy or missing right hides keys");
+        else
+            report.Warn($"{session.Name} {gap}. The others may have expired, or were written meanwhile");
+
+        RespValue Count() => session.Run(new RespCommand(null, "DBSIZE") { Slot = place.Slot, Database = place.Database });
+    }
+
+    private void Doubt(string? reason)
+    {
+        if (reason is not null) report.Doubt($"{session.Name} {reason}");
+    }
+}
