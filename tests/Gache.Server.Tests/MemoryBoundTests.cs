@@ -22,6 +22,26 @@ public sealed class MemoryBoundTests : IDisposable
         Assert.Equal(limit, MemoryBound.CgroupLimit(folder, Write("cgroup", membership)));
     }
 
+    [Theory]
+    [InlineData("max", "max", "300", 300)]
+    [InlineData("max", "200", "300", 200)]
+    [InlineData("max", "400", "300", 300)]
+    [InlineData("100", "200", "max", 100)]
+    public void The_limit_above_which_the_kernel_throttles_counts_as_well(string parentHigh, string max, string high, long limit)
+    {
+        Write("slice/memory.high", parentHigh + "\n");
+        Write("slice/service/memory.max", max + "\n");
+        Write("slice/service/memory.high", high + "\n");
+        Assert.Equal(limit, MemoryBound.CgroupLimit(folder, Write("cgroup", "0::/slice/service\n")));
+    }
+
+    [Theory]
+    [InlineData(null, 4096, 3072)]
+    [InlineData(150L, 256, 150)]
+    [InlineData(null, 1, 20)]
+    public void The_heap_stays_below_the_limit_of_the_cgroup(long? plannedMiB, long cgroupMiB, long heapMiB) =>
+        Assert.Equal(heapMiB << 20, MemoryBound.HeapOf(plannedMiB << 20, cgroupMiB << 20));
+
     [Fact]
     public void If_the_path_of_a_cgroup_is_that_of_the_host_the_root_has_the_limit() =>
         Assert.Equal(Limited("0::/system.slice/docker-1234.scope\n"), MemoryBound.CgroupLimit(folder, Path.Combine(folder, "cgroup")));

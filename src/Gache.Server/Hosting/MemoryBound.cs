@@ -8,6 +8,7 @@ internal static class MemoryBound
     private const string CgroupRoot = "/sys/fs/cgroup";
     private const string MembershipFile = "/proc/self/cgroup";
     private const string MachineFile = "/proc/meminfo";
+    private const long LeastHeapBytes = 20 << 20;
 
     /// <summary>Returns the limit in bytes.</summary>
     public static long OfProcess() => Of(
@@ -22,16 +23,28 @@ internal static class MemoryBound
     internal static long Of(long systemBytes, long addressBytes, long heapBytes) =>
         Math.Min(Math.Min(systemBytes, addressBytes), (heapBytes + 2) / 3 * 4);
 
+    /// <summary>Returns the limit for the collected heap, in bytes. It is at most what the runtime chooses in a container.</summary>
+    /// <remarks>The runtime does not read <c>memory.high</c>, and would let garbage grow beyond it.</remarks>
+    /// <param name="plannedBytes">The limit of the <see cref="MemoryPlan"/>, or null.</param>
+    /// <param name="cgroupBytes">The limit of the cgroup; <see cref="long.MaxValue"/> if there is none.</param>
+    internal static long HeapOf(long? plannedBytes, long cgroupBytes) =>
+        Math.Min(plannedBytes ?? long.MaxValue, Math.Max(LeastHeapBytes, cgroupBytes / 4 * 3));
+
     /// <summary>Lowers the limit of the collected heap. The collector then frees garbage before the process outgrows its limit.</summary>
-    public static void LimitHeap(long bytes)
+    /// <param name="plannedBytes">The limit of the <see cref="MemoryPlan"/>, or null.</param>
+    public static void LimitHeap(long? plannedBytes)
     {
+        long bytes = HeapOf(plannedBytes, CgroupLimit(CgroupRoot, MembershipFile));
         if (bytes >= GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) return;
         AppContext.SetData("GCHeapHardLimit", (ulong)bytes);
         GC.RefreshMemoryLimit();
     }
 
     /// <summary>Returns the lowest memory limit of the process's cgroup and of those above it, in version 1 and 2; <see cref="long.MaxValue"/> if there is none.</summary>
-    /// <remarks>In a container the path may be the host's, which does not exist there. The root is then the container's own cgroup.</remarks>
+    /// <remarks>
+    /// <c>memory.high</c> counts as a limit, because the kernel throttles the process above it.
+    /// In a container the path may be the host's, which does not exist there. The root is then the container's own cgroup.
+    /// </remarks>
     internal static long CgroupLimit(string root, string membershipFile)
     {
         long least = long.MaxValue;
@@ -40,7 +53,7 @@ internal static class MemoryBound
             foreach (string line in File.ReadLines(membershipFile))
             {
                 if (line.Split(':', 3) is not [_, var controllers, var path]) continue;
-                if (controllers.Length == 0) least = Math.Min(least, LeastUpwards(root, path, "memory.max"));
+                if (controllers.Length == 0) least = Math.Min(least, LeastUpwards(root, path, "memory.max", "memory.high"));
                 else if (controllers.Split(',').Contains("memory")) least = Math.Min(least, LeastUpwards($"{root}/memory", path, "memory.limit_in_bytes"));
             }
         }
@@ -72,15 +85,19 @@ internal static class MemoryBound
         return GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
     }
 
-    private static long LeastUpwards(string root, string own, string name)
+    private static long LeastUpwards(string root, string own, params string[] names)
     {
         long least = long.MaxValue;
         for (string path = own.TrimEnd('/'); ; path = path[..Math.Max(0, path.LastIndexOf('/'))])
         {
-            string file = root + path + "/" + name;
-            if (File.Exists(file)
-                && long.TryParse(File.ReadAllText(file).Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out long limit))
-                least = Math.Min(least, limit); // "max" is no number
+            foreach (string name in names)
+            {
+                string file = root + path + "/" + name;
+                if (File.Exists(file)
+                    && long.TryParse(File.ReadAllText(file).Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out long limit))
+                    least = Math.Min(least, limit); // "max" is no number
+            }
+
             if (path.Length == 0) return least;
         }
     }

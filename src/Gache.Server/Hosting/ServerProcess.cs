@@ -58,7 +58,7 @@ internal sealed partial class ServerProcess(
     public static async Task<int> RunAsync(ServerOptions options)
     {
         var memory = MemoryPlan.Of(MemoryBound.OfProcess(), options);
-        if (memory.HeapBytes is { } heapBytes) MemoryBound.LimitHeap(heapBytes);
+        MemoryBound.LimitHeap(memory.HeapBytes);
         using var signals = new Signals();
         if (options.StopsWithStdin) signals.StopWhenEnds(Console.OpenStandardInput());
         using var errors = new StringWriter();
