@@ -129,7 +129,8 @@ internal sealed class GacheConfigurationProvider(GacheClientOptions options, str
             foreach (GacheEntry entry in entries.Values.OrderBy(entry => entry.Key.ToString(), StringComparer.Ordinal))
             {
                 string name = entry.Key.ToString()[prefix.Length..].Replace('/', ':');
-                if (name.Length > 0 && entry.CollectionType is null) settings[name] = TextOf(entry.Value);
+                bool isFolder = name.EndsWith(':') && entry.Value.Span.IsEmpty; // as Consul has them; it would bind as an empty element
+                if (name.Length > 0 && !isFolder && entry.CollectionType is null) settings[name] = TextOf(entry.Value);
             }
 
             if (settings.Count == Data.Count && settings.All(one => Data.TryGetValue(one.Key, out string? old) && old == one.Value))

@@ -67,6 +67,17 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
+    public async Task A_folder_key_of_Consul_is_no_element_of_its_section()
+    {
+        ScriptedStream watch = await StartAsync("""{"key":"app/Hosts/","value":"","revision":1}""");
+        await watch.PutAsync("1", "app/Hosts/Spare/", "", 2);
+        await watch.PutAsync("2", "app/Hosts/0", "", 3);
+        await watch.PutAsync("3", "app/Paths/", "kept", 4);
+        await nodes.RunUntilAsync(() => settings["Paths:"] == "kept");
+        Assert.Equal(["0"], settings.GetSection("Hosts").GetChildren().Select(child => child.Key));
+    }
+
+    [Fact]
     public void A_refused_login_stops_the_start()
     {
         nodes.Intercept = request => request.Refuse(401, "login-unknown");
