@@ -50,6 +50,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>Chooses members for commands such as <c>SPOP</c>.</summary>
     public Random Random { get; init; } = Random.Shared;
 
+    /// <summary>Gets each error of a command that a script has caught, and that its client therefore does not see.</summary>
+    public Action<string>? OnCaughtError { get; init; }
+
     /// <summary>The error with which a function has refused the present call; null if none has.</summary>
     public string? Refusal { get; set; }
 

@@ -22,6 +22,20 @@ public static class MissingCommands
     private static readonly Dictionary<string, string> ByName =
         Table.SelectMany(static row => row.Names.Split(' ').Select(name => (name, row.Instead))).ToDictionary();
 
+    /// <summary>Further commands of Redis 7 and 8, and of Valkey, that gache does not have.</summary>
+    private static readonly string[] WithoutHint =
+    [
+        "LOLWUT", "PFDEBUG", "PFSELFTEST", "RESTORE-ASKING", "HEXPIRE", "HEXPIREAT", "HEXPIRETIME", "HPERSIST", "HPEXPIRE", "HPEXPIREAT",
+        "HPEXPIRETIME", "HPTTL", "HTTL", "HGETDEL", "HGETEX", "HSETEX", "XACKDEL", "XDELEX", "DELEX", "DELIFEQ", "DIGEST", "MSETEX",
+        "VADD", "VSIM", "WAITAOF",
+    ];
+
+    /// <summary>Returns the name of a missing command that a Redis server would execute; null for any other name.</summary>
+    /// <param name="name">The name in upper case. It is never returned unless it is in a table here.</param>
+    public static string? FindInRedis(string name) => name.Contains('.', StringComparison.Ordinal) ? "a module's command"
+        : name != "SENTINEL" && (ByName.ContainsKey(name) || WithoutHint.Contains(name)) ? name // libraries probe for a Sentinel
+        : null;
+
     /// <summary>Returns the names of the commands that have a hint.</summary>
     public static IEnumerable<string> Names => ByName.Keys;
 

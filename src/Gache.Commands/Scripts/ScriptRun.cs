@@ -28,6 +28,7 @@ internal sealed class ScriptRun
     private readonly LuaRun lua = new(RedisLibrary.Globals);
     private CommandContext context = null!;
     private bool mayWrite;
+    private string? lastError; // of the script's commands; the script may still pass it on to its client
     private long reportedWork; // the part of the interpreter's work that the keyspace has counted
 
     /// <summary>True if the script has asked for replies in version 3 of the protocol.</summary>
@@ -72,8 +73,13 @@ internal sealed class ScriptRun
             (run.context, context.Keys, context.Reply.IsVersion3) = (null!, database, isVersion3);
         }
 
+        int errors = context.Reply.Errors;
         if (error is null) ScriptReplies.Write(context, result, run.IsVersion3);
         else context.Reply.Error(error);
+        if (run.lastError is not { } last) return;
+        run.lastError = null;
+        bool isPassedOn = context.Reply.Errors > errors && context.Reply.LastError!.StartsWith(last, StringComparison.Ordinal);
+        if (!isPassedOn && !context.Stored.IsRefused) context.OnCaughtError?.Invoke(last);
     }
 
     /// <summary>Executes a command for the script.</summary>
@@ -83,7 +89,7 @@ internal sealed class ScriptRun
     public LuaValue Call(ReadOnlySpan<LuaValue> arguments, out bool isError)
     {
         isError = true;
-        if (Read(arguments, out RespArgs args, out CommandRow? row) is { } error) return ScriptErrors.TableOf(lua, error);
+        if (Read(arguments, out RespArgs args, out CommandRow? row) is { } error) return ScriptErrors.TableOf(lua, NoteError(error));
         int from = context.Replies.Length;
         ReportWork();
         long workBefore = context.Stored.WorkLeft;
@@ -97,6 +103,7 @@ internal sealed class ScriptRun
 
         ReadOnlySpan<byte> reply = context.Replies.Written.Span[from..];
         isError = reply[0] == '-';
+        if (isError) NoteError(Replies.ErrorOf(reply)!);
         LuaValue value = ScriptReplies.Read(lua, ref reply);
         context.Replies.Truncate(from);
         return value;
@@ -129,6 +136,12 @@ internal sealed class ScriptRun
         LuaTable table = lua.NewTable(end - first);
         for (int i = first; i < end; i++) table[i - first + 1] = lua.NewString(args.Span(i));
         return table;
+    }
+
+    private string NoteError(string error)
+    {
+        if (lastError is not null) context.OnCaughtError?.Invoke(lastError);
+        return lastError = error;
     }
 
     private void ReportWork()

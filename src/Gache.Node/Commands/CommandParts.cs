@@ -26,6 +26,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>Chooses members for commands such as <c>SPOP</c>.</summary>
     public Random Random { get; init; } = Random.Shared;
 
+    /// <inheritdoc cref="Gache.Commands.CommandContext.OnCaughtError"/>
+    public Action<string>? OnCaughtError { get; set; }
+
     /// <summary>Logs a fault in a command's function.</summary>
     public void Failed(Exception fault) => CommandFailed(log, fault);
 

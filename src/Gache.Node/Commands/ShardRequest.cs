@@ -89,7 +89,10 @@ internal sealed class ShardRequest : StoreRequest
     {
         Array.Clear(ends); // all are deferred at first
         var replies = new ReplyBuffer(share, keys);
-        var context = new CommandContext(keys, replies) { Subscribers = Parts.Subscribers, Random = Parts.Random };
+        var context = new CommandContext(keys, replies)
+        {
+            Subscribers = Parts.Subscribers, Random = Parts.Random, OnCaughtError = Parts.OnCaughtError,
+        };
         Rehearsal? receipts = Receipt is null ? null : keys as Rehearsal;
         receipts?.ReserveReceipt(RequestWire.LeastBytesOfEnds(calls.Count));
         int count = 0;

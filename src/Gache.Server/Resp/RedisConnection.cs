@@ -266,7 +266,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         if (refusedBytes > 0)
         {
             BreakTransaction(bytes.Span[(at - refusedBytes)..], RedisErrors.TooManyRunning);
-            reply.Error(RedisErrors.TooManyRunning);
+            RefuseUnread(RedisErrors.TooManyRunning);
         }
 
         if (running.Bytes > 0) running.Become(0);
@@ -277,13 +277,20 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         {
             string error = $"ERR a command has at most {server.Settings.MaxRequestBytes} bytes and {MaxWordsForOneKey} words";
             BeginSkip(bytes.Span[at..], error);
-            reply.Error(error);
+            RefuseUnread(error);
         }
         else if (found == RespFound.Malformed)
         {
             reply.Error(reader.Error);
             session.IsEnding = true;
         }
+    }
+
+    /// <summary>Refuses a command that never becomes a call.</summary>
+    private void RefuseUnread(string error)
+    {
+        reply.Error(error);
+        server.Refusals.Count(error, command: null);
     }
 
     /// <summary>Reads the next commands, up to as many as run at once.</summary>
@@ -300,7 +307,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
                 if (errorAfterSkip is not null)
                 {
                     mayMoreFollow = at < bytes.Length;
-                    reply.Error(errorAfterSkip);
+                    RefuseUnread(errorAfterSkip);
                 }
 
                 (isSkipping, errorAfterSkip) = (false, null);

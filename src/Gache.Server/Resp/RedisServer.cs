@@ -48,6 +48,9 @@ internal sealed class RedisServer : IDisposable
         lateMilliseconds = (long)settings.RedisPatience.TotalMilliseconds;
         timer = new Timer(static server => ((RedisServer)server!).Look(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
+        Refusals = new RefusalLog(node.Log, Requests.Begin);
+        node.Commands.OnCaughtError = error => Refusals.Count(error, "a script's command");
+        meter.CreateObservableCounter("gache.redis.refusals", Refusals.Read, null, "errors that Redis would not give, by kind");
         meter.CreateObservableGauge("gache.redis.connections", () => Sessions.Count, null, "open connections that speak the Redis protocol");
         meter.CreateObservableGauge("gache.redis.blocked_clients", () => BlockedClients, null, "connections whose command waits for items");
 
@@ -111,6 +114,9 @@ internal sealed class RedisServer : IDisposable
 
     /// <summary>Counts commands.</summary>
     public RedisCounters Counters { get; } = new();
+
+    /// <summary>Counts and logs the errors that Redis would not give.</summary>
+    public RefusalLog Refusals { get; }
 
     /// <summary>Counts hits and misses.</summary>
     public KeyLookups Lookups { get; } = new();

@@ -254,6 +254,7 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
         if (command is not null) LastCommand = command.Name;
         if (error == RedisErrors.TooManyValues) server.Clients.MakeRoom(server.Answers); // so that the client's next try succeeds
         server.Counters.Count(command, error, took);
+        if (error is not null) server.Refusals.Count(error, command?.Name);
         bool isLogged = server.Requests.IsDue(took);
         if (isLogged && command is not null && server.Requests.IsSlow(took)) server.SlowLog.Add(this, command, args, took);
         if (server.AccessLog is not { } access)

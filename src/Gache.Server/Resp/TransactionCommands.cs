@@ -14,7 +14,8 @@ namespace Gache.Server.Resp;
 /// <summary>Commands that combine several commands into one transaction.</summary>
 internal static class TransactionCommands
 {
-    private const int MaxWatchedKeys = TxnCommand.MaxOperations;
+    /// <summary>The most keys that a connection may watch.</summary>
+    public const int MaxWatchedKeys = TxnCommand.MaxOperations;
 
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
@@ -160,10 +161,15 @@ internal static class TransactionCommands
         {
             ReadOnlySpan<byte> next = IsForShard(call) ? Replies.Take(ref ofShard) : [];
             session.Server.Lookups.Count(call.Row, call.Args, next);
+            if (Replies.ErrorOf(next) is { } failure) session.Server.Refusals.Count(failure, call.Row.Name);
+            (int errors, string? earlier) = (reply.Errors, reply.LastError);
             if (IsForShard(call)) reply.Raw(next);
             else if (call.Script?.Error is { } error) reply.Error(error);
             else if (reply.Unflushed > maxBytes) reply.Error("ERR the replies are too long; this command was left out");
             else ((RedisCommand)call.Row).Answer!(session, call.Args, reply);
+
+            // The writer's last error counts as that of EXEC itself.
+            if (reply.Errors > errors && earlier is not null) session.Server.Refusals.Count(earlier, "EXEC");
         }
     }
 
