@@ -29,8 +29,8 @@ internal sealed class TransferOptions
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)
     {
-        foreach (Option option in (Option[])[prefix, database, overwrite, dryRun, verify, allowIncomplete, authority, certificate, privateKey])
-            command.Options.Add(option);
+        Option[] all = [prefix, database, overwrite, dryRun, verify, allowIncomplete, authority, certificate, privateKey];
+        foreach (Option option in all) command.Options.Add(option);
         cluster.AddTo(command);
     }
 

@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Counts the errors that Redis would not give, and warns of each kind seldom. Many libraries hide them from their users.</summary>
+/// <summary>Counts the errors that Redis would not give, and warns of each kind seldom. Many libraries hide them.</summary>
 /// <param name="log">Gets the warnings.</param>
 /// <param name="nowMicroseconds">The clock.</param>
 internal sealed partial class RefusalLog(ILogger log, Func<long> nowMicroseconds)
