@@ -61,6 +61,13 @@ public sealed class RespWriter(IBufferWriter<byte> output)
         Unflushed = 0;
     }
 
+    /// <summary>Writes all further replies to another output.</summary>
+    public void Redirect(IBufferWriter<byte> other)
+    {
+        HandOver();
+        output = other;
+    }
+
     /// <summary>Writes <c>OK</c>.</summary>
     public void Ok() => Raw("+OK\r\n"u8);
 

@@ -138,6 +138,30 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
         Assert.False(((LoopConnection)connection).Socket.Connected);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Bytes_that_came_before_a_reset_are_read_first(bool hasSendFailed)
+    {
+        await client.SendAsync(new byte[2 * BufferBytes], Cancel);
+        client.Close(timeout: 0);
+        await using ConnectionContext connection = await AcceptAsync();
+        while (hasSendFailed && !(await connection.Transport.Output.WriteAsync(new byte[1], Cancel)).IsCompleted) await Task.Yield();
+        await connection.Transport.Input.AsStream().ReadExactlyAsync(new byte[2 * BufferBytes], Cancel);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.Delay(Timeout.Infinite, connection.ConnectionClosed));
+    }
+
+    [Fact]
+    public async Task A_connection_that_ends_resets_a_client_that_reads_nothing()
+    {
+        await using var connection = (LoopConnection)await AcceptAsync();
+        connection.Output.Write(new byte[32 << 20]);
+        await connection.Output.CompleteAsync();
+        await connection.FinishSendingAsync(TimeSpan.FromMilliseconds(120));
+        await using var stream = new NetworkStream(client);
+        await Assert.ThrowsAsync<IOException>(() => stream.CopyToAsync(Stream.Null, Cancel));
+    }
+
     [Fact]
     public async Task A_batch_of_answers_returns_to_the_loop_and_is_given_even_after_its_end()
     {

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -7,7 +8,10 @@ using Gache.Server.Hosting;
 using Gache.Server.Metrics;
 using Gache.Server.Resp;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -70,6 +74,46 @@ public sealed class QuietClientTests
         Assert.Equal("PONG", await silent.AskAsync("PING"));
     }
 
+    /// <summary>A request of HTTP may wait for a lock, which a client that is gone must not get.</summary>
+    [Theory]
+    [InlineData("PING\r\n", 200, 600)]
+    [InlineData("GET / HTTP/1.0\r\n\r\n", 5, 15)]
+    public async Task The_protocol_decides_how_long_a_connection_outlasts_lost_packets(string request, int leastSeconds, int mostSeconds)
+    {
+        using var meter = new Meter("Gache.Server.Tests");
+        var counters = new HttpCounters();
+        using var clients = new ClientConnections(meter, counters, NullLogger.Instance, TimeProvider.System);
+        var seconds = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+            ApiListeners.Listen(kestrel, [IPAddress.Loopback], 0, null, clients, counters, connection => Measure(connection.Features)));
+        await using WebApplication app = builder.Build();
+        app.Run(context => Measure(context.Features));
+        await app.StartAsync(TestContext.Current.CancellationToken);
+        using RespClient client = await RespClient.OpenAsync(new Uri(app.Urls.Single()).Port);
+        await client.SendAsync(Encoding.ASCII.GetBytes(request));
+        Assert.InRange(await seconds.Task, leastSeconds, mostSeconds);
+
+        Task Measure(IFeatureCollection features)
+        {
+            Socket socket = features.GetRequiredFeature<IConnectionSocketFeature>().Socket;
+            int Get(SocketOptionName name) => (int)socket.GetSocketOption(SocketOptionLevel.Tcp, name)!;
+            int probing = Get(SocketOptionName.TcpKeepAliveInterval) * Get(SocketOptionName.TcpKeepAliveRetryCount);
+            seconds.SetResult(Keepalive.IsUnanswered(socket) ? 0 : Get(SocketOptionName.TcpKeepAliveTime) + probing);
+            return Task.CompletedTask;
+        }
+    }
+
+    [Fact]
+    public async Task A_reset_before_the_first_line_is_no_fault()
+    {
+        var input = new Pipe();
+        await input.Writer.CompleteAsync(new ConnectionResetException("reset"));
+        await using var connection = new DefaultConnectionContext { Transport = new Link(input.Reader, new Pipe().Writer) };
+        ConnectionDelegate nobody = static _ => throw new InvalidOperationException("no protocol is known");
+        Assert.Null(await Record.ExceptionAsync(() => new ProtocolChoice(nobody, nobody, TimeSpan.FromMinutes(1)).ServeAsync(connection)));
+    }
+
     private static async Task<string> SayAsync(TestNode node, string request)
     {
         using var client = new TcpClient();
@@ -96,4 +140,6 @@ public sealed class QuietClientTests
 
         return answer.ToString();
     }
+
+    private sealed record Link(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

@@ -45,6 +45,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private readonly TimeProvider time;
     private readonly ILogger log;
     private readonly CancellationTokenSource stop = new();
+    private readonly TaskCompletionSource firstRules = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Func<ForwardedRequest, CancellationToken, Task<ForwardedAnswer?>> ask = static (_, _) =>
         Task.FromResult<ForwardedAnswer?>(null);
     private ISavedAccess? saved;
@@ -73,6 +74,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     /// <summary>The rights; null while this node has no copy.</summary>
     public AccessRules? Rules => rules;
+
+    /// <summary>Completes when this node has its first copy.</summary>
+    public Task FirstRules => firstRules.Task;
 
     /// <summary>The revision of the document, the same at all nodes that have the same copy; 0 if there is none.</summary>
     public ulong Revision => Volatile.Read(ref revision);
@@ -323,6 +327,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         if (next is null && document is null && rules is not null) return;
         document = next;
         rules = AccessRules.After(rules, next ?? (options.IsOpenAtFirst ? OpenAtFirst : AccessDocument.Empty), time.GetUtcNow(), this);
+        firstRules.TrySetResult();
     }
 
     /// <summary>

@@ -33,6 +33,7 @@ internal static class RedisErrors
 
     public const string TooManyRunning = "TRYAGAIN this node is running too many large commands at once";
     public const string Starting = "LOADING the node is starting";
+    public const string Loading = "LOADING this node cannot serve commands yet; its /readyz says why";
     public const string OnlyForwards = "ERR this node has no shard, it only forwards commands on keys: ask another node";
 
     public static string ReplyTooLarge(int mostBytes) => $"ERR a reply has at most {mostBytes} bytes: ask for less at once";

@@ -71,12 +71,18 @@ internal static class ApiListeners
         Task ServeRedis(ConnectionContext connection) =>
             redis(connection.Features.Get<ConnectionTrust>() is { IsEncrypted: true } ? LoopConnection.Spread(connection) : connection);
 
+        static Task ServeHttp(ConnectionContext connection, ConnectionDelegate http)
+        {
+            Keepalive.Set(connection, Keepalive.FewProbes);
+            return http(LoopConnection.Spread(connection));
+        }
+
         void Set(ListenOptions listen)
         {
             listen.Protocols = HttpProtocols.Http1; // clients use HTTP/2 only over TLS, and its many requests on one connection would evade the limits
             listen.Use(next => async connection =>
             {
-                Keepalive.Set(connection);
+                Keepalive.Set(connection, Keepalive.ManyProbes); // an idle Redis client outlasts a short outage of the network
                 counters.ConnectionOpened();
                 try
                 {
@@ -84,13 +90,13 @@ internal static class ApiListeners
                 }
                 finally
                 {
+                    await LoopConnection.FinishSendingAsync(connection).ConfigureAwait(false); // the socket counts until then
                     counters.ConnectionClosed();
                     clients.Left(connection);
                 }
             });
             if (security is not null) ApiTls.Use(listen, security);
-            listen.Use(http =>
-                new ProtocolChoice(ServeRedis, c => http(LoopConnection.Spread(c)), kestrel.Limits.RequestHeadersTimeout).ServeAsync);
+            listen.Use(http => new ProtocolChoice(ServeRedis, c => ServeHttp(c, http), kestrel.Limits.RequestHeadersTimeout).ServeAsync);
             listen.Use(http => connection => HalfClose.ServeAsync(connection, http));
         }
     }

@@ -9,14 +9,22 @@ namespace Gache.Server.Hosting;
 /// is gone. Otherwise a client that no longer exists could get a lock.</summary>
 internal static class Keepalive
 {
+    /// <summary>Ends a connection after 11 s of silence.</summary>
+    public const int FewProbes = 3;
+
+    /// <summary>Ends a connection after 259 s of silence. Linux allows no more.</summary>
+    public const int ManyProbes = 127;
+
     private const int AfterSeconds = 5;
     private const int EverySeconds = 2;
-    private const int Times = 3;
     private const int TcpLevel = 6;
-    private const int TcpUserTimeout = 18; // from Linux; .NET has no name for it
+    private const int TcpInfo = 11; // from Linux; .NET has no names for these two
+    private const int TcpUserTimeout = 18;
 
     /// <summary>Sets the probes. Does nothing if the connection has no socket.</summary>
-    public static void Set(ConnectionContext connection)
+    /// <param name="connection">The connection.</param>
+    /// <param name="probes">The connection ends after this many unanswered probes in a row.</param>
+    public static void Set(ConnectionContext connection, int probes = FewProbes)
     {
         if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is not { } socket) return;
         try
@@ -24,11 +32,27 @@ internal static class Keepalive
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, AfterSeconds);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, EverySeconds);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Times);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, probes);
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
             // The connection is closed already.
+        }
+    }
+
+    /// <summary>Returns true while the other machine owes the answer to a probe or to repeated data. Only Linux can tell.</summary>
+    public static bool IsUnanswered(Socket socket)
+    {
+        if (!OperatingSystem.IsLinux()) return false;
+        try
+        {
+            Span<byte> info = stackalloc byte[4]; // struct tcp_info begins with state, ca_state, retransmits and probes
+            socket.GetRawSocketOption(TcpLevel, TcpInfo, info);
+            return info[2] > 0 || info[3] > 0;
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            return false; // the connection is closed, and its reader learns that
         }
     }
 

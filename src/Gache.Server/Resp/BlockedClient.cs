@@ -20,12 +20,14 @@ internal sealed class BlockedClient : IDisposable
     public static async Task RunAsync(RedisSession session, CommandStep step, long timeout)
     {
         RedisConnection connection = session.Connection!;
+        if (connection.IsGone) session.IsEnding = true; // nobody would get the item
+        if (session.IsEnding) return;
         using var client = new BlockedClient();
         CancellationToken gone = connection.RequestAborted;
         using CancellationTokenRegistration stopping = connection.Stopping.Register(() => client.TryUnblock(withError: false));
         if (session.Server.Shard is { } own)
         {
-            Task blocked = session.Server.Runner.Blocking.RunAsync(own, step, timeout, BeginWaiting, gone);
+            Task blocked = session.Server.Runner.Blocking.RunAsync(own, step, timeout, BeginWaiting, gone, connection.IsAway);
             await connection.ReceiveUntilAsync(blocked).ConfigureAwait(false);
         }
 

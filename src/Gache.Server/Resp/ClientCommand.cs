@@ -130,8 +130,8 @@ internal static class ClientCommand
         RedisSession[] found = filter.Find();
         foreach (RedisSession one in found)
         {
-            one.IsEnding = true; // it begins none of the commands that it has received
-            if (one != session) one.Connection!.Abort();
+            if (one == session) one.IsEnding = true; // it still gets this reply
+            else one.Connection!.Abort();
         }
 
         if (args.Count > 3) reply.Number(found.Length);

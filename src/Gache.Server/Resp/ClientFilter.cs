@@ -47,11 +47,11 @@ internal sealed class ClientFilter(RedisSession caller)
         return null;
     }
 
-    /// <summary>Returns the connections in the order of their ids, without those that are ending.</summary>
+    /// <summary>Returns the connections in the order of their ids, without those that are about to close.</summary>
     public RedisSession[] Find() => [.. caller.Server.Sessions.Values.Where(Matches).OrderBy(static one => one.Id)];
 
     private bool Matches(RedisSession one) =>
-        !one.IsEnding
+        (!one.IsEnding || one.Connection!.WaitsForClient)
         && !(skipsCaller && one == caller)
         && (ids is null || ids.Contains(one.Id))
         && (type is null || type == one.Type)

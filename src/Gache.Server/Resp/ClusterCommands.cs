@@ -23,11 +23,11 @@ internal static class ClusterCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("CLUSTER", "SLOTS \\| SHARDS \\| NODES \\| INFO \\| MYID \\| KEYSLOT key \\| COUNTKEYSINSLOT slot", -2, "describes the cluster") with { Needs = Rights.Observe, Later = AnswerAsync },
-        Of("READONLY", "", 1, "allows a follower to answer reads that may be slightly old, as `level=stale` does") with
+        Of("READONLY", "", 1, "lets a follower answer reads, as `level=stale` does, while no key is watched") with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
-                session.ReadsStale = true;
+                session.IsReadOnly = true;
                 reply.Ok();
             },
         },
@@ -35,7 +35,7 @@ internal static class ClusterCommands
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
-                session.ReadsStale = false;
+                session.IsReadOnly = false;
                 reply.Ok();
             },
         },

@@ -50,8 +50,7 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
     public ReadOnlySequence<byte> Next(in ReadOnlySequence<byte> handled)
     {
         End(handled);
-        input.CancelPendingRead();
-        return input.TryRead(out ReadResult read) ? Begin(read) : throw new InvalidOperationException("a cancelled read has not ended");
+        return Begin(ReadNow());
     }
 
     /// <summary>Receives more commands until a task ends, or the client has sent everything.</summary>
@@ -70,7 +69,7 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
             }
 
             input.AdvanceTo(last.Buffer.Start, last.Buffer.End);
-            Task<ReadResult> more = input.ReadAsync().AsTask();
+            Task<ReadResult> more = ReadAsync();
             if (await Task.WhenAny(more, end).ConfigureAwait(false) != more) input.CancelPendingRead();
             last = await more.ConfigureAwait(false);
         }
@@ -80,4 +79,23 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
 
     /// <inheritdoc/>
     public void Dispose() => share.Dispose();
+
+    /// <summary>Takes a reset for the end of the bytes, so that the commands before it still run.</summary>
+    private async Task<ReadResult> ReadAsync()
+    {
+        try
+        {
+            return await input.ReadAsync().ConfigureAwait(false);
+        }
+        catch (IOException)
+        {
+            return new ReadResult(ReadNow().Buffer, isCanceled: false, isCompleted: true);
+        }
+    }
+
+    private ReadResult ReadNow()
+    {
+        input.CancelPendingRead();
+        return input.TryRead(out ReadResult read) ? read : throw new InvalidOperationException("a cancelled read has not ended");
+    }
 }

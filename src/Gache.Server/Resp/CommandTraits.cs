@@ -59,7 +59,7 @@ internal static class CommandTraits
     {
         bool usesKeys = command.IsOnValues;
         bool writes = usesKeys && (command.IsWrite || IsIn(Removing, command));
-        bool needsNoLeader = command.Answer is not null;
+        bool needsNoLeader = command.IsAnsweredAtStart;
         return Chosen(
             ("write", writes),
             ("readonly", (usesKeys && !writes) || (command.Script != ScriptArgument.None && !command.IsWrite)),

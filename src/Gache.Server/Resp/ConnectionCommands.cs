@@ -30,12 +30,13 @@ internal static class ConnectionCommands
                 reply.Ok();
             },
         },
-        Of("PING", "[text]", -1, "answers PONG, or the text") with
+        Of("PING", "[text]", -1, "answers PONG, or the text; `LOADING` until the node can serve") with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
             {
                 if (args.Count > 2) reply.Error(CommandErrors.WrongCount("PING"));
                 else if (session.OnlyReceives) SubscribeCommands.Pong(args, reply);
+                else if (session.Server.IsLoading) reply.Error(RedisErrors.Loading);
                 else if (args.Count == 2) reply.Bulk(args.Span(1));
                 else reply.Status("PONG"u8);
             },

@@ -93,7 +93,7 @@ internal sealed class InfoText
 
     private void WritePersistence()
     {
-        Line("loading", status is { MayServe: true } || server.OnlyForwards ? 0 : 1);
+        Line("loading", server.IsLoading ? 1 : 0);
         Line("rdb_bgsave_in_progress", 0);
         Line("aof_enabled", 1);
         Line("aof_rewrite_in_progress", 0);

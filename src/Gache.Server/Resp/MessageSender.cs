@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Access;
@@ -6,15 +5,15 @@ using Gache.Node.Channels;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Sends a subscriber its messages while its connection waits for commands. So a message never splits a reply.</summary>
+/// <summary>Sends a subscriber its messages while its connection waits for commands or items. So none splits a reply.</summary>
 /// <param name="session">The connection.</param>
 /// <param name="reply">Writes the messages.</param>
 /// <param name="flush">Sends them.</param>
 internal sealed class MessageSender(RedisSession session, RespWriter reply, Func<ValueTask> flush)
 {
-    /// <summary>Sends messages until commands have arrived. Those that wait already are sent in any case.</summary>
-    /// <param name="reading">The read of the connection's next bytes.</param>
-    public async ValueTask<ReadResult> SendUntilAsync(Task<ReadResult> reading)
+    /// <summary>Sends messages until a task has ended, and returns its result. Those that wait already are sent in any case.</summary>
+    /// <param name="reading">Reads the connection's next bytes, and writes nothing.</param>
+    public async ValueTask<T> SendUntilAsync<T>(Task<T> reading)
     {
         Subscriber subscriber = session.Subscriber!;
         if (!reading.IsCompleted) reading.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(subscriber.Wake);

@@ -178,7 +178,7 @@ internal sealed class Pipeline : IDisposable
         if (blockingTimeout is { } timeout) await BlockAsync(timeout).ConfigureAwait(false);
         long began = firstRoundBegan ?? server.Requests.Begin();
 
-        // A client that has gone may have written newer values.
+        // A client that was disconnected may have written newer values.
         for (int next = 0; next < plan.Commands.Count && (hasRun || !session.IsEnding); hasRun = false)
         {
             if (!hasRun) BeginRound();
@@ -227,7 +227,7 @@ internal sealed class Pipeline : IDisposable
     {
         blockingTimeout = null;
         if (reply.Unflushed > 0) await flush().ConfigureAwait(false);
-        if (!session.IsEnding) await BlockedClient.RunAsync(session, plan.Steps[0], timeout).ConfigureAwait(false);
+        await BlockedClient.RunAsync(session, plan.Steps[0], timeout).ConfigureAwait(false);
         HoldReplies(plan.Steps);
     }
 

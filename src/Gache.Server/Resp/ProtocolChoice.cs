@@ -62,12 +62,23 @@ internal sealed class ProtocolChoice(ConnectionDelegate redis, ConnectionDelegat
     /// A client may stay silent as long as it likes, because pools open connections before they need them. Keepalive probes find a client
     /// that is gone.
     /// </remarks>
-    public Task ServeAsync(ConnectionContext connection)
+    public async Task ServeAsync(ConnectionContext connection)
     {
         PipeReader input = connection.Transport.Input;
-        if (!input.TryRead(out ReadResult first)) return WaitAsync(connection, hasSpoken: false);
-        bool hasSpoken = !first.Buffer.IsEmpty;
-        return Choose(input, first) is { } serve ? serve(connection) : WaitAsync(connection, hasSpoken);
+        CancellationToken stopping =
+            connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
+        ConnectionDelegate? serve;
+        try
+        {
+            serve = Choose(input, await input.ReadAsync(stopping).ConfigureAwait(false));
+            serve ??= await WaitForLineAsync(input, stopping).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            return; // the client sent no line
+        }
+
+        await serve(connection).ConfigureAwait(false);
     }
 
     private static bool EndsWithVersion(ReadOnlySpan<byte> line)
@@ -85,25 +96,6 @@ internal sealed class ProtocolChoice(ConnectionDelegate redis, ConnectionDelegat
         Span<byte> joined = stackalloc byte[(int)Math.Min(bytes.Length, MaxBytes)];
         bytes.Slice(0, joined.Length).CopyTo(joined);
         return Of(joined);
-    }
-
-    private async Task WaitAsync(ConnectionContext connection, bool hasSpoken)
-    {
-        PipeReader input = connection.Transport.Input;
-        CancellationToken stopping =
-            connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
-        ConnectionDelegate? serve;
-        try
-        {
-            serve = hasSpoken ? null : Choose(input, await input.ReadAsync(stopping).ConfigureAwait(false));
-            serve ??= await WaitForLineAsync(input, stopping).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is OperationCanceledException or IOException)
-        {
-            return; // the client sent no line
-        }
-
-        await serve(connection).ConfigureAwait(false);
     }
 
     private async Task<ConnectionDelegate> WaitForLineAsync(PipeReader input, CancellationToken stopping)

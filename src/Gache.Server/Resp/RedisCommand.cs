@@ -40,6 +40,9 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>True if the command goes to the shard of its keys, and its function's reply is for the client.</summary>
     public bool IsOnKeys => Run is not null && Later is null;
 
+    /// <summary>True if a node answers the command before it can serve keys. Health checks take PONG to mean that it can.</summary>
+    public bool IsAnsweredAtStart => Answer is not null && Name != "PING";
+
     /// <summary>The place of the command in the table, for its counters.</summary>
     public int Index { get; init; }
 

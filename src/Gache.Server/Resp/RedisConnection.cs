@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
@@ -8,7 +9,9 @@ using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Server.Hosting;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Hosting.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
@@ -40,6 +43,9 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     /// <summary>Commands that run together need no budget for this many words.</summary>
     private const int FewWords = SmallBytes / WordBytes;
 
+    /// <summary>How long a login waits for a starting node to learn the rights.</summary>
+    private static readonly TimeSpan LongestLogin = TimeSpan.FromMinutes(1);
+
     [ThreadStatic]
     private static int begun;
 
@@ -49,6 +55,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private readonly CommandInput received;
     private readonly PipeWriter output;
     private readonly ConnectionContext connection;
+    private readonly Socket? socket;
     private readonly RespReader reader;
     private readonly RespWriter reply;
     private readonly LateReplies late;
@@ -70,12 +77,14 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private MessageSender? messages; // once the client has subscribed
     private bool isReading; // a read of the pipe is under way while messages are sent
     private long flushingSince; // 0 while no reply waits for the client
+    private ArrayBufferWriter<byte>? dropped; // takes the replies once the client has gone
 
     /// <summary>Creates the connection.</summary>
     public RedisConnection(ConnectionContext connection, RedisSession session)
     {
         (this.connection, this.session, server) = (connection, session, session.Server);
         (input, output) = (connection.Transport.Input, connection.Transport.Output);
+        socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
         received = new CommandInput(input, server.Unread, server.Settings.BufferBytes);
         reply = new RespWriter(output) { MayLaterCommandsChange = MayLaterCommandsChange };
         reader = new RespReader(server.Settings.MaxRequestBytes, MaxWordsForOneKey);
@@ -92,6 +101,13 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     /// <summary>How often the connection has waited for the client to read replies.</summary>
     public int Waits { get; private set; }
 
+    /// <summary>True while replies wait for the client to read earlier ones. Any thread may read it.</summary>
+    public bool WaitsForClient => Volatile.Read(ref flushingSince) != 0;
+
+    /// <summary>True if no reply can reach the client any more. The commands that have arrived still run.</summary>
+    /// <remarks>TLS hides a failed send from its writer, so this also asks the socket.</remarks>
+    public bool IsGone => dropped is not null || socket is { Connected: false };
+
     /// <inheritdoc/>
     public CancellationToken RequestAborted
     {
@@ -102,8 +118,16 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     /// <summary>Cancelled when the node stops.</summary>
     public CancellationToken Stopping { get; private set; }
 
-    /// <inheritdoc/>
-    public void Abort() => connection.Abort();
+    /// <summary>Disconnects the client. No further command of it begins. Any thread may call it.</summary>
+    public void Abort()
+    {
+        session.IsEnding = true;
+        Volatile.Write(ref flushingSince, 0);
+        connection.Abort();
+    }
+
+    /// <summary>Returns true while the client's machine does not answer.</summary>
+    public bool IsAway() => socket is not null && Keepalive.IsUnanswered(socket);
 
     /// <summary>Answers commands until the client leaves, or until the node stops.</summary>
     /// <remarks>The loops are in one method, because each further method that waits costs every command an allocation.</remarks>
@@ -117,7 +141,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
             while (!session.IsEnding && !stopping.IsCancellationRequested)
             {
                 ReadResult read = session.Subscriber is { Count: > 0 }
-                    ? await SendMessagesAndReadAsync().ConfigureAwait(false)
+                    ? await SendMessagesUntilAsync(ReadAsync().AsTask()).ConfigureAwait(false)
                     : await ReadAsync().ConfigureAwait(false);
                 if (stopping.IsCancellationRequested || (read.Buffer.IsEmpty && read.IsCompleted)) break;
                 ReadOnlySequence<byte> arrived = BeginBytes(read);
@@ -152,6 +176,14 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         }
     }
 
+    /// <summary>Waits until the last replies have left, or until the client is disconnected because it reads nothing.</summary>
+    public Task FinishSendingAsync()
+    {
+        Task sending = LoopConnection.FinishSendingAsync(connection);
+        if (!sending.IsCompleted) BeginWaitForClient();
+        return sending;
+    }
+
     /// <inheritdoc/>
     public void Dispose()
     {
@@ -179,7 +211,10 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     {
         try
         {
-            if (!blocked.IsCompleted && !await received.ReceiveUntilAsync(blocked).ConfigureAwait(false)) Abort();
+            if (blocked.IsCompleted) return;
+            Task<bool> receiving = received.ReceiveUntilAsync(blocked);
+            if (session.Subscriber is { Count: > 0 }) await SendMessagesUntilAsync(receiving).ConfigureAwait(false);
+            if (!await receiving.ConfigureAwait(false)) Abort();
         }
         finally
         {
@@ -203,7 +238,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     /// <summary>Sends a reply, or a part of one, in pieces. So a client that reads a large one slowly is not taken for one that reads nothing.</summary>
     public async ValueTask SendAsync(ReadOnlyMemory<byte> written)
     {
-        for (ReadOnlyMemory<byte> rest = written; !rest.IsEmpty && !session.IsEnding;)
+        for (ReadOnlyMemory<byte> rest = written; !rest.IsEmpty && !session.IsEnding && dropped is null;)
         {
             int count = Math.Min(rest.Length, server.FlushAt);
             reply.Raw(rest.Span[..count]);
@@ -214,10 +249,10 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
 
     private ValueTask<ReadResult> ReadAsync() => sender is null ? input.ReadAsync() : sender.WaitAsync(input.ReadAsync(), keptBytes);
 
-    private async ValueTask<ReadResult> SendMessagesAndReadAsync()
+    private async ValueTask<T> SendMessagesUntilAsync<T>(Task<T> reading)
     {
         (isReading, messages) = (true, messages ?? new MessageSender(session, reply, FlushAsync));
-        ReadResult read = await messages.SendUntilAsync(ReadAsync().AsTask()).ConfigureAwait(false);
+        T read = await messages.SendUntilAsync(reading).ConfigureAwait(false);
         isReading = false;
         return read;
     }
@@ -434,6 +469,12 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     /// <summary>Begins the next commands that can run together, or else the next one alone.</summary>
     private ValueTask RunNextAsync()
     {
+        if (dropped is not null && IsOnlyForReply(calls[next]))
+        {
+            next++;
+            return default;
+        }
+
         next += pipeline.Plan(calls, next);
         if (pipeline.IsPlanned) return pipeline.RunAsync();
         return RedisCommands.Find(calls[next].Span(0)) is { IsOnKeys: true } ofScript && session.Queue is null
@@ -441,12 +482,31 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
             : AnswerAsync(calls[next++]);
     }
 
+    /// <summary>Returns true for a read that changes nothing for the commands after it.</summary>
+    private bool IsOnlyForReply(in RespArgs args) => session is { Queue: null, Watch.Count: 0 }
+        && RedisCommands.Find(args.Span(0)) is { IsOnKeys: true, IsWrite: false, Blocking: null, Script: ScriptArgument.None };
+
+    /// <summary>Waits until a starting node knows the rights. Libraries give up if their login or their first commands fail.</summary>
+    private async Task AwaitRightsAsync()
+    {
+        if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
+        using var ends = CancellationTokenSource.CreateLinkedTokenSource(RequestAborted, Stopping);
+        await server.Access!.FirstRules.WaitAsync(LongestLogin, ends.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        session.IsEnding |= Stopping.IsCancellationRequested;
+    }
+
     /// <summary>Answers a command that is not on keys.</summary>
     private async ValueTask AnswerAsync(RespArgs args)
     {
+        RedisCommand command = RedisCommands.Find(args.Span(0))!; // unknown commands were refused when they were planned
+        if (session.AwaitsRights && command is { IsAnsweredAtStart: true, Name: not "QUIT" })
+        {
+            await AwaitRightsAsync().ConfigureAwait(false);
+            if (session.IsEnding) return; // the client connects again, and repeats the command
+        }
+
         long began = server.Requests.Begin();
         int errors = reply.Errors;
-        RedisCommand command = RedisCommands.Find(args.Span(0))!; // unknown commands were refused when they were planned
         string? error = session.Identify(out Grant grant);
         Permit? permit = null;
         Invocation invocation = session.InvocationOf(command, args);
@@ -536,26 +596,34 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         reply.Flushed();
         ValueTask<FlushResult> flush = output.FlushAsync();
         if (!flush.IsCompletedSuccessfully) return WaitAsync(flush);
-        if (flush.Result.IsCompleted) session.IsEnding = true; // the client has gone
+        if (flush.Result.IsCompleted || IsGone) DropReplies();
         return default;
+    }
+
+    /// <summary>Keeps further replies out of the pipe. Nobody would take them from it (P10).</summary>
+    private void DropReplies()
+    {
+        reply.Redirect(dropped ??= new ArrayBufferWriter<byte>());
+        dropped.ResetWrittenCount();
+    }
+
+    private void BeginWaitForClient()
+    {
+        Volatile.Write(ref flushingSince, Environment.TickCount64);
+        server.Watch();
     }
 
     private async ValueTask WaitAsync(ValueTask<FlushResult> flush)
     {
         Waits++;
-        Volatile.Write(ref flushingSince, Environment.TickCount64);
-        server.Watch();
+        BeginWaitForClient();
         object? arriving = share.Bytes > 0 ? server.Arriving : running.Bytes > 0 ? server.Running : null;
         object? held = pipeline.HoldsAnswers || answers.Bytes > 0 ? server.Answers : arriving;
         Task<FlushResult> flushing = held is null ? flush.AsTask() : server.Clients.WaitAsync(this, flush.AsTask(), held, arriving);
-        if (!flushing.IsCompleted && !isReading && !await received.ReceiveUntilAsync(flushing).ConfigureAwait(false))
-        {
-            session.IsEnding = true;
-            Abort();
-        }
-
+        if (!flushing.IsCompleted && !isReading && !await received.ReceiveUntilAsync(flushing).ConfigureAwait(false)) Abort();
         FlushResult flushed = await flushing.ConfigureAwait(false);
         Volatile.Write(ref flushingSince, 0);
-        if (flushed.IsCompleted || flushed.IsCanceled) session.IsEnding = true;
+        if (flushed.IsCanceled) session.IsEnding = true;
+        if (flushed.IsCompleted || IsGone) DropReplies();
     }
 }

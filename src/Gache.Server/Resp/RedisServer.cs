@@ -69,6 +69,11 @@ internal sealed class RedisServer : IDisposable
     /// <summary>True if this node belongs to no shard, and only forwards commands.</summary>
     public bool OnlyForwards => Router.Cluster is { RoutesOnly: true };
 
+    /// <summary>True until the node has caught up with its shard, or knows another one if it only forwards.</summary>
+    /// <remarks>A later election does not count. Clients wait for it in their commands.</remarks>
+    public bool IsLoading =>
+        OnlyForwards ? Router.Cluster!.Map.Shards.Count == 0 : Shard?.Status is not { MayServe: true, HasCaughtUp: true };
+
     /// <summary>Returns the shard whose keys this node can list and count; null if there is none, with the error.</summary>
     public IShard? FindShard(out string error)
     {
@@ -171,13 +176,17 @@ internal sealed class RedisServer : IDisposable
     public async Task ServeAsync(ConnectionContext connection)
     {
         ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
-        using var session = new RedisSession(this, Interlocked.Increment(ref lastId), connection.RemoteEndPoint, connection.LocalEndPoint, trust);
-        using var client = new RedisConnection(connection, session);
+        var session = new RedisSession(this, Interlocked.Increment(ref lastId), connection.RemoteEndPoint, connection.LocalEndPoint, trust);
+        var client = new RedisConnection(connection, session);
         session.Connection = client;
         Sessions[session.Id] = session;
         try
         {
-            await client.RunAsync().ConfigureAwait(false);
+            using (session)
+            using (client)
+                await client.RunAsync().ConfigureAwait(false);
+
+            await client.FinishSendingAsync().ConfigureAwait(false);
         }
         finally
         {

@@ -15,8 +15,12 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     /// <summary>The user that Redis has without any settings. Programs name it beside the password, so it stands for the owner of the token.</summary>
     private const string DefaultUser = "default";
 
+    private const string RightsUnknown =
+        "LOADING this node has started, and the shard that keeps the rights has not answered yet: try again";
+
     private readonly long began = Environment.TickCount64;
     private Grant? login;
+    private bool isStalled; // the last command was refused for now, or its outcome is unknown
 
     /// <summary>The parts of the node that answer commands.</summary>
     public RedisServer Server => server;
@@ -42,14 +46,23 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     /// <summary>The database that SELECT has chosen.</summary>
     public int Database { get; set; }
 
-    /// <summary>True if a follower may answer reads from what it has applied (READONLY).</summary>
-    public bool ReadsStale { get; set; }
+    /// <summary>True after READONLY.</summary>
+    public bool IsReadOnly { get; set; }
+
+    /// <summary>True if a follower may answer reads from what it has applied.</summary>
+    /// <remarks>EXEC compares the leader's versions of watched keys. An older value than those would lose an update.</remarks>
+    public bool ReadsStale => IsReadOnly && Watch.Count == 0;
 
     /// <summary>True if this connection sees the node as <c>--redis-mode standalone</c> shows it (CLIENT STANDALONE).</summary>
     public bool IsStandalone { get; set; }
 
     /// <summary>True if the connection ends after the present reply.</summary>
-    public bool IsEnding { get; set; }
+    /// <remarks>The commands of a client that has gone do not wait out an outage. It may write newer values meanwhile.</remarks>
+    public bool IsEnding
+    {
+        get => field || (isStalled && Connection!.IsGone);
+        set;
+    }
 
     /// <summary>The commands of the transaction; null if there is none.</summary>
     public CommandQueue? Queue { get; set; }
@@ -100,6 +113,9 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     /// <summary>The kind of the connection, as CLIENT LIST TYPE names it.</summary>
     public string Type => Subscriber is { Count: > 0 } ? "pubsub" : "normal";
 
+    /// <summary>True while the node starts, and cannot tell yet what this client may do.</summary>
+    public bool AwaitsRights => server.Access is { Rules: null } && Identify(out _) == RightsUnknown;
+
     /// <summary>The seconds since the client connected.</summary>
     public long AgeSeconds => (Environment.TickCount64 - began) / 1_000;
 
@@ -129,7 +145,7 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
 
         if (trust.HasClusterKey) grant = Grant.Administrator;
         else if (keeper.Rules is { } rules) grant = rules.Anyone;
-        else return "LOADING this node has started, and the shard that keeps the rights has not answered yet: try again";
+        else return RightsUnknown;
         return null;
     }
 
@@ -147,7 +163,7 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
         }
 
         if (!trust.IsEncrypted && !IsLocal && !server.AllowsClearText) return "NOPERM this node answers only over TLS. Others could read the token on the way: replace it (gache access token NAME, then revoke)";
-        if (keeper.Rules is not { } rules) return "LOADING this node has started, and the shard that keeps the rights has not answered yet: try again";
+        if (keeper.Rules is not { } rules) return RightsUnknown;
         bool isNamed = name is not null && (name != DefaultUser || rules.Document.Users.ContainsKey(DefaultUser));
         if (rules.Find(token) is { } found && (!isNamed || name == found.Name))
         {
@@ -163,7 +179,7 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     public void Reset()
     {
         login = null;
-        (Name, ReadsStale, IsStandalone, Version, Database) = ("", false, false, 2, 0);
+        (Name, IsReadOnly, IsStandalone, Version, Database) = ("", false, false, 2, 0);
         EndTransaction();
         EndSubscriptions();
     }
@@ -252,6 +268,8 @@ internal sealed class RedisSession(RedisServer server, long id, EndPoint? remote
     public void Ended(RedisCommand? command, in RespArgs args, string? error, long took)
     {
         if (command is not null) LastCommand = command.Name;
+        isStalled = error is not null
+            && (CommandErrors.IsTemporary(error) || error.Contains(RedisErrors.Unknown, StringComparison.Ordinal));
         if (error == RedisErrors.TooManyValues) server.Clients.MakeRoom(server.Answers); // so that the client's next try succeeds
         server.Counters.Count(command, error, took);
         if (error is not null) server.Refusals.Count(error, command?.Name);

@@ -42,6 +42,24 @@ public sealed class BlockingTests
     }
 
     [Fact]
+    public async Task A_subscriber_gets_its_messages_while_it_waits_for_an_item()
+    {
+        await using Shard shard = await Shard.StartAsync(1, Patient);
+        using RespClient worker = await ConnectAsync(shard.First), producer = await ConnectAsync(shard.First);
+        await worker.AskLinesAsync("HELLO 3", "SUBSCRIBE control");
+        await worker.SendAllAsync(Encode("BLPOP jobs 0"), Encode("PING"));
+        await BlockedAsync(producer, 1);
+        foreach (string message in new[] { "stop", new string('x', 500_000) })
+        {
+            Assert.Equal(":1", await producer.AskAsync("PUBLISH", "control", message));
+            Assert.Equal($"[\"message\" \"control\" \"{message}\"]", await worker.ReadAsync());
+        }
+
+        await producer.AskLineAsync("RPUSH jobs a");
+        Assert.Equal(["[\"jobs\" \"a\"]", "PONG"], [await worker.ReadAsync(), await worker.ReadAsync()]);
+    }
+
+    [Fact]
     public Task A_client_that_pushes_and_pops_does_not_overtake_a_waiting_one() =>
         StallMeter.RoundAsync(TimeSpan.FromSeconds(0.5), async () =>
     {

@@ -32,7 +32,7 @@ public sealed class CommandListTests
             ("client|kill", ":-3 [admin noscript loading stale] :0 :0 :0 [@connection @admin @slow @dangerous]"),
             ("client|setinfo", ":4 [noscript loading stale]"),
             ("client|no-touch", ":3 "),
-            ("ping", ":-1 [loading stale fast] "),
+            ("ping", ":-1 [fast] "),
             ("eval", ":-3 [noscript movablekeys] :0 :0 :0 [@scripting @slow]"),
             ("evalsha_ro", ":-3 [readonly noscript movablekeys] :0 :0 :0"),
             ("publish", ":3 [pubsub fast] :0 :0 :0 [@pubsub @fast]"),

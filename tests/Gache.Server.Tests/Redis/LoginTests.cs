@@ -2,6 +2,8 @@ using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Server.Tests.Access;
+using Gache.Store;
+using Gache.Store.Commands;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -27,6 +29,24 @@ public sealed class LoginTests
         Assert.StartsWith("-NOAUTH", await client.AskLineAsync("GET a"), StringComparison.Ordinal);
         Assert.Contains("\"proto\" :3", await client.AskAsync("HELLO", "3", "AUTH", "app", SecuredNode.TokenOf("app")), StringComparison.Ordinal);
         Assert.Equal("\"1\"", await client.AskLineAsync("GET a"));
+    }
+
+    [Theory]
+    [InlineData("AUTH gache_app", "OK")]
+    [InlineData("AUTH app wrong", "-WRONGPASS")]
+    [InlineData("HELLO 3 AUTH app gache_app", "{\"server\"")]
+    [InlineData("INFO", "-NOAUTH")] // 'anyone' might have had rights
+    public async Task A_starting_node_answers_a_login_when_it_knows_the_rights(string line, string expected)
+    {
+        var access = new AccessOptions(static () => SecuredNode.Key);
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { Access = access }, isServing: false);
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.SendAllAsync(RespClient.Encode("PING"), RespClient.Encode(line.Split(' ')));
+        Assert.StartsWith("-LOADING", await client.ReadAsync(), StringComparison.Ordinal);
+
+        node.Shard.Apply(Command.EncodeSet(ReservedKeys.Access, SecuredNode.With(("app", OfA)).Write(SecuredNode.Key)));
+        node.Host.Serve(node.Shard);
+        Assert.StartsWith(expected, await client.ReadAsync(), StringComparison.Ordinal);
     }
 
     /// <summary>Many programs name Redis's only user, <c>default</c>, beside the password. The token alone says who the client is.</summary>

@@ -165,6 +165,22 @@ public sealed class OrderTests
         Assert.Equal("nil", await client.AskLineAsync("GET a"));
     }
 
+    /// <summary>This follower has applied nothing. EXEC would accept a write that was computed from its value.</summary>
+    [Theory]
+    [InlineData("READONLY,WATCH a", "GET a", "\"1\"")]
+    [InlineData("WATCH a,READONLY", "GET a", "\"1\"")]
+    [InlineData("READONLY,WATCH a", "MGET a b", "[\"1\" nil]")]
+    [InlineData("READONLY,WATCH b", "STRLEN a", ":1")] // b may guard a
+    [InlineData("READONLY,WATCH a", "EVAL_RO return(redis.call('GET','a')) 0", "\"1\"")]
+    public async Task A_follower_answers_no_read_of_a_client_that_watches_keys(string setup, string read, string expected)
+    {
+        await using RedisNode node = await RedisNode.StartAsync(Way.Follower);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal("OK", await client.AskLineAsync("SET a 1"));
+        Assert.Equal(["OK", "OK", expected], await client.AskLinesAsync([.. setup.Split(','), read]));
+        Assert.Equal(["OK", "nil"], await client.AskLinesAsync("UNWATCH", "GET a"));
+    }
+
     [Theory]
     [InlineData(300, false, 1)]
     [InlineData(2, true, 1)]

@@ -277,6 +277,22 @@ public sealed class ProtocolTests
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("-LOADING the node is starting", await client.AskLineAsync("GET k"));
         Assert.Equal("-LOADING the node is starting", await client.AskLineAsync("APPEND k v"));
+        await AssertLoadingAsync();
+        node.Host.Serve(node.Shard);
+        node.Shard.Status = MemoryShard.Leading() with { Role = ReplicaRole.Outside, MayServe = false };
+        await AssertLoadingAsync();
+        node.Shard.Status = MemoryShard.Leading() with { Role = ReplicaRole.Follower, IsLeaderHeard = false, HasCaughtUp = false };
+        await AssertLoadingAsync();
+
+        node.Shard.Status = node.Shard.Status with { HasCaughtUp = true }; // a later election
         Assert.Equal("PONG", await client.AskAsync("PING"));
+        Assert.Contains("loading:0", await client.AskAsync("INFO"), StringComparison.Ordinal);
+
+        async Task AssertLoadingAsync()
+        {
+            Assert.StartsWith("-LOADING", await client.AskAsync("PING"), StringComparison.Ordinal);
+            Assert.Contains("loading:1", await client.AskAsync("INFO"), StringComparison.Ordinal);
+            Assert.Equal(["OK", "\"x\""], await client.AskLinesAsync("SELECT 0", "ECHO x")); // libraries connect with these
+        }
     }
 }

@@ -33,7 +33,9 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <param name="timeout">How long it may wait, in milliseconds; 0 for ever.</param>
     /// <param name="beginWaiting">Called before a wait. Its token ends the waiting as the timeout does.</param>
     /// <param name="gone">Cancelled when the client has gone. No try begins then.</param>
-    public async Task RunAsync(IShard own, CommandStep step, long timeout, Func<CancellationToken> beginWaiting, CancellationToken gone)
+    /// <param name="isAway">Returns true while the client's machine does not answer. No try follows a wait meanwhile.</param>
+    public async Task RunAsync(
+        IShard own, CommandStep step, long timeout, Func<CancellationToken> beginWaiting, CancellationToken gone, Func<bool>? isAway = null)
     {
         long began = router.Time.GetTimestamp(), arrival = NextArrival();
         using var late = new CancellationTokenSource(Timeout.InfiniteTimeSpan, router.Time);
@@ -73,6 +75,9 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             CommandCall call = NextTry();
             bool isWoken = MayGoOn()
                 && await WaitAsync(own, step, call, Left(), [gone, unblocked, step.Permit.Ended]).ConfigureAwait(false);
+
+            while (MayGoOn() && isAway?.Invoke() is true)
+                await Task.Delay(Pause, router.Time, CancellationToken.None).ConfigureAwait(false);
 
             if (!MayGoOn())
             {

@@ -9,12 +9,19 @@ namespace Gache.Server.Hosting.Sockets;
 /// <summary>A client's socket, as HTTP, TLS and the Redis protocol see it.</summary>
 internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSocketFeature, IDuplexPipe
 {
+    /// <summary>How often a connection that ends checks, within its timeout, whether the client still reads.</summary>
+    private const int ChecksOfProgress = 12;
+
+    /// <summary>How long a connection that ends waits for a client that reads nothing.</summary>
+    private static readonly TimeSpan LongestStandstill = TimeSpan.FromMinutes(1);
+
     private readonly Lock gate = new(); // the socket is not closed while it changes its loop
     private readonly SocketLoop spreadLoop;
     private readonly int file;
     private readonly SocketInput input;
     private readonly SocketOutput output;
     private readonly CancellationTokenSource closed = new();
+    private readonly Task sending;
     private readonly Task ended;
     private SocketLoop loop;
     private Exception? closedBecause;
@@ -35,7 +42,8 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         Features.Set(this);
         Features.Set<IConnectionSocketFeature>(this);
         Features.Set<IMemoryPoolFeature>(new PoolFeature(pipes.Pool));
-        ended = Task.WhenAll(TellEndAsync(), output.RunAsync(Close));
+        sending = output.RunAsync(EndSending);
+        ended = TellEndAsync();
     }
 
     /// <inheritdoc/>
@@ -67,6 +75,10 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         return connection;
     }
 
+    /// <summary>Waits until a connection has sent its last bytes. Resets it if the client reads nothing for a minute (P10).</summary>
+    public static Task FinishSendingAsync(ConnectionContext connection) =>
+        connection.Features.Get<LoopConnection>()?.FinishSendingAsync(LongestStandstill) ?? Task.CompletedTask;
+
     /// <summary>Returns the exception for an error of the socket.</summary>
     public static ConnectionResetException Broken(SocketError error)
     {
@@ -81,6 +93,20 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         if ((events & (SocketEvents.Writable | SocketEvents.Ended)) != 0) output.Continue();
     }
 
+    /// <summary>Waits until the kernel has all flushed bytes. Resets the connection if it takes none for the given time.</summary>
+    public async Task FinishSendingAsync(TimeSpan timeout)
+    {
+        Task sent = Task.WhenAny(output.WhenSent(), sending);
+        for (int idleChecks = 0; !sent.IsCompleted;)
+        {
+            long before = output.SentBytes;
+            await sent.WaitAsync(timeout / ChecksOfProgress).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            output.Continue(); // the kernel reports free space only when it has much
+            idleChecks = output.SentBytes == before ? idleChecks + 1 : 0;
+            if (idleChecks == ChecksOfProgress && !sent.IsCompleted) Abort();
+        }
+    }
+
     /// <summary>Resets the connection. Without a reason, which is how Kestrel ends a finished one, it closes it in order.</summary>
     public override void Abort(ConnectionAbortedException? abortReason) => Close(abortReason);
 
@@ -88,6 +114,9 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     public override async ValueTask DisposeAsync()
     {
         await output.CompleteAsync().ConfigureAwait(false);
+        await FinishSendingAsync(LongestStandstill).ConfigureAwait(false);
+        await sending.ConfigureAwait(false);
+        Close(null);
         await ended.ConfigureAwait(false);
         closed.Dispose();
         await base.DisposeAsync().ConfigureAwait(false);
@@ -112,8 +141,15 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
 
     private async Task TellEndAsync()
     {
-        await input.Ended.ConfigureAwait(false);
+        await Task.WhenAny(input.Ended, sending).ConfigureAwait(false);
         await closed.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Closes the socket, unless the client has reset it. The kernel may then still have bytes that came before.</summary>
+    private void EndSending(Exception? fault)
+    {
+        if (fault?.InnerException is not SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown })
+            Close(fault);
     }
 
     private void Close(Exception? fault)

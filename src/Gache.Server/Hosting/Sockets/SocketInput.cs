@@ -23,7 +23,8 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
     private ManualResetValueTaskSourceCore<ReadResult> wait;
     private CancellationTokenRegistration cancellation; // of the read that waits
     private ReceivedBytes bytes;
-    private Exception? fault;
+    private Exception? fault; // ends all reads at once
+    private Exception? reset; // ends them after the bytes that came before it
     private int refills; // since a read has waited
     private bool isWaiting;
     private bool isCancelled; // the next read ends at once
@@ -35,6 +36,8 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
     public Task Ended => ended.Task;
 
     private bool HasResult => bytes.Unexamined > 0 || isCancelled || hasEnded;
+
+    private Exception? Failure => fault ?? (bytes.Unexamined > 0 || isCancelled ? null : reset);
 
     /// <summary>Receives the bytes that have arrived, and continues a read that waits. Any thread may call it.</summary>
     /// <param name="mayEnd">True if the system has reported an error, or the end of the client's bytes.</param>
@@ -52,11 +55,11 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
         }
     }
 
-    /// <summary>Lets all reads fail, unless the client's bytes have ended already.</summary>
+    /// <summary>Lets all reads fail, also those of bytes that have arrived.</summary>
     public void Fail(Exception reason)
     {
         gate.Enter();
-        if (!hasEnded) (hasEnded, fault) = (true, reason);
+        (hasEnded, fault) = (true, fault ?? reason);
         ExitAndContinue();
     }
 
@@ -68,7 +71,9 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
         lock (gate)
         {
             if (isWaiting) throw new InvalidOperationException("a connection is read twice at once");
-            if (HasResult && refills < RefillsInARow) return fault is null ? new(TakeResult()) : ValueTask.FromException<ReadResult>(fault);
+            if (HasResult && refills < RefillsInARow)
+                return Failure is { } failure ? ValueTask.FromException<ReadResult>(failure) : new(TakeResult());
+
             wait.Reset();
             (isWaiting, mustYield, refills) = (true, HasResult, 0);
         }
@@ -83,7 +88,7 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
     {
         lock (gate)
         {
-            if (fault is not null) throw fault;
+            if (Failure is { } failure) throw failure;
             bool hasResult = HasResult;
             result = hasResult ? TakeResult() : default;
             return hasResult;
@@ -150,7 +155,7 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
                 buffer = buffer[..(int)Math.Min(buffer.Length, bufferBytes - bytes.Unexamined)];
                 int count = socket.Receive(buffer, SocketFlags.None, out SocketError error);
                 if (error == SocketError.WouldBlock) return;
-                if (count == 0) (hasEnded, fault) = (true, error == SocketError.Success ? null : LoopConnection.Broken(error));
+                if (count == 0) (hasEnded, reset) = (true, error == SocketError.Success ? null : LoopConnection.Broken(error));
                 bytes.Add(buffer[..count]);
                 if (count < buffer.Length && !isEndComing) return;
             }
@@ -167,7 +172,7 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
 
     private ReadResult TakeResult()
     {
-        var result = new ReadResult(bytes.All, isCancelled, hasEnded);
+        var result = new ReadResult(bytes.All, isCancelled, hasEnded && reset is null);
         isCancelled = false;
         return result;
     }
@@ -175,7 +180,7 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
     /// <summary>Leaves the lock, and then continues a read whose result has come.</summary>
     private void ExitAndContinue()
     {
-        (bool continues, bool isOver, Exception? failure) = (isWaiting && HasResult, hasEnded, fault);
+        (bool continues, bool isOver, Exception? failure) = (isWaiting && HasResult, hasEnded, Failure);
         ReadResult result = continues ? TakeResult() : default;
         isWaiting &= !continues;
         gate.Exit();

@@ -19,6 +19,8 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     private readonly SocketSignal writable = new();
     private readonly Pipe pipe = new(options);
     private byte[]? rented; // for a small answer that does not fit into the own array
+    private TaskCompletionSource? emptied; // set while somebody waits until the pipe is empty
+    private long sentBytes;
     private int smallBytes;
     private bool isInPipe; // the bytes since the last flush are in the pipe
     private long waitingBytes; // 0 only while the pipe is empty, and has met no fault
@@ -30,6 +32,9 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
 
     /// <inheritdoc/>
     public override long UnflushedBytes => isFlushed ? 0 : isInPipe ? pipe.Writer.UnflushedBytes : smallBytes;
+
+    /// <summary>The number of bytes that the kernel has taken from the pipe.</summary>
+    public long SentBytes => Volatile.Read(ref sentBytes);
 
     private byte[] Small => rented ?? own;
 
@@ -48,13 +53,14 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
                 {
                     int sent = Send(left, out SocketError error);
                     left = left.Slice(sent);
+                    Volatile.Write(ref sentBytes, sentBytes + sent);
                     if (error is not (SocketError.Success or SocketError.WouldBlock)) fault = LoopConnection.Broken(error);
                     else if (!left.IsEmpty) await writable;
                 }
 
                 long taken = read.Buffer.Length;
                 pipe.Reader.AdvanceTo(read.Buffer.End);
-                if (fault is null) Interlocked.Add(ref waitingBytes, -taken);
+                if (fault is null && Interlocked.Add(ref waitingBytes, -taken) == 0) Volatile.Read(ref emptied)?.TrySetResult();
                 if (read.IsCompleted) break;
             }
         }
@@ -69,6 +75,15 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
 
     /// <summary>Continues to send, because the kernel may take more bytes.</summary>
     public void Continue() => writable.Signal();
+
+    /// <summary>Returns a task that completes when the kernel has all flushed bytes. After a fault it never completes.</summary>
+    public Task WhenSent()
+    {
+        SendFlushed();
+        var waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Interlocked.Exchange(ref emptied, waiter);
+        return Volatile.Read(ref waitingBytes) == 0 ? Task.CompletedTask : waiter.Task;
+    }
 
     /// <summary>Ends <see cref="RunAsync"/>, and with it the connection.</summary>
     public void Stop()
@@ -146,6 +161,7 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
         SendFlushed();
         needsPipe = true;
         MoveToPipe(from: 0);
+        Interlocked.Add(ref waitingBytes, pipe.Writer.UnflushedBytes);
         pipe.Writer.Complete(exception);
     }
 
