@@ -15,6 +15,7 @@ public sealed class NodeWatches
     private readonly Lock gate = new(); // guards the feeds and the listening; no part calls this object while it holds a lock of its own
     private readonly Dictionary<ShardId, ShardFeed> feeds = [];
     private readonly WatchedReplica replica;
+    private readonly MemberCalls calls;
     private readonly PointSearch points;
     private readonly WatchQuestions questions;
     private ChangeHistory? listenedTo;
@@ -28,8 +29,9 @@ public sealed class NodeWatches
         Room = new WatchRoom(options.MaxInFlightBytes);
         Shards = new KnownShards(options, Clock);
         replica = new WatchedReplica(options, Clock);
-        Reader = new ShardReader(options, replica, Shards);
-        points = new PointSearch(options, Clock, replica, Shards);
+        calls = new MemberCalls(options, Shards);
+        Reader = new ShardReader(options, replica, Shards, calls);
+        points = new PointSearch(options, Clock, replica, Shards, calls);
         questions = new WatchQuestions(options, replica, Clock, Listen);
     }
 
@@ -122,6 +124,7 @@ public sealed class NodeWatches
         Clock.Advance(passed);
         Shards.Look();
         replica.Look();
+        calls.Tick();
         Listen();
         foreach (ShardFeed feed in Feeds()) feed.Tick();
         questions.AnswerWaiting();

@@ -6,7 +6,7 @@ using Gache.Replication.History;
 namespace Gache.Cluster.Watches;
 
 /// <summary>Finds where a watch can start so that it misses nothing. Each shard's leader says this for the slots that it serves. Several leaders are asked at once.</summary>
-internal sealed class PointSearch(WatchesOptions options, TickClock clock, WatchedReplica replica, KnownShards shards)
+internal sealed class PointSearch(WatchesOptions options, TickClock clock, WatchedReplica replica, KnownShards shards, MemberCalls calls)
 {
     private readonly Lock gate = new();
     private readonly Dictionary<ShardId, (long Since, long Asked)> unanswered = []; // in ticks: since when a shard has not answered, and when it was last asked
@@ -120,10 +120,12 @@ internal sealed class PointSearch(WatchesOptions options, TickClock clock, Watch
             if (places is not null) return (places, null);
         }
 
-        if (options.Calls is not { } calls || shards.LeaderOf(shard) is not { } leader || leader.Node == options.Status().Node) return (null, refusal);
-        CallResult result = await calls.CallAsync(
-            leader.ClusterAddress, leader.Node, CallKind.WatchPoint, WatchWire.AskPoint(shard, first, last), WatchBounds.Call).ConfigureAwait(false);
-        await options.ElsewhereAsync().ConfigureAwait(false);
+        if (options.Calls is null || shards.LeaderOf(shard) is not { } leader) return (null, refusal);
+
+        // Watches that have no replica ask their own node like any other, because it may have won an election.
+        if (leader.Node == options.Status().Node && options.Replica() is not null) return (null, refusal);
+        CallResult result =
+            await calls.AskAsync(shard, leader, CallKind.WatchPoint, WatchWire.AskPoint(shard, first, last)).ConfigureAwait(false);
         return (WatchWire.PointOf(result), refusal);
     }
 }

@@ -6,7 +6,7 @@ using Gache.Replication.History;
 namespace Gache.Cluster.Watches;
 
 /// <summary>Reads the changes of shards for the watches of this node.</summary>
-internal sealed class ShardReader(WatchesOptions options, WatchedReplica replica, KnownShards shards)
+internal sealed class ShardReader(WatchesOptions options, WatchedReplica replica, KnownShards shards, MemberCalls calls)
 {
     private int readsElsewhere;
 
@@ -35,12 +35,11 @@ internal sealed class ShardReader(WatchesOptions options, WatchedReplica replica
     public async Task<HistoryAnswer?> ReadAtAsync(ClusterPeer? member, ShardId shard, WatchFilter filter, List<SlotPlace> places, int maxBytes)
     {
         if (member is null) return replica.Read(shard, filter, places, maxBytes);
-        if (options.Calls is not { } calls || Volatile.Read(ref readsElsewhere) >= WatchBounds.MaxReadsElsewhere) return null;
+        if (options.Calls is null || Volatile.Read(ref readsElsewhere) >= WatchBounds.MaxReadsElsewhere) return null;
         Interlocked.Increment(ref readsElsewhere);
-        CallResult result = await calls.CallAsync(
-            member.ClusterAddress, member.Node, CallKind.WatchRead, WatchWire.AskRead(shard, filter, places, maxBytes), WatchBounds.Call).ConfigureAwait(false);
+        CallResult result = await calls
+            .AskAsync(shard, member, CallKind.WatchRead, WatchWire.AskRead(shard, filter, places, maxBytes)).ConfigureAwait(false);
         Interlocked.Decrement(ref readsElsewhere);
-        await options.ElsewhereAsync().ConfigureAwait(false);
         return WatchWire.ReadOf(result);
     }
 

@@ -53,7 +53,7 @@ internal static class SubscribeCommands
         Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Connection!.Abort);
         HashSet<byte[]> added = new(topics.Where(topic => !subscriber.Subscriptions.ContainsKey(topic)), ByteKeys.Instance);
         int count = CountOf(subscriber, kind);
-        using var gone = new CancellationTokenSource(session.Server.Settings.RedisPatience * 5 / 8); // leaves time to tell the leaders
+        using var gone = new CancellationTokenSource(session.Server.Settings.RedisPatience * 13 / 16); // outlasts the wait for a leader
         string? error = session.Identify(out Grant grant) ?? ErrorOf(topics, grant.KeyRights);
         if (error is null && added.Count > 0)
             error = await session.Server.Channels.SubscribeAsync(subscriber, [.. added], gone.Token).ConfigureAwait(false);

@@ -85,6 +85,28 @@ public sealed class WatchesTests
         shard.Until("they are no longer needed", () => leader.Watches.IsCalm && router.Watches.IsCalm);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_watch_does_not_wait_for_a_paused_leader_that_was_replaced(bool hasBegun)
+    {
+        WatchingNode paused = shard.Add(), next = shard.Add(), router = shard.Add(hasReplica: false);
+        paused.Leads = true;
+        shard.Tell();
+        Listener? listener = hasBegun ? router.Watch() : null;
+        shard.Pass(ClusterTimes.Tick);
+        router.Held = [];
+        shard.Write("a", "1", paused, next);
+        Task<SlotPlace[]?> places = router.Watches.FindPlacesAsync(WatchFilter.Messages, CancellationToken.None);
+        shard.Pass(ClusterTimes.Tick);
+
+        (router.Held, paused.Leads, paused.IsAlive, next.Leads) = (null, false, false, true);
+        shard.Tell();
+        shard.Pass(4 * ClusterTimes.Tick);
+        Assert.True(listener is null ? places.IsCompleted : listener.Told is ["a"]);
+        Assert.NotNull(shard.Result(places));
+    }
+
     [Fact]
     public void A_watch_does_not_wait_for_a_local_replica_that_has_stopped_following()
     {
