@@ -37,11 +37,13 @@ internal static class RequestWire
     /// <summary>The most bytes of one call, and of one reply. With the calls before them they fit into a call between nodes.</summary>
     public const int MaxCallBytes = ManyLimits.MaxJoinedBytes;
 
+    /// <summary>The most bytes of a receipt for calls that have changed nothing. They can run again, and must not fill the log.</summary>
+    public const int MaxReceiptBytesOfReads = 64 * 1024;
+
     private const byte FirstFlag = 1; // of a call: version 3. Of a reply: it has changed keys
     private const byte SecondFlag = 2; // of a call: a transaction. Of a reply: a watched key has changed
     private const byte RightsFlag = 4; // of a call: it has the caller's prefixes
     private const byte ArrivalFlag = 8; // of a call: it has waited
-    private const int MaxReceiptBytesOfReads = 64 * 1024; // a read can run again, so its reply need not fill the log
     private const int BytesOfEnd = 2 + sizeof(uint);
 
     /// <summary>The result of a call that surely had no effect, although a leader may have seen it.</summary>
@@ -130,6 +132,7 @@ internal static class RequestWire
     public static ReadOnlyMemory<byte> Encode(StepEnd[] ends) => Encode(ends, int.MaxValue, int.MaxValue);
 
     /// <summary>Encodes the results of calls for the log. Replies that do not fit are left out, and so are long ones of reads.</summary>
+    /// <remarks>A call that runs again must not pass a later one (P14). So the reads behind a missing one are left out, too.</remarks>
     /// <param name="ends">The results.</param>
     /// <param name="capacity">The most bytes; at least <see cref="LeastBytesOfEnds"/>.</param>
     public static ReadOnlyMemory<byte> EncodeReceipt(StepEnd[] ends, int capacity) => Encode(ends, capacity, MaxReceiptBytesOfReads);
@@ -138,11 +141,14 @@ internal static class RequestWire
     {
         var writer = new ByteWriter(Math.Min(ends.Sum(SizeOf), capacityOfReads));
         int free = capacity - LeastBytesOfEnds(ends.Length);
-        foreach (StepEnd whole in ends)
+        int lastChange = Array.FindLastIndex(ends, static end => end.HasChanged);
+        for (int i = 0; i < ends.Length; i++)
         {
+            StepEnd whole = ends[i];
             int bytes = SizeOf(whole) - BytesOfEnd;
-            bool fits = bytes <= free && (whole.HasChanged || bytes <= capacityOfReads);
-            if (fits) (free, capacityOfReads) = (free - bytes, whole.HasChanged ? capacityOfReads : capacityOfReads - bytes);
+            bool fits = bytes <= free && (i <= lastChange || bytes <= capacityOfReads);
+            if (fits) free -= bytes;
+            if (!whole.HasChanged) capacityOfReads = fits ? capacityOfReads - bytes : -1;
             StepEnd end = fits || whole.Kind != StepEndKind.Replied ? whole : whole.HasChanged ? ReplyLost : NoEffect;
             writer.WriteByte((byte)end.Kind);
             if (end.Answer.Refusal is { } refusal)

@@ -95,11 +95,14 @@ internal sealed class ShardRequest : StoreRequest
         };
         Rehearsal? receipts = Receipt is null ? null : keys as Rehearsal;
         receipts?.ReserveReceipt(RequestWire.LeastBytesOfEnds(calls.Count));
-        int count = 0;
+        int count = 0, bytesOfReads = 0;
         bool goesOn = true;
         while (goesOn && count < calls.Count && (count == 0 || !(keys.IsFull || replies.Length >= EnoughReplyBytes)))
         {
+            // A read cannot run again after a later write (P14). So the write waits for the next request, unless the receipt has the read.
+            if (receipts is not null && bytesOfReads > RequestWire.MaxReceiptBytesOfReads && !calls[count].IsReadOnly) break;
             ends[count] = Execute(calls[count], keys, context, replies, noSpace);
+            if (!ends[count].HasChanged) bytesOfReads += ends[count].Value.Length;
             goesOn = !ends[count].IsHandedBack && !ends[count].MayGoElsewhere; // later calls must not overtake this one
             count++;
         }

@@ -120,12 +120,12 @@ public sealed class RequestWireTests
     }
 
     [Fact]
-    public void A_receipt_keeps_a_large_popped_item_but_not_the_reply_to_a_large_read()
+    public void A_receipt_keeps_a_large_popped_item_but_not_a_large_read_nor_the_reads_behind_it()
     {
-        StepEnd[] ends = [Replied(100_000), Replied(1 << 20) with { HasChanged = true }];
+        StepEnd[] ends = [Replied(1 << 20) with { HasChanged = true }, Replied(5), Replied(100_000), Replied(5)];
         StepEnd[] read = RequestWire.ReadEnds(RequestWire.EncodeReceipt(ends, 2 << 20), ends.Length)!;
-        Assert.True(read[0] is { IsUnknown: false, MayGoElsewhere: true });
-        Assert.Equal(Show(ends[1]), Show(read[1]));
+        Assert.Equal(ends[..2].Select(Show), read[..2].Select(Show));
+        Assert.All(read[2..], static end => Assert.True(end is { IsUnknown: false, MayGoElsewhere: true }));
     }
 
     [Fact]
