@@ -35,6 +35,9 @@ public sealed record ReplicaOptions
     /// <summary>The bytes of commands and keys that those requests may hold together.</summary>
     public long MaxWaitingBytes { get; init; } = 32 << 20;
 
+    /// <summary>The bytes that the waits of blocking commands may hold together, with their lines.</summary>
+    public long MaxBlockedBytes { get; init; } = 256 << 20;
+
     /// <summary>The most commands that are proposed in one batch.</summary>
     public int MaxBatchEntries { get; init; } = 1_024;
 

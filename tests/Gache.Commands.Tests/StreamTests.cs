@@ -214,8 +214,24 @@ public sealed class StreamTests : IDisposable
         RespArgs args = RandomLines.ArgsOf(line.Split(' '));
         Blocking blocking = CommandTable.Find(args.Span(0))!.Blocking!;
         Assert.Equal(5, blocking.TimeoutOf(args));
-        Assert.Equal($":{expected}\r\n", Read(context => context.Reply.Number(blocking.Available(context, args, args.Count - 2))));
+        AwaitedItems items = AwaitedBy(args);
+        Assert.Equal($":{expected}\r\n", Read(context => context.Reply.Number(items.Available(context, args.Count - 2))));
     }
+
+    [Fact]
+    public void Readers_of_long_group_names_wait_with_short_questions_that_tell_the_groups_apart()
+    {
+        byte[] one = QuestionOf(new string('g', 100_000) + "1"), other = QuestionOf(new string('g', 100_000) + "2");
+        Assert.InRange(one.Length, 1, 128);
+        Assert.NotEqual(one, other);
+
+        static byte[] QuestionOf(string group) =>
+            AwaitedBy(RandomLines.ArgsOf($"XREADGROUP GROUP {group} c BLOCK 5 STREAMS s >".Split(' '))).QuestionOf(7);
+    }
+
+    [Fact]
+    public void A_reader_that_names_a_stream_several_times_waits_only_behind_its_least_id() =>
+        Assert.Equal([6, 5], AwaitedBy(RandomLines.ArgsOf("XREAD BLOCK 5 STREAMS s t s s 9 1 7 8".Split(' '))).KeyIndexes);
 
     [Fact]
     public void A_reader_that_waits_gets_the_last_ids_in_the_place_of_dollars()
@@ -225,6 +241,12 @@ public sealed class StreamTests : IDisposable
         Assert.Null(pinnedBy(RandomLines.ArgsOf("XREAD BLOCK 0 STREAMS $ 0".Split(' '))));
         RespArgs pin = pinnedBy(RandomLines.ArgsOf("XREAD BLOCK 0 STREAMS s none s $ $ 1".Split(' ')))!.Value;
         Assert.Equal("*10 XREAD BLOCK 0 STREAMS s none s 1-4 0-0 1", keys.Ask([.. Enumerable.Range(0, pin.Count).Select(pin.Text)]));
+    }
+
+    private static AwaitedItems AwaitedBy(RespArgs args)
+    {
+        CommandRow row = CommandTable.Find(args.Span(0))!;
+        return row.Blocking!.ItemsOf(args, row.Keys.In(args));
     }
 
     private void Fill(int count)

@@ -8,22 +8,35 @@ namespace Gache.Replication.Waiting;
 /// <summary>The lines of waiting commands, by key and question. As the store's observer, it notes which of them must be checked.</summary>
 internal sealed class ItemLines : IChangeObserver
 {
+    /// <summary>The memory of a line, beside its key, its question and the places of its commands.</summary>
+    private const int BytesOfLine = 512;
+
     private readonly Dictionary<byte[], Dictionary<byte[], ItemLine>> byKey = new(ByteKeys.Instance);
     private readonly Queue<ItemLine> due = new();
 
+    // A step may change a key or slots very often. Their lines are visited once.
+    private readonly HashSet<Dictionary<byte[], ItemLine>> changedKeys = [];
+    private readonly HashSet<int> leftSlots = [];
+
     public bool IsEmpty => byKey.Count == 0;
 
+    /// <summary>The memory of all lines.</summary>
+    public long Bytes { get; private set; }
+
     public IEnumerable<ItemLine> All => byKey.Values.SelectMany(static lines => lines.Values);
+
+    /// <summary>Returns the memory of a new line.</summary>
+    public static long BytesOf(AwaitedKey awaited) => BytesOfLine + awaited.Key.Length + awaited.Question.Length;
 
     /// <summary>Returns the line for a key and a question. It is created if there is none.</summary>
     public ItemLine Of(AwaitedKey awaited)
     {
-        ref Dictionary<byte[], ItemLine>? lines =
-            ref CollectionsMarshal.GetValueRefOrAddDefault(byKey.GetAlternateLookup<ReadOnlySpan<byte>>(), awaited.Key.Span, out _);
-        lines ??= new(ByteKeys.Instance);
-        if (lines.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(awaited.Question.Span, out ItemLine? line)) return line;
-        line = new ItemLine(awaited.Key.ToArray(), awaited.Question.ToArray());
-        return lines[line.Question] = line;
+        if (Find(awaited) is { } known) return known;
+        var line = new ItemLine(awaited.Key.ToArray(), awaited.Question.ToArray());
+        ref Dictionary<byte[], ItemLine>? lines = ref CollectionsMarshal.GetValueRefOrAddDefault(byKey, line.Key, out _);
+        (lines ??= new(ByteKeys.Instance)).Add(line.Question, line);
+        Bytes += BytesOf(awaited);
+        return line;
     }
 
     /// <summary>Returns the line for a key and a question, or null.</summary>
@@ -41,11 +54,13 @@ internal sealed class ItemLines : IChangeObserver
     /// <summary>Takes the next line that must be checked, or returns null. Lines that nobody needs any more are removed.</summary>
     public ItemLine? TakeDue()
     {
+        if (changedKeys.Count + leftSlots.Count > 0) CheckChanged();
         while (due.TryDequeue(out ItemLine? line))
         {
             line.IsDue = false;
-            if (line.Waits.Count > 0) return line;
+            if (line.Count > 0) return line;
             if (line.Turns > 0) continue;
+            Bytes -= BytesOf(new AwaitedKey(line.Key, line.Question));
             byKey[line.Key].Remove(line.Question);
             if (byKey[line.Key].Count == 0) byKey.Remove(line.Key);
         }
@@ -56,39 +71,25 @@ internal sealed class ItemLines : IChangeObserver
     /// <inheritdoc/>
     public void KeyChanged(in KeyChange change)
     {
-        if (!byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(change.Key, out Dictionary<byte[], ItemLine>? lines)) return;
-        foreach (ItemLine line in lines.Values) Check(line);
+        if (byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(change.Key, out Dictionary<byte[], ItemLine>? lines))
+            changedKeys.Add(lines);
     }
 
     /// <inheritdoc/>
     public void SlotChanged(int slot, in SlotState before, in SlotState after)
     {
-        if (!before.IsServed || after.IsServed) return;
-        foreach (ItemLine line in All)
-            if (line.Slot == slot) Check(line);
+        if (before.IsServed && !after.IsServed) leftSlots.Add(slot);
     }
-}
 
-/// <summary>The commands that wait for the same items of one key, the oldest first.</summary>
-internal sealed class ItemLine(byte[] key, byte[] question)
-{
-    private static readonly Comparer<(ItemWait Wait, int Index)> ByArrival = Comparer<(ItemWait Wait, int Index)>.Create(
-        static (a, b) => (a.Wait.Arrival, a.Wait.Number).CompareTo((b.Wait.Arrival, b.Wait.Number)));
+    private void CheckChanged()
+    {
+        foreach (Dictionary<byte[], ItemLine> lines in changedKeys)
+            foreach (ItemLine line in lines.Values) Check(line);
 
-    public byte[] Key => key;
+        foreach (ItemLine line in leftSlots.Count > 0 ? All : [])
+            if (leftSlots.Contains(line.Slot)) Check(line);
 
-    public byte[] Question => question;
-
-    public int Slot { get; } = Store.Slots.Slot.Of(key);
-
-    /// <summary>The commands, each with the index of this key among its own.</summary>
-    public SortedSet<(ItemWait Wait, int Index)> Waits { get; } = new(ByArrival);
-
-    /// <summary>The number of commands that were woken, and have not tried yet.</summary>
-    public int Turns { get; set; }
-
-    /// <summary>The number of turns in a row that ended without a try.</summary>
-    public int Misses { get; set; }
-
-    public bool IsDue { get; set; }
+        changedKeys.Clear();
+        leftSlots.Clear();
+    }
 }

@@ -10,13 +10,19 @@ namespace Gache.Replication.Waiting;
 public sealed class ItemWaits
 {
     /// <summary>The memory of a wait for each of its keys, beside the command.</summary>
-    private const int BytesOfKey = 256;
+    private const int BytesOfKey = 64;
+
+    /// <summary>The memory of a wait's own objects, and of the call that brought it.</summary>
+    private const int BytesOfWait = 1_024;
 
     /// <summary>A woken command has this many ticks for its try. Then the next one is woken.</summary>
     private const int TurnTicks = 10;
 
     /// <summary>This many items are given out one after the other, so that the oldest command surely gets the first.</summary>
     private const int ItemsInOrder = 8;
+
+    /// <summary>A woken command with up to this many keys has its turn in all their lines. More would stop too many queues.</summary>
+    private const int KeysInOrder = 8;
 
     private readonly StepState state;
     private readonly Answers answers;
@@ -62,10 +68,10 @@ public sealed class ItemWaits
     public bool MustStandInLine(ItemWait wait, AppliedKeys keys)
     {
         ArgumentNullException.ThrowIfNull(wait);
-        for (int i = 0; i < wait.Keys.Count; i++)
+        for (int i = 0; i < wait.KeyCount; i++)
         {
-            if (lines.Find(wait.Keys[i]) is not { } line) continue;
-            if (wait.Available(keys, i) is > 0 and var items && items <= line.Waits.Count + line.Turns) return true;
+            if (lines.Find(wait.KeyAt(i)) is not { } line) continue;
+            if (wait.Available(keys, i) is > 0 and var items && items <= line.Count + line.Turns) return true;
         }
 
         return false;
@@ -84,11 +90,18 @@ public sealed class ItemWaits
     /// <summary>Ends all waits, because this node does not lead any more.</summary>
     internal void EndAll()
     {
-        foreach (ItemLine line in lines.All.ToList())
-            while (line.Waits.Count > 0) End(line.Waits.Min.Wait, isWoken: false);
+        foreach (ItemLine line in lines.All)
+        {
+            lines.Check(line); // to remove it
+            foreach (ItemWait wait in line.TakeAll().Where(static wait => wait.Number != 0))
+            {
+                wait.Lines = []; // all lines are emptied, so none needs to be kept in order
+                End(wait, isWoken: false);
+            }
+        }
     }
 
-    private static long BytesOf(ItemWait wait) => wait.Bytes + ((long)wait.Keys.Count * BytesOfKey);
+    private static long BytesOf(ItemWait wait) => BytesOfWait + wait.Bytes + ((long)wait.KeyCount * BytesOfKey);
 
     private void GiveUp(ItemWait wait)
     {
@@ -101,7 +114,7 @@ public sealed class ItemWaits
 
     private void Add(ItemWait wait)
     {
-        if (!state.IsLeader || state.IsStopping || bytes + BytesOf(wait) > state.Options.MaxWaitingBytes)
+        if (!state.IsLeader || state.IsStopping || !Fits(wait))
         {
             answers.AfterStep(() => wait.Woken.TrySetResult(false));
             return;
@@ -109,17 +122,31 @@ public sealed class ItemWaits
 
         if (!isObserving) state.Store.Observe(lines);
         (isObserving, wait.Number, bytes) = (true, ++numbers, bytes + BytesOf(wait));
-        for (int i = 0; i < wait.Keys.Count; i++)
+        (wait.Lines, wait.Positions) = (new ItemLine?[wait.KeyCount], new int[wait.KeyCount]);
+        for (int i = 0; i < wait.KeyCount; i++)
         {
-            ItemLine line = lines.Of(wait.Keys[i]);
-            line.Waits.Add((wait, i));
-            if (!Planted.Is(PlantedFault.WaitMissesEarlierPush)) lines.Check(line); // an item may have come since the try
+            ItemLine line = lines.Of(wait.KeyAt(i));
+            if (line.LastAdded == wait.Number) continue;
+            line.Add(wait, i);
+
+            // An item may have come since the try. A line that had commands already has seen it.
+            if (line.Count == 1 && !Planted.Is(PlantedFault.WaitMissesEarlierPush)) lines.Check(line);
         }
+    }
+
+    /// <summary>Returns true if there is memory for a wait, and for the lines that it would begin (P10).</summary>
+    private bool Fits(ItemWait wait)
+    {
+        long free = state.Options.MaxBlockedBytes - bytes - lines.Bytes - BytesOf(wait);
+        for (int i = 0; i < wait.KeyCount && free >= 0; i++)
+            if (wait.KeyAt(i) is var key && lines.Find(key) is null) free -= ItemLines.BytesOf(key);
+
+        return free >= 0;
     }
 
     private void Wake(ItemLine line)
     {
-        (ItemWait first, int index) = line.Waits.Min;
+        (ItemWait first, int index) = line.First;
         applied.Begin(state.Now);
         applied.BeginCommand(line.Slot, outdated: null);
         long available = first.Available(applied, index);
@@ -127,22 +154,23 @@ public sealed class ItemWaits
         // If the slot has left, the tries find its new owner.
         if (applied.EndCommand(out _) != CommandEnd.Done || available == long.MaxValue)
         {
-            while (line.Waits.Count > 0) End(line.Waits.Min.Wait, isWoken: true);
+            while (line.Count > 0) End(line.First.Wait, isWoken: true);
             return;
         }
 
         // Each turn without a try lets one more begin. So the commands of a silent node are soon passed.
         long most = Math.Min(available, Math.Max(1 + line.Misses, available - ItemsInOrder + 1));
-        while (line.Turns < most && line.Waits.Count > 0)
+        while (line.Turns < most && line.Count > 0)
         {
-            ItemWait next = line.Waits.Min.Wait;
+            ItemWait next = line.First.Wait;
             End(next, isWoken: true);
             EndTurn(next.Arrival, hasTried: true); // two nodes may have chosen the same number
 
             // The command may take from any of its keys. So no later command may pass it through the line of another key.
-            var turn = new Turn(next.Arrival, [.. next.Keys.Select(lines.Of)], state.NowTick + TurnTicks);
+            ItemLine[] held = next.KeyCount <= KeysInOrder ? [.. next.Lines.OfType<ItemLine>()] : [line];
+            var turn = new Turn(next.Arrival, held, state.NowTick + TurnTicks);
             turns.Add(next.Arrival, turnsByAge.AddLast(turn));
-            foreach (ItemLine held in turn.Lines) held.Turns++;
+            foreach (ItemLine one in held) one.Turns++;
         }
     }
 
@@ -165,11 +193,11 @@ public sealed class ItemWaits
 
     private void Remove(ItemWait wait)
     {
-        foreach (AwaitedKey key in wait.Keys)
+        for (int i = 0; i < wait.Lines.Length; i++)
         {
-            ItemLine line = lines.Of(key);
-            line.Waits.Remove((wait, 0));
-            if (line.Waits.Count == 0) lines.Check(line); // to remove it
+            if (wait.Lines[i] is not { } line) continue;
+            line.RemoveAt(wait.Positions[i]);
+            if (line.Count == 0) lines.Check(line); // to remove it
         }
 
         (wait.Number, bytes) = (0, bytes - BytesOf(wait));

@@ -56,6 +56,7 @@ internal sealed class MemoryPlan
             MaxPreimageBytes = preimageBytes,
             MaxQueuedBytes = Within(heap / 12, Math.Max(5 * MiB, 2 * commandBytes), replica.MaxQueuedBytes),
             MaxWaitingBytes = Within(heap / 64, commandBytes, replica.MaxWaitingBytes),
+            MaxBlockedBytes = Within(heap / 64, commandBytes, replica.MaxBlockedBytes),
             MaxBatchBytes = Within(heap / 128, 512 * KiB, replica.MaxBatchBytes),
         };
         Raft = raft with
@@ -68,7 +69,7 @@ internal sealed class MemoryPlan
         long replicationBytes = (3 * Math.Max(Replica.MaxBatchBytes, commandBytes)) + (2 * Raft.MaxInflightBytes) + raft.MaxCacheBytes;
         long usedBytes = (4 * MiB) + (Math.Max(0, heap) / 16) // the node's own objects, and garbage
             + (2 * RequestBytes) // a request is copied once on its way
-            + Replica.MaxQueuedBytes + Replica.MaxWaitingBytes + WatchBytes + replicationBytes;
+            + Replica.MaxQueuedBytes + Math.Max(Replica.MaxWaitingBytes, Replica.MaxBlockedBytes) + WatchBytes + replicationBytes;
 
         // Connections get the rest. They get larger buffers only if there is memory for all of them.
         long forEach = (heap - usedBytes) / ClientConnections.Most;

@@ -46,6 +46,52 @@ public sealed class CollectionTests
     }
 
     [Fact]
+    public void Waits_for_many_keys_are_woken_side_by_side_for_the_items_of_different_lines()
+    {
+        using var room = Room.OfVoters(1);
+        Task<bool>[] waits = [.. Enumerable.Range(1, 150).Select(arrival => Wait(room, arrival, lines: 100))];
+        Push(room, 1); // each line has one item
+        Assert.Equal(Enumerable.Range(0, 150).Select(static i => i < 100), waits.Select(static wait => wait.IsCompleted));
+    }
+
+    [Fact]
+    public void Four_thousand_waits_share_a_hundred_lines()
+    {
+        using var room = Room.OfVoters(1);
+        Task<bool>[] waits = [.. Enumerable.Range(1, 4_000).Select(arrival => Wait(room, arrival, lines: 100))];
+        room.Settle();
+        Assert.DoesNotContain(waits, static wait => wait.IsCompleted);
+    }
+
+    [Fact]
+    public void A_wait_whose_lines_find_no_memory_is_refused()
+    {
+        using var room = Room.OfVoters(1);
+        var wait = new ListWait(1, lines: 5_000) { Questions = new byte[100_000] };
+        Assert.False(room.Answered(room.Leader.Replica.ItemWaits.WaitAsync(TestPermit.Instance, wait, CancellationToken.None)));
+    }
+
+    [Fact]
+    public void Waits_that_come_and_leave_in_any_order_are_woken_by_their_arrival()
+    {
+        using var room = Room.OfVoters(1);
+        using var gone = new CancellationTokenSource();
+        ItemWaits waits = room.Leader.Replica.ItemWaits;
+        int[] arrivals = [.. Enumerable.Range(1, 90)];
+        new Random(1).Shuffle(arrivals);
+        Dictionary<int, Task<bool>> tasks = arrivals.ToDictionary(
+            static at => at, at => waits.WaitAsync(TestPermit.Instance, new ListWait(at, lines: 3), at % 3 == 0 ? gone.Token : default));
+        gone.Cancel();
+        Push(room, 1);
+        foreach (int arrival in arrivals.Where(static at => at % 3 != 0).Order())
+        {
+            Assert.Equal(arrival, tasks.Where(static one => one.Key % 3 != 0 && one.Value.IsCompleted).Max(static one => one.Key));
+            waits.EndTurn(arrival);
+            room.Settle();
+        }
+    }
+
+    [Fact]
     public void Many_items_wake_many_waits_at_once()
     {
         using var room = Room.OfVoters(1);
@@ -127,9 +173,13 @@ public sealed class CollectionTests
         room.Until("the change is applied", () => answer.IsCompleted);
     }
 
-    private sealed class ListWait(long arrival, int lines = 1)
-        : ItemWait(arrival, [.. Enumerable.Range(0, lines).Select(static length => new AwaitedKey(Key, new byte[length]))], bytes: 1)
+    private sealed class ListWait(long arrival, int lines = 1) : ItemWait(arrival, lines, bytes: 1)
     {
+        /// <summary>The question of each line is an end of these bytes.</summary>
+        public byte[] Questions { get; init; } = new byte[lines];
+
+        public override AwaitedKey KeyAt(int index) => new(Key, Questions.AsMemory(index));
+
         public override long Available(AppliedKeys applied, int index) => applied.Find(Key).Head?.Count ?? 0;
     }
 

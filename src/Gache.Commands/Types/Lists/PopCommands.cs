@@ -49,7 +49,7 @@ internal static class PopCommands
         {
             Keys = KeyPositions.Two,
             AccessByPlace = (ReadWrite, Write),
-            Blocking = MoveWaits(arity) ? Blocking.Popping(ValueKind.List, timeoutAt: -1) with { IsForFirstKey = true } : null,
+            Blocking = MoveWaits(arity) ? Blocking.Popping(ValueKind.List, timeoutAt: -1, isForFirstKey: true) : null,
         };
 
     /// <summary>Returns true if a move has a timeout. Its other arguments come in pairs.</summary>

@@ -59,11 +59,15 @@ internal sealed class ConsumerGroup
     public static ConsumerGroup Of(StoredStream stream, Item item) => Parse(stream, default(GroupKey).With(item.Key), item.Value);
 
     /// <summary>Opens a group. Returns null if it is missing.</summary>
-    public static ConsumerGroup? Find(StoredStream stream, ReadOnlySpan<byte> name)
-    {
-        GroupKey key = KeyOf(stream, default(GroupKey).Tag(GroupsTag), name);
-        return stream.Items.TryGet(key.Bytes, out ReadOnlySpan<byte> value) ? Parse(stream, key, value) : null;
-    }
+    public static ConsumerGroup? Find(StoredStream stream, ReadOnlySpan<byte> name) =>
+        Find(stream, KeyOf(stream, default(GroupKey).Tag(GroupsTag), name));
+
+    /// <summary>Returns the group with a key from <see cref="KeyOf(ReadOnlySpan{byte})"/>, or null.</summary>
+    public static ConsumerGroup? Find(StoredStream stream, GroupKey key) =>
+        stream.Items.TryGet(key.Bytes, out ReadOnlySpan<byte> value) ? Parse(stream, key, value) : null;
+
+    /// <summary>Returns the key that a group with this name has in every stream. The caller accounts for the work.</summary>
+    public static GroupKey KeyOf(ReadOnlySpan<byte> name) => default(GroupKey).Tag(GroupsTag).Name(name);
 
     /// <summary>Adds a group that is missing, and the stream if that is missing, too.</summary>
     public static void Create(StoredStream stream, ReadOnlySpan<byte> name, UInt128 lastId, long entriesRead)

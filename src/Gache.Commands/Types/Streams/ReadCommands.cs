@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Items;
 using static Gache.Commands.Types.Streams.StreamCommands;
@@ -19,14 +21,14 @@ internal static class ReadCommands
         Row("XREAD", $"{Options} {Streams}", -4, "returns the entries behind ids; `$` is the last id", KeyAccess.Read, Read) with
         {
             Keys = AfterKeyword,
-            Blocking = new Blocking(TimeoutOf, Available, QuestionOf) { PinnedBy = PinnedBy },
+            Blocking = new Blocking(TimeoutOf, EntriesBehindIds) { PinnedBy = PinnedBy },
         },
         Row(
             "XREADGROUP", $"GROUP group consumer {Options} [NOACK] {Streams}", -7,
             "delivers new entries for the id `>`, and else the consumer's pending ones", KeyAccess.ReadWrite, Read) with
         {
             Keys = AfterKeyword,
-            Blocking = new Blocking(TimeoutOf, Available, QuestionOf),
+            Blocking = new Blocking(TimeoutOf, EntriesOfGroup),
         },
     ];
 
@@ -72,20 +74,43 @@ internal static class ReadCommands
         }
     }
 
-    private static byte[] QuestionOf(RespArgs args, int keyIndex) => new ReadOptions(args) is var options && options.GroupAt > 0
-        ? [(byte)ValueKind.Stream, 1, .. args.Span(options.GroupAt)]
-        : [(byte)ValueKind.Stream, 0, .. options.IdOf(args, keyIndex)];
+    private static AwaitedItems EntriesBehindIds(RespArgs args, KeyIndexes keys)
+    {
+        // A stream that is named again needs only its least id. Each id would have a line that every new entry must check.
+        Dictionary<ReadOnlyMemory<byte>, int> least = new(ByteKeys.Instance);
+        foreach (int i in keys)
+            if (!least.TryGetValue(args[i], out int earlier) || IdOf(i) < IdOf(earlier)) least[args[i]] = i;
 
-    private static long Available(CommandContext context, in RespArgs args, int keyIndex)
+        return new([.. least.Values], Available, QuestionOf);
+
+        UInt128 IdOf(int keyIndex) => StreamIds.TryParse(args.Span(keyIndex + keys.Count), out UInt128 id) ? id : UInt128.MaxValue;
+
+        long Available(CommandContext context, int keyIndex) => context.Keys.Open(args[keyIndex], ValueKind.Stream) is { } items
+            && Behind(new StoredStream(items, context.Keys), IdOf(keyIndex), 1).Count > 0 ? long.MaxValue : 0;
+
+        byte[] QuestionOf(int keyIndex)
+        {
+            Span<byte> id = stackalloc byte[2 * sizeof(ulong)];
+            BinaryPrimitives.WriteUInt128BigEndian(id, IdOf(keyIndex));
+            return [(byte)ValueKind.Stream, 0, .. id];
+        }
+    }
+
+    private static AwaitedItems EntriesOfGroup(RespArgs args, KeyIndexes keys)
     {
         var options = new ReadOptions(args);
-        bool isOfGroup = options.GroupAt > 0;
-        if (context.Keys.Open(args[keyIndex], ValueKind.Stream) is not { } items) return isOfGroup ? long.MaxValue : 0;
-        var stream = new StoredStream(items, context.Keys);
-        if (!isOfGroup) return Behind(stream, options.IdOf(args, keyIndex), 1).Count > 0 ? long.MaxValue : 0;
-        if (ConsumerGroup.Find(stream, args.Span(options.GroupAt)) is not { } group) return long.MaxValue;
-        long unread = stream.Length - stream.CountThrough(group.LastId);
-        return unread == 0 ? 0 : 1 + ((unread - 1) / options.Most);
+        GroupKey name = ConsumerGroup.KeyOf(args.Span(options.GroupAt)); // short, however long the name is
+        byte[] question = [(byte)ValueKind.Stream, 1, .. name.Bytes];
+        return new([.. Enumerable.Range(keys.First, keys.Count)], Available, _ => question);
+
+        long Available(CommandContext context, int keyIndex)
+        {
+            if (context.Keys.Open(args[keyIndex], ValueKind.Stream) is not { } items) return long.MaxValue;
+            var stream = new StoredStream(items, context.Keys);
+            if (ConsumerGroup.Find(stream, name) is not { } group) return long.MaxValue;
+            long unread = stream.Length - stream.CountThrough(group.LastId);
+            return unread == 0 ? 0 : 1 + ((unread - 1) / options.Most);
+        }
     }
 
     private static void Read(CommandContext context, in RespArgs args)

@@ -3,6 +3,7 @@ using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Node.Routing;
 using Gache.Node.Steps;
+using Gache.Primitives;
 using Gache.Replication.Node;
 
 namespace Gache.Node.Commands.Blocked;
@@ -13,16 +14,32 @@ namespace Gache.Node.Commands.Blocked;
 /// <param name="parts">Logs faults.</param>
 internal sealed class BlockingRun(CommandRunner runner, Router router, CommandParts parts)
 {
+    private const string NoTurn = "TRYAGAIN too many blocking commands of this node wait for their shard; nothing was changed";
+
+    /// <summary>The commands that leaders have no memory for try this many arguments a second, all together.</summary>
+    private const int ArgumentsPerSecond = 20_000;
+
+    /// <summary>A try costs as much as this many arguments, beside its own.</summary>
+    private const int ArgumentsOfTry = 20;
+
     /// <summary>A wait ends with a try after this time, whatever has happened to its leader.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
     /// <summary>The time between two tries if the command cannot wait at a leader.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>The most that this time grows to, if many commands cannot wait.</summary>
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+
+    /// <summary>A wait that a leader ends later than this was not refused. That leader has resigned.</summary>
+    private static readonly TimeSpan LatestRefusal = TimeSpan.FromSeconds(1);
+
     /// <summary>A try goes on for this time after its client has stopped sending. The client may still read the item.</summary>
     private static readonly TimeSpan LastTry = TimeSpan.FromSeconds(1);
 
+    private readonly TryQueue tries = new(router);
     private long lastArrival;
+    private long refusedArguments; // of the commands that pause because a leader has refused their wait
 
     /// <summary>The leader's reply to a first try if older commands wait for the items. No client gets it.</summary>
     public static ReadOnlySpan<byte> InLine => "+INLINE\r\n"u8;
@@ -54,14 +71,14 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         }
 
         if (!Stays()) return;
-        await runner.RunAsync(own, [step], Stays, late.Token).ConfigureAwait(false);
+        await TryAsync(own, step, Stays, router.LeaderTimeout, [gone], late.Token).ConfigureAwait(false);
         if (step is { IsDone: true, Error: null } && step.Result.Value.Span.SequenceEqual(InLine))
         {
             // The older commands get one turn. This try has not looked at the keys, so another one follows even after the timeout.
             CommandCall call = NextTry();
             await WaitAsync(own, step, call, Left() < Pause ? Left() : Pause, [gone]).ConfigureAwait(false);
             step.Retry(call);
-            if (Stays()) await runner.RunAsync(own, [step], Stays, late.Token).ConfigureAwait(false);
+            if (Stays()) await TryAsync(own, step, Stays, router.LeaderTimeout, [gone], late.Token).ConfigureAwait(false);
         }
 
         if (step.IsDone && !HasFoundNothing(step)) return;
@@ -87,7 +104,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             }
 
             step.Retry(call);
-            await runner.RunAsync(own, [step], MayGoOn, late.Token).ConfigureAwait(false);
+            await TryAsync(own, step, MayGoOn, Left(), [gone, unblocked], late.Token).ConfigureAwait(false);
 
             // As in Redis, a value of another type that comes during the wait does not end it.
             if (wasEmpty && !isWoken && step is { IsDone: true, Error: CommandErrors.WrongType }) step.EndWith(nothing);
@@ -103,6 +120,29 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         ? CommandErrors.IsTemporary(error) && !step.HasLostRight
         : Replies.IsNull(step.Result.Value.Span);
 
+    /// <summary>Runs a try when the node has a place for it. If none is free in time, the try ends with a temporary error.</summary>
+    /// <param name="own">This node's shard.</param>
+    /// <param name="step">The open step.</param>
+    /// <param name="mayGoOn">Returns false if the try must not be sent again.</param>
+    /// <param name="most">How long it may wait for a place.</param>
+    /// <param name="ends">End that wait, and keep the try from beginning after it.</param>
+    /// <param name="late">Ends the try itself.</param>
+    private async Task TryAsync(
+        IShard own, CommandStep step, Func<bool> mayGoOn, TimeSpan most, CancellationToken[] ends, CancellationToken late)
+    {
+        ShardId shard = router.Cluster?.Map.OwnerOf(step.Slot).Shard ?? default;
+        bool hasPlace = await tries.EnterAsync(shard, most, ends).ConfigureAwait(false);
+        try
+        {
+            if (!hasPlace || Array.Exists(ends, static end => end.IsCancellationRequested)) step.EndWith(StepEnd.Error(NoTurn));
+            else await runner.RunAsync(own, [step], mayGoOn, late).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (hasPlace) tries.Leave(shard);
+        }
+    }
+
     /// <summary>Replaces arguments that mean "from now on" by their present values. So no entry is missed between two tries.</summary>
     /// <returns>False if that has failed.</returns>
     private async ValueTask<bool> TryPinAsync(IShard own, CommandStep step, Invocation command, Func<bool> stays, CancellationToken gone)
@@ -110,7 +150,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         if (command.Row.Blocking!.PinnedBy?.Invoke(command.Args) is not { } args) return true;
         var reading = new CommandCall([command with { Row = CommandTable.Find(args.Span(0))!, Args = args }]) { Options = step.Options };
         step.Retry(reading);
-        await runner.RunAsync(own, [step], stays, gone).ConfigureAwait(false);
+        await TryAsync(own, step, stays, router.LeaderTimeout, [gone], gone).ConfigureAwait(false);
         if (!step.IsDone || step.Error is not null) return false;
         step.Retry(new CommandCall([command with { Args = Replies.ToArgs(step.Result.Value) }]) { Options = step.Options });
         return true;
@@ -123,29 +163,58 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         using var ended = CancellationTokenSource.CreateLinkedTokenSource([timer.Token, .. ends]);
         long began = router.Time.GetTimestamp();
         SlotLeader leader = router.Find(own, call.Slot);
-        bool isWoken = false;
+        bool? answer = null; // of the leader: whether the command was woken
         if (step is { IsDone: true, Error: null } && leader.Nowhere is null)
         {
-            isWoken = leader.Peer is { } peer ? await WaitAtAsync(peer, call, ended.Token).ConfigureAwait(false)
+            answer = leader.Peer is { } peer ? await WaitAtAsync(peer, call, ended.Token).ConfigureAwait(false)
                 : own.ItemWaits is { } waits && CommandWait.Of(call, parts) is { } wait
-                    && await waits.WaitAsync(step.Permit, wait, ended.Token).ConfigureAwait(false);
+                    ? await waits.WaitAsync(step.Permit, wait, ended.Token).ConfigureAwait(false)
+                    : null;
         }
 
-        // A cancelled delay would continue on the thread pool, which the simulation cannot repeat.
-        TimeSpan rest = (most < Pause ? most : Pause) - router.Time.GetElapsedTime(began);
-        if (!isWoken && !ended.IsCancellationRequested && rest > TimeSpan.Zero)
-            await Task.Delay(Milliseconds(rest.TotalMilliseconds), router.Time, CancellationToken.None).ConfigureAwait(false);
-
+        bool isWoken = answer is true;
+        TimeSpan waited = router.Time.GetElapsedTime(began);
+        if (answer is false && waited < LatestRefusal) await BackOffAsync(own, call, leader, ended.Token).ConfigureAwait(false);
+        else if (!isWoken) await PauseAsync(Pause - waited, ended.Token).ConfigureAwait(false);
         if (!isWoken || leader.Peer is null) await router.Yield(); // this thread may have run the replica's step
         return isWoken;
     }
 
-    private async Task<bool> WaitAtAsync(ClusterPeer peer, CommandCall call, CancellationToken ended)
+    /// <summary>Returns true if the command was woken, false if it cannot wait there, and null if the leader has not answered.</summary>
+    private async Task<bool?> WaitAtAsync(ClusterPeer peer, CommandCall call, CancellationToken ended)
     {
         ReadOnlyMemory<byte> body = RequestWire.Encode(new ForwardedCalls([call], Term: 0, Receipt: null));
         CallResult result = await router
             .CallAsync(peer, call.Slot, CallKind.AwaitItems, body, isRead: true, ended, LongestWait + Pause).ConfigureAwait(false);
-        return result is { Outcome: CallOutcome.Answered, Body.IsEmpty: false };
+        return result.Outcome == CallOutcome.Answered ? !result.Body.IsEmpty : null;
+    }
+
+    /// <summary>Pauses after a refused wait. If that node still leads, it lacks memory, and many tries would overload it.</summary>
+    private async Task BackOffAsync(IShard own, CommandCall call, SlotLeader refusing, CancellationToken ended)
+    {
+        long arguments = ArgumentsOfTry + call.Commands[0].Args.Count;
+        Interlocked.Add(ref refusedArguments, arguments);
+        await PauseAsync(Pause, ended).ConfigureAwait(false);
+        if (router.Find(own, call.Slot) is { Nowhere: null } leader && leader.Peer?.Node == refusing.Peer?.Node)
+        {
+            var share = TimeSpan.FromSeconds((double)Volatile.Read(ref refusedArguments) / ArgumentsPerSecond);
+            await PauseAsync((share < LongestPause ? share : LongestPause) - Pause, ended).ConfigureAwait(false);
+        }
+
+        Interlocked.Add(ref refusedArguments, -arguments);
+    }
+
+    /// <summary>Pauses until the time is over or the wait ends.</summary>
+    /// <remarks>A cancelled delay would continue on the thread pool, which the simulation cannot repeat.</remarks>
+    private async Task PauseAsync(TimeSpan time, CancellationToken ended)
+    {
+        if (time <= TimeSpan.Zero || ended.IsCancellationRequested) return;
+        var over = new TaskCompletionSource();
+        using var timer = new CancellationTokenSource(Milliseconds(time.TotalMilliseconds), router.Time);
+        timer.Token.UnsafeRegister(_ => over.TrySetResult(), null);
+        CancellationTokenRegistration ending = ended.UnsafeRegister(_ => over.TrySetResult(), null);
+        await over.Task.ConfigureAwait(false);
+        ending.Unregister();
     }
 
     /// <summary>Returns the date in ticks, or a little more, so that no two commands of this node have the same.</summary>

@@ -7,25 +7,26 @@ namespace Gache.Node.Commands.Blocked;
 /// <summary>A blocking command as the leader's replica sees it.</summary>
 internal sealed class CommandWait : ItemWait
 {
+    private const int BytesOfArgument = 8; // its place in the command
+
     private readonly Invocation command;
-    private readonly int[] indexes;
+    private readonly AwaitedItems items;
     private readonly CommandParts parts;
 
-    private CommandWait(CommandCall call, int[] indexes, CommandParts parts)
-        : base(call.Options.Arrival, Array.ConvertAll(indexes, at => KeyOf(call.Commands[0], at)), call.Bytes) =>
-        (command, this.indexes, this.parts) = (call.Commands[0], indexes, parts);
+    private CommandWait(CommandCall call, AwaitedItems items, CommandParts parts)
+        : base(call.Options.Arrival, items.KeyIndexes.Count, call.Bytes + ((long)call.Commands[0].Args.Count * BytesOfArgument)) =>
+        (command, this.items, this.parts) = (call.Commands[0], items, parts);
 
     /// <summary>Returns the wait of a call; null if it is no single command that waits for keys.</summary>
     public static CommandWait? Of(CommandCall call, CommandParts parts)
     {
         if (call is not { IsTransaction: false, Commands: [({ Blocking: { } blocking } row, var args)] }) return null;
         if (blocking.TimeoutOf(args) is null) return null;
-        List<int> indexes = [];
-        foreach (int at in row.Keys.In(args))
-            if (indexes.Count == 0 || !blocking.IsForFirstKey) indexes.Add(at);
-
-        return indexes.Count == 0 ? null : new CommandWait(call, [.. indexes], parts);
+        return row.Keys.In(args) is { Count: > 0 } keys ? new CommandWait(call, blocking.ItemsOf(args, keys), parts) : null;
     }
+
+    /// <inheritdoc/>
+    public override AwaitedKey KeyAt(int index) => new(command.KeyAt(items.KeyIndexes[index]), items.QuestionOf(items.KeyIndexes[index]));
 
     /// <inheritdoc/>
     public override long Available(AppliedKeys applied, int index)
@@ -33,7 +34,7 @@ internal sealed class CommandWait : ItemWait
         var context = new CommandContext(applied, ReplyBuffer.Unbudgeted(applied, 0)) { Keys = new(applied, command.Database) };
         try
         {
-            return command.Row.Blocking!.Available(context, command.Args, indexes[index]);
+            return items.Available(context, items.KeyIndexes[index]);
         }
         catch (Exception fault) when (fault is not Primitives.InvariantBrokenException)
         {
@@ -41,7 +42,4 @@ internal sealed class CommandWait : ItemWait
             return 0; // the wait ends in time, and its try tells the client
         }
     }
-
-    private static AwaitedKey KeyOf(in Invocation command, int at) =>
-        new(command.KeyAt(at), command.Row.Blocking!.QuestionOf(command.Args, at));
 }
