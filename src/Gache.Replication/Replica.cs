@@ -225,19 +225,20 @@ public sealed class Replica : ITransportEvents
     /// <summary>Proposes a command and waits until it is committed and applied here.</summary>
     /// <param name="command">Encoded by <see cref="Command"/>. Do not change it after this call: the replica stamps the time into it and keeps it as a log entry.</param>
     /// <returns>The result or a refusal. It completes on a thread that has other work: do not block after awaiting it.</returns>
-    public ValueTask<WriteAnswer> WriteAsync(byte[] command) => WriteUnlessAbandonedAsync(command, CancellationToken.None);
+    public ValueTask<WriteAnswer> WriteAsync(byte[] command) => WriteUnlessAbandonedAsync(command, term: 0, CancellationToken.None);
 
     /// <summary>Writes as <see cref="WriteAsync(byte[])"/> does, unless the caller gives up before the command is proposed.</summary>
     /// <param name="command">The command. Do not change it after this call.</param>
+    /// <param name="term">The only term in which the command may be proposed; 0 for any.</param>
     /// <param name="abandoned">Cancelled when the caller gives up. The command then cannot overwrite what its client writes next.</param>
-    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(byte[] command, CancellationToken abandoned) =>
-        Write(command, outlastsLeadership: false, abandoned);
+    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(byte[] command, ulong term, CancellationToken abandoned) =>
+        Write(command, outlastsLeadership: false, term, abandoned);
 
     /// <summary>
     /// Writes as <see cref="WriteAsync(byte[])"/> does. If leadership is lost meanwhile, waits for the outcome in the log.
     /// </summary>
     /// <param name="command">The command. Do not change it after this call.</param>
-    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(byte[] command) => Write(command, outlastsLeadership: true, default);
+    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(byte[] command) => Write(command, outlastsLeadership: true, term: 0, default);
 
     /// <summary>Runs commands on the store, and waits until their results are committed or confirmed.</summary>
     /// <param name="request">The commands. Leave it alone until the task has completed.</param>
@@ -535,10 +536,10 @@ public sealed class Replica : ITransportEvents
         return new ChangeHistory(parts.Store, identity.Node, identity.Nonce, bytes, options.MaxStoreBytes, file);
     }
 
-    private ValueTask<WriteAnswer> Write(byte[] command, bool outlastsLeadership, CancellationToken abandoned)
+    private ValueTask<WriteAnswer> Write(byte[] command, bool outlastsLeadership, ulong term, CancellationToken abandoned)
     {
         WriteOperation operation = WriteOperation.Rent(command, Command.NeedsSpace(command));
-        (operation.Abandoned, operation.OutlastsLeadership) = (abandoned, outlastsLeadership);
+        (operation.Abandoned, operation.OutlastsLeadership, operation.OnlyTerm) = (abandoned, outlastsLeadership, term);
         ValueTask<WriteAnswer> answer = operation.AsValueTask();
         if (Enqueue(operation)) SignalWrites(1);
         return answer;

@@ -149,7 +149,7 @@ internal sealed class MemoryShard : IShard, IDisposable
         }
     }
 
-    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, CancellationToken abandoned) =>
+    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, ulong term, CancellationToken abandoned) =>
         abandoned.IsCancellationRequested ? GiveUpAsync(abandoned) : WriteAsync(permit, command);
 
     public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command) => WriteAsync(permit, command);

@@ -83,13 +83,16 @@ public enum CallKind : byte
 
     /// <summary>Asks for the least keys, in byte order, of some slots that the receiver's shard serves.</summary>
     ScanInOrder = 27,
+
+    /// <summary>Like <see cref="Steps"/>, with the only term in which they may run. So the caller can repeat them later.</summary>
+    StepsInTerm = 28,
 }
 
 /// <summary>Properties of call kinds.</summary>
 internal static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.ScanInOrder;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.StepsInTerm;
 
     /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
     public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;
@@ -99,7 +102,8 @@ internal static class CallKinds
     /// after another. The caller may have gone on, and a change that came later would overwrite a newer one.
     /// </summary>
     public static bool EndsWithCaller(this CallKind kind) =>
-        kind is CallKind.ForwardWait or CallKind.Steps or CallKind.StepsOfLevel3 or CallKind.Commands or CallKind.AwaitItems;
+        kind is CallKind.ForwardWait or CallKind.Steps or CallKind.StepsOfLevel3 or CallKind.Commands or CallKind.AwaitItems
+            or CallKind.StepsInTerm;
 
     /// <summary>Returns true if the bodies may be large. Such calls go over a connection of their own.</summary>
     public static bool IsBulk(this CallKind kind) =>

@@ -168,8 +168,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         Replica is { } replica ? replica.WriteAsync(command) : new(new WriteAnswer(Outside()));
 
     /// <inheritdoc/>
-    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, CancellationToken abandoned) =>
-        Replica is { } replica ? replica.WriteUnlessAbandonedAsync(command, abandoned) : new(new WriteAnswer(Outside()));
+    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, ulong term, CancellationToken abandoned) =>
+        Replica is { } replica ? replica.WriteUnlessAbandonedAsync(command, term, abandoned) : new(new WriteAnswer(Outside()));
 
     /// <inheritdoc/>
     public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command) =>

@@ -16,7 +16,7 @@ internal static class KeyCount
     public static async Task<(long Keys, WalkStop? Stop)> OfAllShardsAsync(
         Permit permit, ManyWork work, Router router, IShard own, int database)
     {
-        var walk = new SlotWalk(permit, router, own, router.Cluster is not null);
+        var walk = new SlotWalk(permit, router, own, followsLeader: true);
         SlotSet left = SlotSet.Of(0, Slot.Count - 1);
         long keys = 0;
         while (left.Count > 0)

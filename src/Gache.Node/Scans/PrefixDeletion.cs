@@ -1,3 +1,5 @@
+using Gache.Cluster.Slots;
+using Gache.Node.Commands;
 using Gache.Node.Routing;
 using Gache.Node.Steps;
 using Gache.Replication;
@@ -16,11 +18,15 @@ namespace Gache.Node.Scans;
 /// <param name="prefix">The prefix; see <see cref="DeleteRangeCommand.Prefix"/>.</param>
 /// <param name="from">Where to begin.</param>
 /// <param name="lastSlot">The last slot to delete from.</param>
+/// <param name="hidesFailovers">
+/// True if the deletion follows its shard's leader, and repeats a slice that was lost with one. <see cref="Deleted"/> may be too low then.
+/// </param>
 internal sealed class PrefixDeletion(
-    Permit permit, ManyWork work, Router router, IShard own, ReadOnlyMemory<byte> prefix, ScanPosition from, int lastSlot)
+    Permit permit, ManyWork work, Router router, IShard own, ReadOnlyMemory<byte> prefix, ScanPosition from, int lastSlot,
+    bool hidesFailovers = false)
 {
-    private readonly SlotWalk walk = new(permit, router, own, router.Cluster is not null);
-    private readonly KeyPages pages = new(permit, work, router, own, router.Cluster is not null);
+    private readonly SlotWalk walk = new(permit, router, own, hidesFailovers || router.Cluster is not null);
+    private readonly KeyPages pages = new(permit, work, router, own, hidesFailovers || router.Cluster is not null);
     private readonly Queue<int> slots = new(); // the next slots that have such keys
     private ScanPosition? scannedTo;
     private bool wasSliceFull;
@@ -33,6 +39,9 @@ internal sealed class PrefixDeletion(
 
     /// <summary>The number of keys that were deleted so far.</summary>
     public long Deleted { get; private set; }
+
+    /// <summary>True if a slice was lost with its leader. It may have deleted keys that were not counted.</summary>
+    public bool HasLostSlice { get; private set; }
 
     /// <summary>True once some slots or keys were read or deleted.</summary>
     public bool HasBegun { get; private set; }
@@ -96,12 +105,36 @@ internal sealed class PrefixDeletion(
     {
         int last = Math.Min(lastSlot, router.LastLike(Position.Slot));
         var command = new DeleteRangeCommand(prefix, Position, last, DeleteRangeCommand.MaxKeysOfSlice, ScanQuery.MaxSlotsOfPage);
-        StepEnd[] ends = await work.RunAsync(own, leader.Peer, [new Step(permit, command.Encode(), default)], gone).ConfigureAwait(false);
-        WriteAnswer answer = ends[0].Answer;
+        WriteAnswer answer = (await RunAsync(leader.Peer, new Step(permit, command.Encode(), default), gone).ConfigureAwait(false)).Answer;
         if (answer.Refusal is { } refusal) return (null, refusal);
         return DeleteRangeCommand.ParseAnswer(answer.Body) is { } where
             ? (new Slice(answer.Number, where.Next), null)
             : (null, new Refusal(RefusalCode.Timeout, "the answer of the shard's leader is malformed"));
+    }
+
+    /// <summary>Runs a slice. One that is lost with its leader may be repeated when its term is over. See DESIGN.md, "Scans".</summary>
+    private async Task<StepEnd> RunAsync(ClusterPeer? peer, Step slice, CancellationToken gone)
+    {
+        ReplicaStatus status = own.Status;
+        bool isMember = status.MayServe && (peer is null || status.Members.Any(member => member.Node == peer.Node));
+        using ReceiptWait? term = hidesFailovers && isMember ? own.ExpectReceipt(status.Term) : null;
+        if (term is null) return await SendAsync(slice, gone).ConfigureAwait(false);
+        if (term.TermOver.IsCancellationRequested) return RequestWire.NoEffect;
+
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(gone, peer is null ? default : term.TermOver);
+        StepEnd end = await SendAsync(slice with { Term = term.Term }, ending.Token).ConfigureAwait(false);
+        if (end.Answer.Refusal is { Code: RefusalCode.MemberTooOld }) return await SendAsync(slice, gone).ConfigureAwait(false);
+        if (!end.IsUnknown) return end;
+
+        // A slice leaves no receipt. So the wait tells only that an entry of a later term is applied.
+        await ((Task)term.Outcome.WaitAsync(gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await router.Yield();
+        if (!term.Outcome.IsCompleted || (await term.Outcome.ConfigureAwait(false)).Kind != ReceiptKind.NotExecuted) return end;
+        HasLostSlice = true;
+        return RequestWire.NoEffect;
+
+        async Task<StepEnd> SendAsync(Step step, CancellationToken until) =>
+            (await work.RunAsync(own, peer, [step], until).ConfigureAwait(false))[0];
     }
 
     private sealed record Slice(long Keys, ScanPosition Next);

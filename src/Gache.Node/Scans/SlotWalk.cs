@@ -39,7 +39,7 @@ internal sealed record WalkStop(Refusal? Refusal, Declined? Nowhere)
 /// <summary>
 /// Walks over slots in order, and asks the owner of each. If a slot has no owner or leader for a moment, it waits. Stops if the right ends.
 /// </summary>
-internal sealed class SlotWalk(Permit permit, Router places, IShard own, bool isInCluster)
+internal sealed class SlotWalk(Permit permit, Router places, IShard own, bool followsLeader)
 {
     private readonly Patience patience = new(places.Time);
 
@@ -62,7 +62,7 @@ internal sealed class SlotWalk(Permit permit, Router places, IShard own, bool is
             {
                 (T? answer, refusal) = await ask(place).ConfigureAwait(false);
                 if (refusal is null) return (answer, null);
-                bool mayGoElsewhere = (isInCluster || place.Peer is not null) && StepEnd.Refused(refusal).MayGoElsewhere;
+                bool mayGoElsewhere = (followsLeader || place.Peer is not null) && StepEnd.Refused(refusal).MayGoElsewhere;
                 if (!mayGoElsewhere) return (null, new WalkStop(refusal, null));
             }
             else if (place.Nowhere.Problem == ProblemTable.SlotsUnassigned)

@@ -65,6 +65,12 @@ internal sealed class ManyCalls(Router router, TimeSpan timeout)
     /// <returns>One result for each step.</returns>
     public async Task<StepEnd[]> RunAsync(ClusterPeer peer, IReadOnlyList<Step> steps, CancellationToken gone = default)
     {
+        if (steps[0].Term != 0)
+        {
+            CallResult inTerm = await AskAsync(peer, steps, CallKind.StepsInTerm, ManyWire.EncodeInTerm(steps), gone).ConfigureAwait(false);
+            return EndsOf(peer, steps, inTerm);
+        }
+
         if (steps.Any(static step => step.IsJoined))
         {
             CallResult joined = await AskAsync(peer, steps, CallKind.JoinedReads, ManyWire.EncodeJoined(steps), gone).ConfigureAwait(false);

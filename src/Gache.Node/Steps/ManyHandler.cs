@@ -60,6 +60,7 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
     private static List<Step>? StepsOf(CallKind kind, ReadOnlySpan<byte> body) => kind switch
     {
         CallKind.Steps or CallKind.StepsOfLevel3 => ManyWire.ReadSteps(Grant.Forwarded, body),
+        CallKind.StepsInTerm => ManyWire.ReadInTerm(Grant.Forwarded, body),
         CallKind.JoinedReads => ManyWire.ReadJoined(Grant.Forwarded, body),
         _ => null,
     };

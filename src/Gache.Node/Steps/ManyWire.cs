@@ -221,6 +221,22 @@ internal static class ManyWire
         return reader.Remaining == 0 ? steps : null;
     }
 
+    /// <summary>Encodes steps that have a term: the term (8 bytes), and then the steps.</summary>
+    public static ReadOnlyMemory<byte> EncodeInTerm(IReadOnlyList<Step> steps)
+    {
+        var term = new ByteWriter();
+        term.WriteUInt64(steps[0].Term);
+        return (byte[])[.. term.Written, .. Encode(steps).Span];
+    }
+
+    /// <summary>Reads steps that have a term. Returns null as <see cref="ReadSteps"/> does.</summary>
+    public static List<Step>? ReadInTerm(Permit permit, ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        ulong term = reader.ReadUInt64();
+        return reader.IsValid ? ReadSteps(permit, bytes[sizeof(ulong)..])?.ConvertAll(step => step with { Term = term }) : null;
+    }
+
     /// <summary>Encodes reads of which some are joined: their number, and for each its flags (1 byte) and its key.</summary>
     public static ReadOnlyMemory<byte> EncodeJoined(IReadOnlyList<Step> reads)
     {

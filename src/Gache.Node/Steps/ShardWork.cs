@@ -65,7 +65,8 @@ internal static class ShardWork
             {
                 for (int i = from; i < end; i++)
                 {
-                    if (steps[i].Command is { } command) writes[i - from] = shard.WriteUnlessAbandonedAsync(steps[i].Permit, command, abandoned).AsTask();
+                    if (steps[i].Command is { } command)
+                        writes[i - from] = shard.WriteUnlessAbandonedAsync(steps[i].Permit, command, steps[i].Term, abandoned).AsTask();
                     else reads.Add(steps[i].Key, Slot.Of(steps[i].Key.Span), steps[i].SkipsValue);
                 }
 

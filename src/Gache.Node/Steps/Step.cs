@@ -25,6 +25,9 @@ internal readonly record struct Step(Permit Permit, byte[]? Command, ReadOnlyMem
     /// <summary>True for a part of a call that was split. The parts have no order among each other.</summary>
     public bool IsPart { get; init; }
 
+    /// <summary>The only term in which the command may be proposed; 0 for any. All steps for one leader have the same.</summary>
+    public ulong Term { get; init; }
+
     /// <summary>True if the step changes nothing.</summary>
     public bool IsRead => Call?.IsReadOnly ?? Command is null;
 

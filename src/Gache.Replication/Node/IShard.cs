@@ -46,7 +46,7 @@ public interface IShard
     ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command);
 
     /// <summary>Proposes a command, unless the caller gives up before; see <see cref="Replica.WriteUnlessAbandonedAsync"/>.</summary>
-    ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, CancellationToken abandoned);
+    ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, ulong term, CancellationToken abandoned);
 
     /// <summary>
     /// Proposes a command, and waits for its outcome through a failover; see <see cref="Replica.WriteThroughFailoverAsync"/>.

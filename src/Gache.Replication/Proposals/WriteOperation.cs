@@ -28,6 +28,9 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
     /// <summary>The term in which the command was proposed.</summary>
     public ulong Term { get; set; }
 
+    /// <summary>The only term in which the command may be proposed; 0 for any.</summary>
+    public ulong OnlyTerm { get; set; }
+
     /// <summary>True if the write still waits for its outcome in the log after this node has lost leadership.</summary>
     public bool OutlastsLeadership { get; set; }
 
@@ -41,7 +44,7 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
         operation.Command = command;
         operation.NeedsSpace = needsSpace;
         operation.IsKeyed = Store.Commands.Command.IsKeyed(command);
-        operation.Index = operation.Term = 0;
+        operation.Index = operation.Term = operation.OnlyTerm = 0;
         operation.Waiting = null;
         operation.OutlastsLeadership = false;
         return operation;

@@ -138,6 +138,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     private Refusal? RefusalOf(WriteOperation write, ulong time, bool isShort)
     {
         if (write.Abandoned.IsCancellationRequested) return Refusals.DeadlineInQueue;
+        if (write.OnlyTerm != 0 && write.OnlyTerm != core.Term) return Refusals.OtherTerm;
         if (write.Waiting is { IsLost: true } or WaitingWrite { Permit.Ended.IsCancellationRequested: true }) return Refusals.ClientGone;
         if (isShort && write.NeedsSpace && space.RefusalOf(write.Command) is { } full) return full;
         return IsIdempotencyFull(write) ? Refusals.IdempotencyFull : levels.RefusalOf(write.Command, time);

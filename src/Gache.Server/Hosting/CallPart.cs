@@ -97,6 +97,7 @@ internal sealed class CallPart : IAsyncDisposable
             [CallKind.ScanInOrder] = many,
             [CallKind.Steps] = many,
             [CallKind.StepsOfLevel3] = many,
+            [CallKind.StepsInTerm] = many,
             [CallKind.JoinedReads] = many,
             [CallKind.CountKeys] = many,
             [CallKind.Commands] = new RequestHandler(() => host.Parts.Shard, router, budget, host.Parts.Commands),

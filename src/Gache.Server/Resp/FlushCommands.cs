@@ -17,6 +17,8 @@ internal static class FlushCommands
     private const string NotAllowed = "ERR refused: database 0 also holds the keys of HTTP clients. Start the node with --redis-flush "
         + "to allow this, or use FLUSHDB in another database";
 
+    private static readonly WalkStop TooLate = new(null, new Declined(ProblemTable.QueueTimeout, "the shard did not answer in time"));
+
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
@@ -64,7 +66,8 @@ internal static class FlushCommands
                 from database in Enumerable.Range(first, last - first + 1)
                 from range in slots.Seen!.Ranges
                 let prefix = Databases.PrefixOf(database).ToArray()
-                select new PrefixDeletion(permit, server.Work, server.Router, own, prefix, new(range.First, default), range.Last);
+                select new PrefixDeletion(
+                    permit, server.Work, server.Router, own, prefix, new(range.First, default), range.Last, hidesFailovers: true);
             return await RunAsync(session, deletions).ConfigureAwait(false);
         }
         finally
@@ -80,8 +83,11 @@ internal static class FlushCommands
         {
             while (!deletion.IsComplete)
             {
-                WalkStop? stop = await deletion.ContinueAsync(CancellationToken.None).ConfigureAwait(false);
-                hasDeleted |= deletion.Deleted > 0;
+                // Soon after this time the client gets an error, and may write new keys. No slice may begin then.
+                using var late = new CancellationTokenSource(session.Server.Settings.RedisPatience * 15 / 16);
+                WalkStop? stop = await deletion.ContinueAsync(late.Token).ConfigureAwait(false);
+                hasDeleted |= deletion.Deleted > 0 || deletion.HasLostSlice;
+                if (late.IsCancellationRequested && !deletion.IsComplete) stop ??= TooLate;
                 if (stop is not null) return ErrorOf(stop, hasDeleted);
                 session.Connection!.NoteProgress();
             }

@@ -65,8 +65,9 @@ internal static class SubscribeCommands
     private static async Task UnsubscribeAsync(RedisSession session, RespArgs args, TopicKind kind, RespWriter reply)
     {
         Subscriber subscriber = session.Subscriber ?? new Subscriber(static () => { });
-        byte[][] topics =
-            args.Count > 1 ? TopicsOf(args, kind) : [.. subscriber.Subscriptions.Keys.Where(topic => Topics.KindOf(topic) == kind)];
+        byte[][] topics = args.Count > 1 || subscriber.CountOf(kind) == 0 // it may have very many of another kind
+            ? TopicsOf(args, kind)
+            : [.. subscriber.Subscriptions.Keys.Where(topic => Topics.KindOf(topic) == kind)];
         HashSet<byte[]> removed = new(topics.Where(subscriber.Subscriptions.ContainsKey), ByteKeys.Instance);
         int count = CountOf(subscriber, kind);
         if (removed.Count > 0) await session.Server.Channels.UnsubscribeAsync(subscriber, removed).ConfigureAwait(false);

@@ -18,10 +18,33 @@ public sealed class OrderOfWritesTests
         using Room room = Room.OfVoters(1);
         Seat leader = room.Leader;
         Task<WriteAnswer> next = Write(leader, "new");
-        Task<WriteAnswer> late = leader.Replica.WriteUnlessAbandonedAsync(Command.EncodeSet("k"u8, "old"u8), new CancellationToken(canceled: true)).AsTask();
+        Task<WriteAnswer> late = leader.Replica
+            .WriteUnlessAbandonedAsync(Command.EncodeSet("k"u8, "old"u8), term: 0, new CancellationToken(canceled: true)).AsTask();
         Assert.Equal((null, RefusalCode.DeadlineInQueue), (room.Answered(next).Refusal, room.Answered(late).Refusal?.Code));
         Assert.True(leader.Store.TryGet("k"u8, out Store.ValueRef value));
         Assert.Equal("new", Encoding.UTF8.GetString(value.Bytes));
+    }
+
+    /// <summary>The node was paused with the call unread. Its caller has repeated the write at another leader, and has gone on.</summary>
+    [Fact]
+    public void A_write_for_an_earlier_term_is_refused_when_its_node_leads_again()
+    {
+        using Room room = Room.OfVoters(3);
+        (Seat first, ulong term) = (room.Leader, room.Leader.Core.Term);
+        Assert.Null(room.Answered(WriteInTerm("in time")).Refusal);
+        while (!first.Leads || first.Core.Term == term)
+        {
+            Seat leader = room.Leader;
+            _ = leader.Replica.TransferLeadershipAsync(leader == first ? default : first.Replica.Status.Node);
+            room.Until("another node leads", () => room.Seats.Any(seat => seat != leader && seat.Leads && seat.Core.HasCommittedInTerm));
+        }
+
+        Assert.Equal(RefusalCode.Superseded, room.Answered(WriteInTerm("late")).Refusal?.Code);
+        Assert.True(first.Store.TryGet("k"u8, out Store.ValueRef value));
+        Assert.Equal("in time", Encoding.UTF8.GetString(value.Bytes));
+
+        Task<WriteAnswer> WriteInTerm(string text) =>
+            first.Replica.WriteUnlessAbandonedAsync(Command.EncodeSet("k"u8, Encoding.UTF8.GetBytes(text)), term, default).AsTask();
     }
 
     [Fact]
