@@ -24,6 +24,7 @@ public static class NodeHttp
         var handler = new SocketsHttpHandler
         {
             UseProxy = false, UseCookies = false, ConnectTimeout = ConnectTimeout, MaxAutomaticRedirections = 5,
+            ConnectCallback = AddressRace.ConnectAsync,
         };
         adjust?.Invoke(handler);
         var client = new HttpClient(new ConnectFaults(login?.Over(handler) ?? handler)) { Timeout = Timeout.InfiniteTimeSpan };

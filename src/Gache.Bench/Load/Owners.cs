@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Store.Slots;
 
@@ -87,11 +88,9 @@ internal sealed class Owners
         if (colon < 0) (address, colon) = ($"{address}:80", address.Length); // a Location without a port
         string host = address[..colon].Trim('[', ']');
         int port = int.Parse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture);
+        if (Array.Find(endpoints, known => known.Name == address) is { } met) return met;
         if (!IPAddress.TryParse(host, out IPAddress? ip))
-        {
-            IPAddress[] all = Dns.GetHostAddresses(host);
-            ip = all.FirstOrDefault(each => each.AddressFamily == AddressFamily.InterNetwork) ?? all[0];
-        }
+            ip = Choose([.. Dns.GetHostAddresses(host).OrderBy(one => one.AddressFamily)], port);
 
         lock (gate)
         {
@@ -100,6 +99,23 @@ internal sealed class Owners
             var endpoint = new Endpoint(endpoints.Length, address, new IPEndPoint(ip, port), login);
             endpoints = [.. endpoints, endpoint];
             return endpoint;
+        }
+    }
+
+    /// <summary>Returns the address of a name that accepts a connection, or the first if none does.</summary>
+    private static IPAddress Choose(IPAddress[] addresses, int port)
+    {
+        if (addresses.Length == 1) return addresses[0];
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(2));
+        try
+        {
+            (Socket socket, IPAddress address) = AddressRace.ConnectAsync(addresses, port, timeout.Token).GetAwaiter().GetResult();
+            socket.Dispose();
+            return address;
+        }
+        catch (Exception fault) when (fault is SocketException or OperationCanceledException)
+        {
+            return addresses[0];
         }
     }
 }

@@ -108,7 +108,8 @@ public sealed class Login
     {
         ArgumentNullException.ThrowIfNull(handler);
         handler.AllowAutoRedirect = false;
-        Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect = handler.ConnectCallback ?? PeerHttp.ConnectAsync;
+        Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect =
+            handler.ConnectCallback ?? AddressRace.ConnectAsync;
         handler.ConnectCallback = async (context, cancel) =>
         {
             Stream clear = await connect(context, cancel).ConfigureAwait(false);

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -18,7 +17,8 @@ public static class PeerHttp
     public static SocketsHttpHandler Secure(SocketsHttpHandler handler, Func<ClusterKey> key, bool allowsClearText)
     {
         ArgumentNullException.ThrowIfNull(handler);
-        Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect = handler.ConnectCallback ?? ConnectAsync;
+        Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect =
+            handler.ConnectCallback ?? AddressRace.ConnectAsync;
         handler.ConnectCallback = async (context, cancel) =>
         {
             Stream clear = await connect(context, cancel).ConfigureAwait(false);
@@ -49,10 +49,9 @@ public static class PeerHttp
         ArgumentNullException.ThrowIfNull(key);
         var handshake = new PeerHandshake(key);
         if (!HostPort.TryParse(address, out HostPort target)) return (null, "its address is not host:port");
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            await socket.ConnectAsync(new DnsEndPoint(target.Host, target.Port), cancel).ConfigureAwait(false);
+            using Socket socket = await AddressRace.ConnectAsync(target.Host, target.Port, cancel).ConfigureAwait(false);
             var tls = new SslStream(new NetworkStream(socket));
             await using (tls.ConfigureAwait(false))
             {
@@ -67,22 +66,6 @@ public static class PeerHttp
         catch (SocketException failure)
         {
             return (null, failure.Message);
-        }
-    }
-
-    /// <summary>Opens a TCP connection for a handler.</summary>
-    internal static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancel)
-    {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(context.DnsEndPoint, cancel).ConfigureAwait(false);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
         }
     }
 }

@@ -71,17 +71,17 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
     private async Task<Stream> ConnectAsync(HostPort address)
     {
         using var timeout = new CancellationTokenSource(ConnectTimeout);
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        Socket? socket = null;
         try
         {
-            await socket.ConnectAsync(address.Host, address.Port, timeout.Token).ConfigureAwait(false);
+            socket = await AddressRace.ConnectAsync(address.Host, address.Port, timeout.Token).ConfigureAwait(false);
             socket.SendTimeout = socket.ReceiveTimeout = (int)ReplyTimeout.TotalMilliseconds;
             var stream = new NetworkStream(socket, ownsSocket: true);
             return Secure is null ? stream : await Secure(stream, address.Host, timeout.Token).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is SocketException or IOException or OperationCanceledException or AuthenticationException)
         {
-            socket.Dispose();
+            socket?.Dispose();
             throw new IOException(failure is OperationCanceledException ? "the connection timed out" : failure.Message, failure);
         }
     }

@@ -32,6 +32,7 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
             UseProxy = false,
             UseCookies = false,
             AllowAutoRedirect = false,
+            ConnectCallback = AddressRace.ConnectAsync,
             ConnectTimeout = TimeSpan.FromSeconds(keys is null ? 1 : 2), // with TLS this has the handshake in it
             PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5), // joins are rare: keep nothing open
         };
