@@ -73,4 +73,10 @@ public enum AlarmCode
 
     /// <summary>The store has reached its memory limit, so puts are refused.</summary>
     MemoryFull,
+
+    /// <summary>The answers that are kept for repeated writes have reached 70 % of their limit.</summary>
+    IdempotencyLow,
+
+    /// <summary>These answers have reached their limit, so writes with an Idempotency-Key are refused.</summary>
+    IdempotencyFull,
 }

@@ -43,6 +43,9 @@ internal static partial class Events
     [LoggerMessage(EventId = 112, Level = LogLevel.Warning, Message = "disk space is low on a voter. The shard refuses puts; reads and deletes still work")]
     public static partial void SpaceIsLow(this ILogger log);
 
+    [LoggerMessage(EventId = 190, Level = LogLevel.Warning, Message = "{Warning}")]
+    public static partial void AnswersRunShort(this ILogger log, string warning);
+
     [LoggerMessage(EventId = 113, Level = LogLevel.Critical, Message = "the node cannot continue")]
     public static partial void NodeFails(this ILogger log, Exception failure);
 

@@ -164,6 +164,12 @@ public sealed record ReplicaStatus
     /// <summary>The feature level of the shard, as far as this replica has applied its log. It says which commands may be used.</summary>
     public uint FeatureLevel { get; init; }
 
+    /// <summary>The number of answers that are kept for repeated writes.</summary>
+    public long KeptAnswers { get; init; }
+
+    /// <summary>The limit of <see cref="KeptAnswers"/> that is in force.</summary>
+    public long MaxKeptAnswers { get; init; }
+
     /// <summary>The highest epoch of the slots that are served here.</summary>
     public ulong SlotEpoch { get; init; } = 1;
 

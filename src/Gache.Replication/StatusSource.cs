@@ -91,6 +91,8 @@ internal sealed class StatusSource(
             SlotEpoch = slotEpochs.Highest,
             StoreBytes = figures.Bytes,
             MaxStoreBytes = space.MemoryBoundBytes,
+            KeptAnswers = space.Answers.Count,
+            MaxKeptAnswers = space.Answers.Limit,
             FreeDiskBytes = space.FreeBytes,
             Checksum = comparison.Latest.Checksum,
             ChecksumIndex = comparison.Latest.Index,
@@ -160,6 +162,7 @@ internal sealed class StatusSource(
         if (space.IsLow) yield return new Alarm(AlarmCode.DiskFull, Refusals.DiskFull.Detail);
         if (comparison.IsUndecided) yield return ChecksumsDiffer;
         if (DescribeMemory(figures.Bytes, space.MemoryBoundBytes) is { } memory) yield return memory;
+        if (space.Answers.Alarm is { } answers) yield return answers;
     }
 
     private Alarm Missing(Member member) => new(

@@ -22,11 +22,11 @@ public sealed partial class KeyValueStore
     private ApplyResult WriteWithOptions(int slot, in CommandView view)
     {
         Invariant.Holds(WriteOptionsView.TryParse(view.Options, out WriteOptionsView options), $"entry {AppliedIndex} has options that cannot be read");
-        if (TryAnswerRepeat(slot, options.Idempotency, out ApplyResult answer)) return answer;
+        if (TryAnswerRepeat(slot, options.Idempotency, view.Number, out ApplyResult answer)) return answer;
         answer = WriteIf(slot, view, options);
         if (options.Idempotency.IsEmpty) return answer.Status == ApplyStatus.NotANumber ? WithKindOf(slot, view.Key, answer) : answer;
         if (options.IsTry && answer.Status == ApplyStatus.ConditionFailed) return answer; // the command is tried again, so this is not its last answer
-        Remember(slot, options.Idempotency, answer);
+        Remember(slot, options.Idempotency, view.Number, answer);
         return answer;
     }
 

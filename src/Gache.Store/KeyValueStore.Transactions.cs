@@ -20,12 +20,12 @@ public sealed partial class KeyValueStore
 
         // A repeat must also remove expired keys. Earlier versions do so, and replicas of all versions must apply an entry alike.
         if (unserved is null && due.NextAt <= time.Applied) ExpireKeysOf(txn);
-        bool isRepeat = TryAnswerRepeat(txn.Slot, txn.Mark, out ApplyResult answer); // also if the other slots have moved away since
+        bool isRepeat = TryAnswerRepeat(txn.Slot, txn.Mark, view.Number, out ApplyResult answer); // also if the other slots have moved away
         if (!isRepeat)
         {
             if (unserved is { } refused) return refused; // not kept for repeats, because the slot may arrive
             answer = CompareAndCarryOut(txn);
-            if (!txn.Mark.IsEmpty) Remember(txn.Slot, txn.Mark, answer);
+            if (!txn.Mark.IsEmpty) Remember(txn.Slot, txn.Mark, view.Number, answer);
         }
 
         if (table.Dues.Version != scheduledVersion && !(isRepeat && Planted.Is(PlantedFault.RepeatNotScheduled))) ScheduleSlotsOf(txn);

@@ -86,13 +86,16 @@ public enum CallKind : byte
 
     /// <summary>Like <see cref="Steps"/>, with the only term in which they may run. So the caller can repeat them later.</summary>
     StepsInTerm = 28,
+
+    /// <summary>Like <see cref="StepsOfLevel3"/>, with a numbered write. Earlier versions refuse the call unread.</summary>
+    StepsOfLevel4 = 29,
 }
 
 /// <summary>Properties of call kinds.</summary>
 internal static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.StepsInTerm;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.StepsOfLevel4;
 
     /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
     public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;
@@ -103,11 +106,12 @@ internal static class CallKinds
     /// </summary>
     public static bool EndsWithCaller(this CallKind kind) =>
         kind is CallKind.ForwardWait or CallKind.Steps or CallKind.StepsOfLevel3 or CallKind.Commands or CallKind.AwaitItems
-            or CallKind.StepsInTerm;
+            or CallKind.StepsInTerm or CallKind.StepsOfLevel4;
 
     /// <summary>Returns true if the bodies may be large. Such calls go over a connection of their own.</summary>
     public static bool IsBulk(this CallKind kind) =>
         kind is CallKind.Forward or CallKind.ScanKeys or CallKind.ScanOwnKeys or CallKind.Steps or CallKind.JoinedReads
             or CallKind.Commands or CallKind.Subscribers or CallKind.WatchRead or CallKind.StepsOfLevel3 or CallKind.ScanWithTypes
-            or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop or CallKind.ScanInOrder;
+            or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop or CallKind.ScanInOrder
+            or CallKind.StepsOfLevel4;
 }

@@ -81,6 +81,13 @@ internal sealed class ManyCalls(Router router, TimeSpan timeout)
             return [.. await RunAsync(peer, first, gone).ConfigureAwait(false), .. new StepEnd[steps.Count - first.Length]];
         }
 
+        if (steps.Any(static step => step.Command is { } command && Command.IsNumbered(command)))
+        {
+            CallResult numbered = await AskAsync(peer, steps, CallKind.StepsOfLevel4, ManyWire.Encode(steps), gone).ConfigureAwait(false);
+            if (!numbered.IsOfUnknownKind) return EndsOf(peer, steps, numbered);
+            steps = [.. steps.Select(static step => step.Command is { } own ? step with { Command = Command.Unnumbered(own) } : step)];
+        }
+
         bool isOfLevel3 = steps.Any(static step => step.Command is { } command && FeatureLevels.Of(command) >= FeatureLevels.Third);
         CallKind kind = isOfLevel3 || steps.Any(static step => step.IsRead) ? CallKind.StepsOfLevel3 : CallKind.Steps;
         ReadOnlyMemory<byte> body = ManyWire.Encode(steps);

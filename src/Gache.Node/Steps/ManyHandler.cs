@@ -59,7 +59,7 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
 
     private static List<Step>? StepsOf(CallKind kind, ReadOnlySpan<byte> body) => kind switch
     {
-        CallKind.Steps or CallKind.StepsOfLevel3 => ManyWire.ReadSteps(Grant.Forwarded, body),
+        CallKind.Steps or CallKind.StepsOfLevel3 or CallKind.StepsOfLevel4 => ManyWire.ReadSteps(Grant.Forwarded, body),
         CallKind.StepsInTerm => ManyWire.ReadInTerm(Grant.Forwarded, body),
         CallKind.JoinedReads => ManyWire.ReadJoined(Grant.Forwarded, body),
         _ => null,

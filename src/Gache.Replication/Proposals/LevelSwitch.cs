@@ -35,7 +35,7 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
     private (ulong Index, ulong Term) lastLeave; // the last command of this leader that begins moves
 
     /// <summary>The feature level that the log has for whatever is proposed now. A switch that was proposed in an earlier term may never be committed.</summary>
-    private uint Proposed => Math.Max(state.Store.FeatureLevel, switched.Term == core.Term ? switched.Level : FeatureLevels.First);
+    public uint Proposed => Math.Max(state.Store.FeatureLevel, switched.Term == core.Term ? switched.Level : FeatureLevels.First);
 
     /// <summary>Returns the level that a new member must know. Until everything that earlier leaders left is applied, that may be any level.</summary>
     public uint OfLog() => state.AppliedIndex < core.CommitIndex ? FeatureLevels.Latest : Proposed;

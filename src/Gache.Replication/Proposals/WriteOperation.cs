@@ -9,6 +9,7 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
 {
     private ManualResetValueTaskSourceCore<WriteAnswer> source;
     private WriteAnswer answer;
+    private int queuedBytes; // the command may become shorter, but the queue must get back what it has given
 
     /// <summary>The encoded command. The log owns it once it is proposed.</summary>
     public byte[] Command { get; private set; } = [];
@@ -36,12 +37,13 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
 
     public override bool IsWrite => true;
 
-    public override int QueuedBytes => Command.Length;
+    public override int QueuedBytes => queuedBytes;
 
     public static WriteOperation Rent(byte[] command, bool needsSpace)
     {
         WriteOperation operation = OperationPool<WriteOperation>.Rent() ?? new WriteOperation();
         operation.Command = command;
+        operation.queuedBytes = command.Length;
         operation.NeedsSpace = needsSpace;
         operation.IsKeyed = Store.Commands.Command.IsKeyed(command);
         operation.Index = operation.Term = operation.OnlyTerm = 0;
@@ -56,6 +58,9 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
         Command = command;
         Index = Term = 0;
     }
+
+    /// <summary>Removes the number of an Idempotency-Key from the command, for a shard whose feature level knows none.</summary>
+    public void DropNumber() => Command = Store.Commands.Command.Unnumbered(Command);
 
     public ValueTask<WriteAnswer> AsValueTask() => new(this, source.Version);
 

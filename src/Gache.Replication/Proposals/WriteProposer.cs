@@ -141,14 +141,8 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         if (write.OnlyTerm != 0 && write.OnlyTerm != core.Term) return Refusals.OtherTerm;
         if (write.Waiting is { IsLost: true } or WaitingWrite { Permit.Ended.IsCancellationRequested: true }) return Refusals.ClientGone;
         if (isShort && write.NeedsSpace && space.RefusalOf(write.Command) is { } full) return full;
-        return IsIdempotencyFull(write) ? Refusals.IdempotencyFull : levels.RefusalOf(write.Command, time);
+        if (write.IsKeyed && levels.Proposed < FeatureLevels.Fourth) write.DropNumber();
+        if (write.IsKeyed && !space.AdmitsAnswer(write.Command, writes.Proposed.Keyed)) return Refusals.IdempotencyFull;
+        return levels.RefusalOf(write.Command, time);
     }
-
-    /// <summary>
-    /// Returns true if there is no memory to keep the answer of a write with an idempotency key. This includes deletes, which otherwise
-    /// need no memory. A repeat already has its record.
-    /// </summary>
-    private bool IsIdempotencyFull(WriteOperation write) => write.IsKeyed
-        && (store.IdempotencyCount + writes.Proposed.Keyed >= options.MaxIdempotencyRecords || store.Bytes >= space.MemoryBoundBytes)
-        && !store.Remembers(write.Command);
 }

@@ -27,6 +27,9 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The lowest limit on the store's memory among the voters, in bytes.</summary>
     public long MemoryBoundBytes { get; private set; } = state.Options.MaxStoreBytes;
 
+    /// <summary>The space of the answers that are kept for repeated writes.</summary>
+    public AnswerSpace Answers { get; } = new(state);
+
     /// <summary>The free space of this node's disk, in bytes.</summary>
     public long FreeBytes { get; private set; }
 
@@ -70,6 +73,10 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         return IsLow ? Refusals.DiskFull : null;
     }
 
+    /// <summary>Returns true if the answer to a keyed write can be kept, beside those of the keyed writes that are proposed.</summary>
+    public bool AdmitsAnswer(byte[] command, int proposed) =>
+        Answers.Admits(command, proposed, store.Bytes + LeastHistoryBytes, MemoryBoundBytes);
+
     /// <summary>Records a member's report.</summary>
     public void Take(NodeId from, MemberReport report) => reports[from] = report;
 
@@ -103,6 +110,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         }
 
         (MemoryBoundBytes, IsLow) = (bound, isLow);
+        if (!state.IsLoading) Answers.Look(store.Bytes + LeastHistoryBytes, bound);
     }
 
     /// <summary>The disk space that the next snapshot will need beside those that exist. The estimate is the size of the state or of the last

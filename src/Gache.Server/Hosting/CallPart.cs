@@ -98,6 +98,7 @@ internal sealed class CallPart : IAsyncDisposable
             [CallKind.Steps] = many,
             [CallKind.StepsOfLevel3] = many,
             [CallKind.StepsInTerm] = many,
+            [CallKind.StepsOfLevel4] = many,
             [CallKind.JoinedReads] = many,
             [CallKind.CountKeys] = many,
             [CallKind.Commands] = new RequestHandler(() => host.Parts.Shard, router, budget, host.Parts.Commands),

@@ -129,6 +129,8 @@ internal sealed class NodeMetrics
         Gauge("gache.store.keys", "keys", status => status.KeyCount);
         Gauge("gache.store.size", "memory of the store", status => status.StoreBytes, "By");
         Gauge("gache.store.limit", "limit of the store's memory that is in force", status => status.MaxStoreBytes, "By");
+        Gauge("gache.store.idempotency_answers", "answers that are kept for writes with an Idempotency-Key", status => status.KeptAnswers);
+        Gauge("gache.store.idempotency_limit", "limit of the kept answers that is in force", status => status.MaxKeptAnswers);
         Gauge("gache.store.revision", "the store's revision", status => (long)status.Revision);
     }
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Gache.Primitives;
+using Gache.Store.Idempotency;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.Transactions;
@@ -12,12 +13,14 @@ namespace Gache.Store.Commands;
 /// to the end.
 /// In format 2 the length of the options (2) comes before the key, and the options (<see cref="WriteOptions"/>) come after it. The time has a fixed place, so that the
 /// leader can write it into a finished command.
+/// A <see cref="WriteNumber"/> may follow a command with an Idempotency-Key.
 /// For commands on slots see <see cref="SlotCommand"/> and <see cref="SlotsCommand"/>.
 /// </remarks>
 public static class Command
 {
     internal const byte Format = 1;
     internal const byte FormatWithOptions = 2;
+    internal const byte NumberedFlag = 0x80; // in the byte of the format
     internal const int TimeOffset = 2;
     internal const int HeadBytes = TimeOffset + sizeof(ulong);
     internal const int KeyOffset = HeadBytes + sizeof(ushort);
@@ -56,10 +59,48 @@ public static class Command
     {
         view = default;
         if (command.Length < HeadBytes) return false;
+        if (!IsNumbered(command)) return TryParseUnnumbered(command, out view);
+        if (command.Length <= HeadBytes + WriteNumber.Bytes || !TryParseUnnumbered(command[..^WriteNumber.Bytes], out view)) return false;
+        view = view with { Number = new WriteNumber(command) };
+        return view.Number.IsValid && TryReadMark(view, out _, out _);
+    }
 
+    /// <summary>Returns true if the command has a numbered Idempotency-Key, and so releases the answers of earlier writes.</summary>
+    public static bool IsNumbered(ReadOnlySpan<byte> command) => (command[1] & NumberedFlag) != 0;
+
+    /// <summary>Returns the command as it is below <see cref="FeatureLevels.Fourth"/>: it has the same answer, and releases none.</summary>
+    public static byte[] Unnumbered(byte[] command)
+    {
+        ArgumentNullException.ThrowIfNull(command);
+        if (!IsNumbered(command)) return command;
+        byte[] copy = command[..^WriteNumber.Bytes];
+        copy[1] = FormatOf(command);
+        return copy;
+    }
+
+    /// <summary>Returns true if the command sets a key with a time to live, and only if the key is missing.</summary>
+    public static bool TakesLock(ReadOnlySpan<byte> command) =>
+        TryParse(command, out CommandView view) && view.Kind.HasValue()
+        && WriteOptionsView.TryParse(view.Options, out WriteOptionsView options) && options.Ttl != 0 && options.Condition.MustNotExist;
+
+    /// <summary>Reads the mark of an Idempotency-Key, and the slot that keeps the answer. Returns false if the command has none.</summary>
+    internal static bool TryReadMark(scoped in CommandView view, out int slot, out ReadOnlySpan<byte> mark)
+    {
+        if (view.Kind == CommandKind.Txn) return TxnView.TryReadMark(view.Value, out slot, out mark) && !mark.IsEmpty;
+        mark = WriteOptionsView.TryParse(view.Options, out WriteOptionsView options) ? options.Idempotency : default;
+        slot = mark.IsEmpty ? 0 : Slot.Of(view.Key);
+        return !mark.IsEmpty;
+    }
+
+    private static byte FormatOf(ReadOnlySpan<byte> command) => (byte)(command[1] & ~NumberedFlag);
+
+    private static bool TryParseUnnumbered(ReadOnlySpan<byte> command, out CommandView view)
+    {
+        view = default;
         var kind = (CommandKind)command[0];
+        byte format = FormatOf(command);
         Invariant.Holds(
-            (command[1] == Format && kind.IsPlain()) || (command[1] == FormatWithOptions && kind.IsOfKey()),
+            (format == Format && kind.IsPlain()) || (format == FormatWithOptions && kind.IsOfKey()),
             $"command of kind {command[0]}, format {command[1]} is unknown to this version: start the newer one that wrote it");
         ulong time = BinaryPrimitives.ReadUInt64LittleEndian(command[TimeOffset..]);
         if (kind == CommandKind.Time)
@@ -74,7 +115,7 @@ public static class Command
             return true;
         }
 
-        if (command[1] == FormatWithOptions) return TryParseWithOptions(command, kind, time, out view);
+        if (format == FormatWithOptions) return TryParseWithOptions(command, kind, time, out view);
         if (command.Length < KeyOffset) return false;
         int keyLength = BinaryPrimitives.ReadUInt16LittleEndian(command[HeadBytes..]);
         if (keyLength is 0 or > StoreLimits.MaxKeyBytes || command.Length < KeyOffset + keyLength) return false;
@@ -113,11 +154,12 @@ public static class Command
         || ((CommandKind)command[0] == CommandKind.Txn && (command[HeadBytes] & TxnView.NeedsSpaceFlag) != 0);
 
     private static bool IsOfAccess(ReadOnlySpan<byte> command) =>
-        command.Length <= ReservedKeys.MaxFreeBytes && command[command[1] == FormatWithOptions ? KeyOffsetWithOptions : KeyOffset] == 0 // nearly no key begins so
+        command.Length <= ReservedKeys.MaxFreeBytes
+        && command[FormatOf(command) == FormatWithOptions ? KeyOffsetWithOptions : KeyOffset] == 0 // nearly no key begins so
         && TryParse(command, out CommandView view) && view.Key.SequenceEqual(ReservedKeys.Access);
 
     /// <summary>Returns true if the command has an Idempotency-Key. Its answer is then kept for repeats, and the number of such records is limited.</summary>
-    public static bool IsKeyed(ReadOnlySpan<byte> command) => command[1] == FormatWithOptions
+    public static bool IsKeyed(ReadOnlySpan<byte> command) => FormatOf(command) == FormatWithOptions
         ? TryParse(command, out CommandView view) && WriteOptionsView.TryParse(view.Options, out WriteOptionsView options) && !options.Idempotency.IsEmpty
         : (CommandKind)command[0] == CommandKind.Txn && (command[HeadBytes] & TxnView.KeyedFlag) != 0;
 
@@ -126,7 +168,10 @@ public static class Command
     {
         if (command.Length <= HeadBytes) return false;
         var kind = (CommandKind)command[0];
-        bool isKnown = kind.IsOfKey() ? command[1] is FormatWithOptions || (command[1] == Format && kind.IsPlain()) : kind.IsOfKeys() && command[1] == Format;
+        byte format = FormatOf(command);
+        bool isKnown = kind.IsOfKey()
+            ? format is FormatWithOptions || (format == Format && kind.IsPlain())
+            : kind.IsOfKeys() && format == Format;
         if (!isKnown || !TryParse(command, out CommandView view)) return false;
         return kind switch
         {
@@ -153,7 +198,7 @@ public static class Command
     {
         ReadOnlySpan<byte> bytes = command.Span;
         if (bytes.Length < KeyOffset || !((CommandKind)bytes[0]).IsOfKey()) return default;
-        int offset = bytes[1] == FormatWithOptions ? KeyOffsetWithOptions : KeyOffset;
+        int offset = FormatOf(bytes) == FormatWithOptions ? KeyOffsetWithOptions : KeyOffset;
         int length = BinaryPrimitives.ReadUInt16LittleEndian(bytes[HeadBytes..]);
         return length <= bytes.Length - offset ? command.Slice(offset, length) : default;
     }

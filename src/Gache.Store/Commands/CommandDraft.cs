@@ -10,6 +10,7 @@ public readonly struct CommandDraft
     private readonly int keyOffset;
     private readonly int keyLength;
     private readonly int valueOffset;
+    private readonly int valueLength;
     private readonly ReadOnlyMemory<byte> idempotencyKey;
 
     /// <summary>Creates a command with room for a key and a value.</summary>
@@ -26,10 +27,11 @@ public readonly struct CommandDraft
         ArgumentOutOfRangeException.ThrowIfGreaterThan(valueLength, kind.HasValue() ? StoreLimits.MaxValueBytes : 0);
 
         int optionsLength = options?.EncodedLength ?? 0;
-        this.keyLength = keyLength;
+        (this.keyLength, this.valueLength) = (keyLength, valueLength);
         keyOffset = options is null ? Command.KeyOffset : Command.KeyOffsetWithOptions;
         valueOffset = keyOffset + keyLength + optionsLength;
-        Bytes = GC.AllocateUninitializedArray<byte>(valueOffset + valueLength);
+        int numberLength = options is null ? 0 : WriteNumber.LengthFor(options.IdempotencyKey.Span);
+        Bytes = GC.AllocateUninitializedArray<byte>(valueOffset + valueLength + numberLength);
         Bytes[0] = (byte)kind;
         Bytes[1] = options is null ? Command.Format : Command.FormatWithOptions;
         Command.StampTime(Bytes, 0);
@@ -47,7 +49,7 @@ public readonly struct CommandDraft
     public Span<byte> Key => Bytes.AsSpan(keyOffset, keyLength);
 
     /// <summary>The place for the value.</summary>
-    public Memory<byte> Value => Bytes.AsMemory(valueOffset);
+    public Memory<byte> Value => Bytes.AsMemory(valueOffset, valueLength);
 
     /// <summary>
     /// Completes the command after key and value are written. Call this once, before the command is proposed. A write with an Idempotency-Key gets its mark
@@ -58,6 +60,8 @@ public readonly struct CommandDraft
         if (idempotencyKey.IsEmpty) return;
         Span<byte> mark = Bytes.AsSpan(valueOffset - IdempotencyMark.Bytes, IdempotencyMark.Bytes);
         IdempotencyMark.WriteIdentity(Key, idempotencyKey.Span, mark);
-        IdempotencyMark.WriteFingerprint(Bytes, mark[IdempotencyMark.IdentityBytes..]);
+        int end = valueOffset + valueLength;
+        IdempotencyMark.WriteFingerprint(Bytes.AsSpan(0, end), mark[IdempotencyMark.IdentityBytes..]);
+        if (end < Bytes.Length) WriteNumber.WriteTo(Bytes, idempotencyKey.Span);
     }
 }

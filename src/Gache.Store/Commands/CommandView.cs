@@ -1,3 +1,5 @@
+using Gache.Store.Idempotency;
+
 namespace Gache.Store.Commands;
 
 /// <summary>A command, read in place from its encoded bytes.</summary>
@@ -26,4 +28,7 @@ public readonly ref struct CommandView
 
     /// <summary>The encoded <see cref="WriteOptions"/> of a command on a key, or empty if it has none.</summary>
     internal ReadOnlySpan<byte> Options { get; }
+
+    /// <summary>The number of a write with a numbered Idempotency-Key. Otherwise empty.</summary>
+    internal WriteNumber Number { get; init; }
 }

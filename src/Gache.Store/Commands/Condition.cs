@@ -51,6 +51,9 @@ internal readonly ref struct ConditionView
         this.noneOf = noneOf;
     }
 
+    /// <summary>True if the key must be missing.</summary>
+    public bool MustNotExist => mustNotExist;
+
     /// <summary>Returns true if the condition holds. Checks If-Match first, then If-None-Match (RFC 9110, 13.2.2).</summary>
     public bool Holds(bool exists, ulong revision)
     {

@@ -21,7 +21,7 @@ public static class FeatureLevels
     /// <summary>Adds effects, receipts, dates of expiry, transactions on several slots, and the deletion of all of database 0.</summary>
     public const uint Third = 3;
 
-    /// <summary>Adds the formats of version 0.2.</summary>
+    /// <summary>Adds the release of kept answers by numbered writes.</summary>
     public const uint Fourth = 4;
 
     /// <summary>The latest level that this version can apply.</summary>
@@ -30,6 +30,7 @@ public static class FeatureLevels
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
     {
+        _ when Command.IsNumbered(command) => Fourth,
         CommandKind.Adopt => Second,
         CommandKind.Txn when TxnCommand.SpansSlots(command) => Third,
         CommandKind.Effects => Third,

@@ -48,8 +48,14 @@ internal static class IdempotencyRecord
 
     public static uint WindowIn(ReadOnlySpan<byte> key) => BinaryPrimitives.ReadUInt32BigEndian(key);
 
-    /// <summary>Returns true if bytes from another shard or from a snapshot have the format of a record.</summary>
+    /// <summary>Returns true if a key has the length of an answer's, or of a <see cref="SessionRecord"/>'s.</summary>
+    public static bool IsKey(ReadOnlySpan<byte> key) => key.Length is KeyBytes or SessionRecord.KeyBytes;
+
+    /// <summary>Returns true if bytes from another shard or from a snapshot are an answer or a <see cref="SessionRecord"/>.</summary>
     public static bool IsOne(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        key.Length == SessionRecord.KeyBytes ? value.Length == SessionRecord.ValueBytes : IsAnswer(key, value);
+
+    private static bool IsAnswer(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         key.Length == KeyBytes && value.Length >= HeadBytes
         && ((value[HeadBytes - 1] & BodyFlag) != 0 ? value.Length <= MaxValueBytes : value.Length is HeadBytes or MaxPlainValueBytes);
 

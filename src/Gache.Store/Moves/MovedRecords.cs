@@ -65,7 +65,7 @@ internal static class MovedRecords
         if ((expires && record.Due == 0) || (isRemoved && !value.IsEmpty)) return false;
         return (flags & ~RemovedFlag) switch
         {
-            IdempotencyFlag => key.Length == IdempotencyRecord.KeyBytes && (isRemoved || IdempotencyRecord.IsOne(key, value)),
+            IdempotencyFlag => IdempotencyRecord.IsKey(key) && (isRemoved || IdempotencyRecord.IsOne(key, value)),
             ItemFlag => ItemKeys.IsOne(key) && (isRemoved || record.Revision == ItemKeys.Revision),
             0 => Slot.Of(key) == slot && (isRemoved || record.Revision > 0),
             ExpiresFlag or HeadFlag or (ExpiresFlag | HeadFlag) =>

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
+using Gache.Store.Idempotency;
 using Gache.Store.Memory;
 using Gache.Store.Snapshots;
 using Gache.Store.Time;
@@ -246,7 +247,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     {
         counts[tree] += change;
         if (Trees.IsOfKeys(tree)) KeyCount += change;
-        else if (Trees.IsOfIdempotency(tree)) IdempotencyCount += change;
+        else if (Trees.IsOfIdempotency(tree) && key.Length == IdempotencyRecord.KeyBytes) IdempotencyCount += change;
         if (IsReserved(tree, key)) Reserved.Count(tree, key, change);
     }
 

@@ -130,11 +130,13 @@ public sealed record TxnCommand(
         foreach (TxnOperation one in Then.Concat(Else)) Write(writer, one);
         if (writer.Length > MaxCommandBytes) throw new InvalidOperationException($"a transaction has at most {MaxBytes} bytes");
 
-        byte[] command = writer.Written.ToArray();
+        byte[] command = new byte[writer.Length + WriteNumber.LengthFor(IdempotencyKey.Span)];
+        writer.Written.CopyTo(command);
         if (IdempotencyKey.IsEmpty) return command;
         Span<byte> mark = command.AsSpan(TxnView.MarkOffset, IdempotencyMark.Bytes);
         IdempotencyMark.WriteIdentity(slot, IdempotencyKey.Span, mark);
-        IdempotencyMark.WriteFingerprint(command, mark[IdempotencyMark.IdentityBytes..]);
+        IdempotencyMark.WriteFingerprint(command.AsSpan(0, writer.Length), mark[IdempotencyMark.IdentityBytes..]);
+        if (writer.Length < command.Length) WriteNumber.WriteTo(command, IdempotencyKey.Span);
         return command;
     }
 

@@ -16,15 +16,7 @@ public sealed class KeyedWritesTests
     [Fact]
     public void Over_the_limit_of_kept_answers_only_new_keyed_writes_are_refused_until_old_answers_expire()
     {
-        using Room room = Room.OfVoters(3);
-        foreach (Seat seat in room.Seats) seat.Options = Room.ReplicaSizes with { MaxIdempotencyRecords = Most };
-        foreach (Seat seat in room.Seats.ToList())
-        {
-            seat.Kill();
-            seat.Start();
-        }
-
-        room.Until("one leads", () => room.Seats.Any(seat => seat.Leads && seat.Core.HasCommittedInTerm));
+        using Room room = Limited(3, Room.ReplicaSizes with { MaxIdempotencyRecords = Most });
 
         // All are sent at once, so that writes under way are counted, too.
         Task<WriteAnswer>[] asked = [.. Enumerable.Range(0, Most + 5).Select(i => room.Leader.Replica.WriteAsync(Keyed(i)).AsTask())];
@@ -39,6 +31,68 @@ public sealed class KeyedWritesTests
         room.Until("all have forgotten", () => room.Seats.TrueForAll(seat => seat.Store.IdempotencyCount == 0), withinTicks: 50);
         Assert.Null(Write(room, Most).Refusal);
         room.Until("all hold the same", () => room.Seats.Select(seat => (seat.Store.AppliedIndex, seat.Store.Checksum)).Distinct().Count() == 1);
+    }
+
+    [Fact]
+    public void A_client_with_numbered_keys_writes_for_fifteen_minutes_and_each_write_counts_once()
+    {
+        using Room room = Limited(3, Room.ReplicaSizes with { MaxIdempotencyRecords = Most });
+        for (int number = 1; number <= 15 * 20; number++)
+        {
+            WriteAnswer answer = Write(room, Numbered(number));
+            Assert.Equal((null, number), (answer.Refusal, answer.Number));
+            Assert.Equal(answer, Write(room, Numbered(number)));
+            Assert.NotEqual(number + 1, Write(room, Numbered((number + 1) / 2)).Number); // a late copy
+            room.Time.Advance(TimeSpan.FromSeconds(3));
+        }
+
+        Assert.Equal(1, room.Leader.Store.IdempotencyCount);
+    }
+
+    [Fact]
+    public void Below_level_4_a_numbered_key_is_an_ordinary_one()
+    {
+        using Room room = Room.OfVoters(1, level: FeatureLevels.Third);
+        WriteAnswer first = Write(room, Numbered(1));
+        Write(room, Numbered(2));
+        Assert.Equal(first, Write(room, Numbered(1)));
+        Assert.Equal(FeatureLevels.Third, room.Leader.FeatureLevel);
+
+        room.Answered(room.Leader.Replica.UpgradeAsync());
+        Assert.Equal(2, Write(room, Numbered(2)).Number);
+        Write(room, Numbered(3));
+        Write(room, Numbered(4));
+        Assert.Equal(3, room.Leader.Store.IdempotencyCount);
+    }
+
+    [Fact]
+    public void All_members_warn_before_the_limit_and_locks_and_releasing_writes_pass_it()
+    {
+        using Room room = Limited(3, Room.ReplicaSizes with { MaxIdempotencyRecords = Most });
+        Write(room, Numbered(1));
+        for (int i = 1; i < Most * 7 / 10; i++) Write(room, i);
+        room.Until("all warn", () => room.Seats.TrueForAll(seat => seat.Replica.Status.Has(AlarmCode.IdempotencyLow)));
+        for (int i = Most * 7 / 10; i < Most; i++) Assert.Null(Write(room, i).Refusal);
+        room.Until("all say so", () => room.Seats.TrueForAll(seat => seat.Replica.Status.Has(AlarmCode.IdempotencyFull)));
+
+        Assert.Equal(RefusalCode.IdempotencyFull, Write(room, Most).Refusal?.Code);
+        Assert.Null(Write(room, Numbered(2)).Refusal);
+        Assert.All([Write(room, Lock("a")), Write(room, Lock("b"))], answer => Assert.Null(answer.Refusal));
+        Assert.Equal(RefusalCode.IdempotencyFull, Write(room, Lock("c")).Refusal?.Code); // the reserve has a limit, too
+
+        room.Time.Advance(TimeSpan.FromMinutes(12));
+        room.Until("the warning ends", () => room.Seats.TrueForAll(seat => seat.Replica.Status.Alarms.Count == 0));
+    }
+
+    [Fact]
+    public void Answers_leave_memory_for_locks_in_a_small_store()
+    {
+        using var empty = new Store.KeyValueStore();
+        using Room room = Limited(1, Room.ReplicaSizes with { MaxStoreBytes = empty.Bytes + (512 << 10) });
+        Refusal? refusal = null;
+        for (int i = 0; refusal is null; i++) refusal = Write(room, i).Refusal;
+        Assert.Equal(RefusalCode.IdempotencyFull, refusal.Code);
+        Assert.Null(Write(room, Lock("a")).Refusal);
     }
 
     [Fact]
@@ -66,14 +120,37 @@ public sealed class KeyedWritesTests
         Assert.Equal(last, room.Leader.Core.LastIndex);
     }
 
-    private static WriteAnswer Write(Room room, int number) => room.Answered(room.Leader.Replica.WriteAsync(Keyed(number)).AsTask());
-
-    private static byte[] Keyed(int number)
+    private static Room Limited(int voters, ReplicaOptions options)
     {
-        byte[] key = "c"u8.ToArray();
-        var options = new WriteOptions { Counter = new CounterTerms(1), IdempotencyKey = Encoding.ASCII.GetBytes($"name{number}") };
-        var draft = new CommandDraft(CommandKind.Add, key.Length, 0, options);
-        key.CopyTo(draft.Key);
+        Room room = Room.OfVoters(voters);
+        foreach (Seat seat in room.Seats.ToList())
+        {
+            seat.Options = options;
+            seat.Kill();
+            seat.Start();
+        }
+
+        room.Until("one leads", () => room.Seats.Any(seat => seat.Leads && seat.Core.HasCommittedInTerm));
+        return room;
+    }
+
+    private static WriteAnswer Write(Room room, int number) => Write(room, Keyed(number));
+
+    private static WriteAnswer Write(Room room, byte[] command) => room.Answered(room.Leader.Replica.WriteAsync(command).AsTask());
+
+    private static byte[] Keyed(int number) => Add($"name{number}");
+
+    private static byte[] Numbered(int number) => Add($"gache:00112233445566778899:{number}:{number}");
+
+    private static byte[] Add(string name) => Encode(CommandKind.Add, "c", name, new WriteOptions { Counter = new CounterTerms(1) });
+
+    private static byte[] Lock(string key) => Encode(
+        CommandKind.Put, key, "lock", new WriteOptions { Condition = new Condition { MustNotExist = true }, TtlMilliseconds = 30_000 });
+
+    private static byte[] Encode(CommandKind kind, string key, string name, WriteOptions options)
+    {
+        var draft = new CommandDraft(kind, key.Length, 0, options with { IdempotencyKey = Encoding.ASCII.GetBytes(name) });
+        Encoding.ASCII.GetBytes(key, draft.Key);
         draft.Seal();
         return draft.Bytes;
     }

@@ -183,7 +183,9 @@ internal sealed class OwnKeysClient
     private CounterTerms NextTerms() =>
         random.Chance(0.5) ? new CounterTerms(random.Next(-3, 9)) : new CounterTerms(random.Next(-3, 9), Min: 0, Max: 20);
 
-    private byte[] NextIdempotencyKey() => Bytes(string.Create(CultureInfo.InvariantCulture, $"own{number}-{++commands}"));
+    /// <summary>Returns a numbered key. It releases all earlier answers, while late attempts may still be on their way.</summary>
+    private byte[] NextIdempotencyKey() =>
+        Bytes(string.Create(CultureInfo.InvariantCulture, $"gache:ff{number:x18}:{++commands}:{commands}"));
 
     private string NextKey() => string.Create(CultureInfo.InvariantCulture, $"{prefix}{random.Next(Keys)}");
 

@@ -75,7 +75,7 @@ public sealed class SimulatedClient
 
     private void Ask(OperationKind kind, string key, int attempts)
     {
-        string? idempotencyKey = IsWrite(kind) && random.Chance(options.Keyed) ? $"{number}-{++keyedWrites}" : null;
+        string? idempotencyKey = IsWrite(kind) && random.Chance(options.Keyed) ? NextIdempotencyKey() : null;
         Condition? condition = kind != OperationKind.Add && IsWrite(kind) && random.Chance(options.Conditional) ? DrawCondition(key) : null;
         ulong known = DrawKnown(kind, key);
         TimeSpan wait = (condition is not null && random.Chance(options.Waiting)) || (kind == OperationKind.Read && known != 0)
@@ -90,6 +90,10 @@ public sealed class SimulatedClient
                     : default);
         Begin(new Attempt(operation, idempotencyKey is null ? attempts : options.MostKeyedAttempts, IsRepeat: false));
     }
+
+    /// <summary>Returns a new key. Every second client numbers its keys, and so releases its earlier answers.</summary>
+    private string NextIdempotencyKey() =>
+        number % 2 == 0 ? $"{number}-{++keyedWrites}" : $"gache:{number:x20}:{++keyedWrites}:{keyedWrites}";
 
     private void Begin(Attempt attempt)
     {

@@ -17,6 +17,7 @@ internal sealed class RandomCommands(Random dice)
     private static readonly string[] Tags = ["{a}", "{b}", "{c}", "{d}", "\0gache/1/{a}", "\0gache/15/{b}"];
 
     private readonly List<byte[]> keyed = [];
+    private int numbered;
 
     /// <summary>Returns a slot that some of the keys belong to.</summary>
     public int NextSlot() => Slot.Of(Bytes(Pick(Tags)));
@@ -139,7 +140,9 @@ internal sealed class RandomCommands(Random dice)
 
     private CounterTerms NextTerms() => Chance(2) ? new CounterTerms(dice.Next(-3, 9)) : new CounterTerms(dice.Next(-3, 9), Min: 0, Max: 20);
 
-    private byte[] NextIdempotencyKey() => Chance(3) ? Bytes($"once{dice.Next(20)}") : [];
+    private byte[] NextIdempotencyKey() => !Chance(3) ? []
+        : Chance(2) ? Bytes($"once{dice.Next(20)}")
+        : Bytes($"gache:{dice.Next(2):x20}:{++numbered}:{Math.Max(1, numbered - dice.Next(8))}");
 
     private byte[] NextValue() => Chance(20) ? StoreDriver.Value(3_000, dice.Next(5)) : Bytes($"{dice.Next(12)}");
 

@@ -29,7 +29,9 @@ internal static class DeclinedAnswer
         ApplyStatus.OutOfRange => (ProblemTable.OutOfRange, "the sum is beyond min, max or 64 bits; the key was not changed"),
         ApplyStatus.KeyNotFound => (ProblemTable.KeyNotFound, "nothing is stored under this key, so touch cannot change it"),
         ApplyStatus.IdempotencyKeyReused => (
-            ProblemTable.IdempotencyKeyReused, "this Idempotency-Key was used before with another method, condition, query or body: use a new one for each command"),
+            ProblemTable.IdempotencyKeyReused,
+            "this Idempotency-Key was used before with another method, condition, query or body, or a later write has released its answer: "
+            + "use a new one for each command"),
         ApplyStatus.AnswerTooLarge => (ProblemTable.AnswerTooLarge, $"the transaction reads more than {TxnCommand.MaxAnswerBytes} bytes. Nothing was changed: read less at once"),
         _ => (ProblemTable.Fault, $"apply answered {answer.Status}"),
     };

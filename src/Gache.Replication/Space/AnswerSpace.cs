@@ -1,0 +1,69 @@
+using Gache.Store;
+using Gache.Store.Commands;
+
+namespace Gache.Replication.Space;
+
+/// <summary>Limits the answers that are kept for repeated writes, and warns before they reach the limit. Owned by the step.</summary>
+internal sealed class AnswerSpace(StepState state)
+{
+    private const int BytesPerAnswer = 96; // with the record of its session
+    private const int WarnPercent = 70;
+    private const int CalmPercent = 60; // lower, so that a count near the threshold does not fill the log
+
+    private const string Remedy = "Let busy clients use Gache.Client 0.2 or numbered Idempotency-Keys, after gache cluster upgrade, "
+        + "or let them write without an Idempotency-Key. If the store is nearly full, raise --max-memory";
+
+    private readonly KeyValueStore store = state.Store;
+    private readonly long most = state.Options.MaxIdempotencyRecords;
+    private AlarmCode? raised;
+
+    /// <summary>The number of kept answers at the last <see cref="Look"/>.</summary>
+    public long Count { get; private set; }
+
+    /// <summary>The limit at the last <see cref="Look"/>.</summary>
+    public long Limit { get; private set; } = state.Options.MaxIdempotencyRecords;
+
+    /// <summary>The warning for operators, or null.</summary>
+    public Alarm? Alarm => raised is { } code ? new Alarm(code, Describe(code)) : null;
+
+    /// <summary>Returns true if the answer to a keyed write can be kept.</summary>
+    /// <param name="command">The write.</param>
+    /// <param name="proposed">The number of keyed writes that are proposed and not applied yet.</param>
+    /// <param name="usedBytes">The memory that counts against the store's limit.</param>
+    /// <param name="boundBytes">That limit.</param>
+    public bool Admits(byte[] command, int proposed, long usedBytes, long boundBytes)
+    {
+        if (store.Bytes >= boundBytes) return store.Remembers(command); // also deletes, which otherwise need no memory
+        long excess = store.IdempotencyCount + proposed - LimitAt(usedBytes, boundBytes);
+        long reserve = Math.Min(most / 8, boundBytes / 32 / BytesPerAnswer);
+        return excess < 0
+            || (excess < reserve && Command.TakesLock(command))
+            || (excess < reserve / 2 && store.Releases(command))
+            || store.Remembers(command);
+    }
+
+    /// <summary>Raises or ends the warning. Called every half second.</summary>
+    public void Look(long usedBytes, long boundBytes)
+    {
+        (Count, Limit) = (store.IdempotencyCount, LimitAt(usedBytes, boundBytes));
+        AlarmCode? before = raised;
+        int fullPercent = before == AlarmCode.IdempotencyFull ? 99 : 100;
+        raised = Count * 100 >= Limit * fullPercent ? AlarmCode.IdempotencyFull
+            : Count * 100 >= Limit * (before is null ? WarnPercent : CalmPercent) ? AlarmCode.IdempotencyLow
+            : null;
+        if (raised is { } code && code != before && before != AlarmCode.IdempotencyFull) state.Logger.AnswersRunShort(Describe(code));
+    }
+
+    /// <summary>Returns the limit. Answers leave the last sixteenth of the memory to locks and other writes, unless they are few.</summary>
+    private long LimitAt(long usedBytes, long boundBytes)
+    {
+        long sixteenth = boundBytes / 16;
+        long fitting = store.IdempotencyCount + ((boundBytes - sixteenth - usedBytes) / BytesPerAnswer);
+        return Math.Min(most, Math.Max(fitting, 1 + (sixteenth / BytesPerAnswer)));
+    }
+
+    private string Describe(AlarmCode code) =>
+        $"the shard keeps {Count} answers for writes with an Idempotency-Key, and its limit is {Limit}. "
+        + (code == AlarmCode.IdempotencyFull ? "Such writes are refused" : "At the limit, such writes are refused")
+        + $" until older answers expire; locks still work. {Remedy}";
+}
