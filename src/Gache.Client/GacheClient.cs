@@ -18,6 +18,8 @@ public sealed class GacheClient : IGacheClient, IDisposable
     public const string TelemetryName = "Gache.Client";
 
     private readonly RequestSender sender;
+    private readonly WriteSessions? writes; // null if the user wants no Idempotency-Keys
+    private readonly WriteSessions locks; // apart, because a lock may wait for minutes, and no later answer is released meanwhile
 
     /// <summary>Creates a client without a login. It connects at its first call.</summary>
     /// <param name="addresses">See <see cref="GacheClientOptions.Addresses"/>.</param>
@@ -33,6 +35,8 @@ public sealed class GacheClient : IGacheClient, IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         sender = new RequestSender(options);
+        writes = options.UsesIdempotencyKeys ? new WriteSessions(ReleaseAnswersAsync) : null;
+        locks = new WriteSessions(ReleaseAnswersAsync);
     }
 
     /// <inheritdoc/>
@@ -68,15 +72,15 @@ public sealed class GacheClient : IGacheClient, IDisposable
             return result.Error is { } error && !ApiErrors.IsDeclined(error) ? throw error : result;
         }
 
-        string? id = operation.Kind == GacheOperationKind.Get ? null : sender.NewIdempotencyKey();
-        return KeyRequests.Read(operation, await sender.SendAsync(KeyRequests.Create(operation, id), cancel).ConfigureAwait(false));
+        ApiReply reply = await SendKeyedAsync(KeyRequests.Create(operation, null), operation.Key, cancel).ConfigureAwait(false);
+        return KeyRequests.Read(operation, reply);
     }
 
     /// <inheritdoc/>
     public Task<IReadOnlyList<GacheResult>> BatchAsync(IEnumerable<GacheOperation> operations, CancellationToken cancel = default)
     {
         ArgumentNullException.ThrowIfNull(operations);
-        return new BatchCall(sender, [.. operations]).RunAsync(cancel);
+        return new BatchCall(sender, writes, [.. operations]).RunAsync(cancel);
     }
 
     /// <inheritdoc/>
@@ -94,9 +98,8 @@ public sealed class GacheClient : IGacheClient, IDisposable
             Body = OperationJson.Write(transaction),
             Slot = Slot.Of(firstKey.Span),
             IsWrite = isWrite,
-            IdempotencyKey = isWrite ? sender.NewIdempotencyKey() : null,
         };
-        ApiReply reply = await sender.SendAsync(request, cancel).ConfigureAwait(false);
+        ApiReply reply = await SendKeyedAsync(request, firstKey, cancel).ConfigureAwait(false);
         return reply.ReadJson(json => OperationJson.ReadResult(transaction, json, reply.Address));
     }
 
@@ -155,7 +158,7 @@ public sealed class GacheClient : IGacheClient, IDisposable
     {
         if (wait == Timeout.InfiniteTimeSpan) wait = TimeSpan.MaxValue;
         ArgumentOutOfRangeException.ThrowIfLessThan(wait, TimeSpan.Zero);
-        return new LockAttempt(new LockRequests(sender, name, options ?? new GacheLockOptions()), wait).RunAsync(cancel);
+        return new LockAttempt(new LockRequests(sender, locks, name, options ?? new GacheLockOptions()), wait).RunAsync(cancel);
     }
 
     /// <inheritdoc/>
@@ -182,4 +185,28 @@ public sealed class GacheClient : IGacheClient, IDisposable
 
     /// <summary>Closes the connections. Calls and watches that still run end with an exception, and locks are lost.</summary>
     public void Dispose() => sender.Dispose();
+
+    /// <summary>Sends a request on the slot of a key. A write gets its Idempotency-Key here.</summary>
+    private async Task<ApiReply> SendKeyedAsync(ApiRequest request, GacheBytes key, CancellationToken cancel)
+    {
+        if (!request.IsWrite || writes is null) return await sender.SendAsync(request, cancel).ConfigureAwait(false);
+        using NumberedWrite write = writes.Begin(key);
+        ApiReply reply = await sender.SendAsync(request with { IdempotencyKey = write.IdempotencyKey }, cancel).ConfigureAwait(false);
+        write.IsSettled = reply.IsSettled;
+        return reply;
+    }
+
+    /// <summary>Releases the answers in the slots of some keys, by deletions whose condition never holds.</summary>
+    private async Task ReleaseAnswersAsync(WriteSessions sessions, GacheBytes[] keys)
+    {
+        GacheOperation[] nothing = [.. keys.Select(static key => GacheOperation.Delete(key, GacheCondition.IfRevision(ulong.MaxValue)))];
+        try
+        {
+            await new BatchCall(sender, sessions, nothing).RunAsync(sender.Disposed).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is GacheException or OperationCanceledException or ObjectDisposedException)
+        {
+            // The answers expire by themselves.
+        }
+    }
 }

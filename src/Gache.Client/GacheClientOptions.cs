@@ -32,7 +32,7 @@ public sealed class GacheClientOptions
 
     /// <summary>
     /// False sends writes without an Idempotency-Key, so the nodes need not keep their answers. A write is then not repeated after an
-    /// unknown outcome. Locks always have one.
+    /// unknown outcome. Locks have one while the nodes can keep it.
     /// </summary>
     public bool UsesIdempotencyKeys { get; set; } = true;
 

@@ -46,4 +46,7 @@ public sealed class GacheException(
 
     /// <summary>How long the node asked to wait; null if it did not say.</summary>
     public TimeSpan? RetryAfter { get; init; }
+
+    /// <summary>The same, if the answer is no error of the API. A proxy has sent it then, which stands for all nodes behind it.</summary>
+    internal TimeSpan? ProxyWait { get; init; }
 }

@@ -5,7 +5,7 @@ namespace Gache.Client.Calls;
 
 /// <summary>Sends the operations of a batch in parts, and repeats those that failed for the moment.</summary>
 /// <remarks>A part has each key at most once. Otherwise a repeated operation could overtake a later one on the same key.</remarks>
-internal sealed class BatchCall(RequestSender sender, GacheOperation[] operations)
+internal sealed class BatchCall(RequestSender sender, WriteSessions? sessions, GacheOperation[] operations)
 {
     private const int MaxOperationsOfPart = 500;
     private const int MaxBytesOfPart = 512 << 10;
@@ -17,7 +17,7 @@ internal sealed class BatchCall(RequestSender sender, GacheOperation[] operation
     {
         foreach (List<Item> part in Split())
         {
-            if (await SendAsync(part, cancel).ConfigureAwait(false) is not { } failure) continue;
+            if (await SendKeyedAsync(part, cancel).ConfigureAwait(false) is not { } failure) continue;
             if (!hasAnswer) throw failure;
             var unsent = new GacheResult { Error = ApiErrors.WithoutEffect(failure) };
             for (int i = 0; i < results.Length; i++) results[i] ??= unsent;
@@ -53,11 +53,27 @@ internal sealed class BatchCall(RequestSender sender, GacheOperation[] operation
                     (part, bytes) = ([], 0);
                 }
 
-                part.Add(new Item(index, operation, operation.Kind == GacheOperationKind.Get ? null : sender.NewIdempotencyKey()));
+                part.Add(new Item(index, operation));
                 bytes += size;
             }
 
             yield return part;
+        }
+    }
+
+    /// <summary>Sends a part with an Idempotency-Key for each write.</summary>
+    private async Task<GacheException?> SendKeyedAsync(List<Item> part, CancellationToken cancel)
+    {
+        try
+        {
+            foreach (Item item in part) item.Write = item.IsWrite ? sessions?.Begin(item.Operation.Key) : null;
+            GacheException? failure = await SendAsync([.. part], cancel).ConfigureAwait(false);
+            foreach (Item item in part) item.Write?.IsSettled = !item.MayBeApplied;
+            return failure;
+        }
+        finally
+        {
+            foreach (Item item in part) item.Write?.Dispose();
         }
     }
 
@@ -69,7 +85,7 @@ internal sealed class BatchCall(RequestSender sender, GacheOperation[] operation
         {
             var request = new ApiRequest("batch", HttpMethod.Post, "/batch")
             {
-                Body = OperationJson.Write(pending.Select(item => (item.Operation, item.IdempotencyKey))),
+                Body = OperationJson.Write(pending.Select(item => (item.Operation, item.Write?.IdempotencyKey))),
                 IsWrite = pending.Exists(item => item.IsWrite),
                 IsRepeatable = pending.TrueForAll(item => item.IsRepeatable),
             };
@@ -112,11 +128,13 @@ internal sealed class BatchCall(RequestSender sender, GacheOperation[] operation
         results[item.Index] = result;
     }
 
-    private sealed record Item(int Index, GacheOperation Operation, string? IdempotencyKey)
+    private sealed record Item(int Index, GacheOperation Operation)
     {
+        public NumberedWrite? Write { get; set; }
+
         public bool IsWrite => Operation.Kind != GacheOperationKind.Get;
 
-        public bool IsRepeatable => !IsWrite || IdempotencyKey is not null;
+        public bool IsRepeatable => !IsWrite || Write is not null;
 
         public bool MayBeApplied { get; set; }
 

@@ -119,7 +119,7 @@ internal sealed class HeldLock : IGacheLock
             {
                 if (lost.IsCancellationRequested) return false;
                 if (error is null) leaseEnd = sent + ttl;
-                nextRenewal = error is null ? sent + requests.RenewEvery : requests.Now + RetryPause;
+                nextRenewal = error is null ? sent + requests.RenewEvery : requests.Now + PauseAfter(error);
                 return error is null;
             }
         }
@@ -132,6 +132,14 @@ internal sealed class HeldLock : IGacheLock
             renewing.Release();
             Schedule();
         }
+    }
+
+    /// <summary>Returns the pause after a failed renewal. A proxy gets its wait, unless the lock would be lost by then.</summary>
+    private TimeSpan PauseAfter(GacheException error)
+    {
+        if (error.ProxyWait is not { } wait || (error.Status != 429 && requests.Sender.AddressCount > 1)) return RetryPause;
+        TimeSpan left = TimeLeft - requests.Margin;
+        return TimeMath.Max(RetryPause, wait + RetryPause < left ? wait : left / 2);
     }
 
     /// <param name="reason">Why the lock is lost; null for a release.</param>

@@ -10,9 +10,9 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
     private static readonly TimeSpan Least = TimeSpan.FromMilliseconds(1);
 
     private readonly TimeSpan began = requests.Now;
-    private string id = LockRequests.NewId();
-    private TimeSpan firstSent = requests.Now; // of all tries with this id
-    private bool mayHold; // a try with this id may have taken the lock
+    private NumberedWrite? write; // null while the shard cannot keep its answer
+    private TimeSpan firstSent; // of all tries of this round
+    private bool mayHold; // a try of this round may have taken the lock
 
     private TimeSpan WaitLeft => TimeMath.Max(wait - (requests.Now - began), TimeSpan.Zero);
 
@@ -26,9 +26,20 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
         }
         catch (Exception failure) when (mayHold && failure is GacheException or OperationCanceledException)
         {
-            await SettleAsync().ConfigureAwait(false);
+            write?.IsSettled = false; // the repeat may get no answer
+            if (write is not null) await SettleAsync(write.IdempotencyKey).ConfigureAwait(false);
             throw;
         }
+        finally
+        {
+            write?.Dispose();
+        }
+    }
+
+    private void BeginRound()
+    {
+        write?.Dispose();
+        (write, firstSent, mayHold) = (requests.BeginTake(), requests.Now, false);
     }
 
     private async Task<IGacheLock?> TakeAsync(CancellationToken cancel)
@@ -37,14 +48,23 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
         TimeSpan timeout = TimeMath.Max(wait, requests.Sender.Timeout);
         var budget = new RetryBudget(requests.Sender, timeout);
         int refusedCertificates = 0;
+        BeginRound();
         while (true)
         {
             bool mightHold = mayHold;
             mayHold = true; // if the caller cancels the try
-            ApiReply reply = await requests.TakeAsync(id, WaitLeft, cancel).ConfigureAwait(false);
+            ApiReply reply = await requests.TakeAsync(write?.IdempotencyKey, WaitLeft, cancel).ConfigureAwait(false);
             if (reply.Error is { Code: not ApiErrors.PreconditionFailed } error)
             {
                 mayHold = mightHold || error.Outcome == GacheOutcome.Unknown;
+                if (error.Code == ApiErrors.IdempotencyFull && write is not null)
+                {
+                    // A lock is safe without an Idempotency-Key. A lost answer then blocks it until its time to live is over.
+                    write.Dispose();
+                    write = null;
+                    continue;
+                }
+
                 bool mayRepeat = error.Code == GacheException.CertificateRefused
                     ? ++refusedCertificates < requests.Sender.AddressCount
                     : ApiErrors.IsTemporary(error);
@@ -52,11 +72,11 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
                 throw error;
             }
 
+            write?.IsSettled = !mightHold;
             if (reply.Error is null && await ConfirmAsync(reply.Revision!.Value, cancel).ConfigureAwait(false) is { } held) return held;
 
-            // The node has stored this answer, so the next round needs a new id.
-            (id, firstSent, mayHold) = (LockRequests.NewId(), requests.Now, false);
             if (reply.Error is not null && WaitLeft <= Least) return null;
+            BeginRound(); // the node has kept this answer, so the next round needs a new Idempotency-Key
             budget = new RetryBudget(requests.Sender, timeout - (requests.Now - began) is var left && left > Least ? left : Least);
         }
     }
@@ -84,7 +104,7 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
     }
 
     /// <summary>Repeats a try whose answer was lost. If it took the lock, releases the lock, so that it does not block others.</summary>
-    private async Task SettleAsync()
+    private async Task SettleAsync(string id)
     {
         using var limit = new CancellationTokenSource(ToSettle, requests.Sender.Clock);
         var budget = new RetryBudget(requests.Sender, ToSettle);

@@ -12,11 +12,12 @@ internal sealed class LockRequests
     private static readonly TimeSpan LongestTry = TimeSpan.FromSeconds(2); // of a renewal or a release; then another node is asked
     private static readonly TimeSpan ToRelease = TimeSpan.FromSeconds(5);
 
+    private readonly WriteSessions sessions;
     private readonly GacheBytes name;
     private readonly GacheBytes holder;
 
     /// <exception cref="ArgumentException">The name or an option is not valid.</exception>
-    public LockRequests(RequestSender sender, GacheBytes name, GacheLockOptions options)
+    public LockRequests(RequestSender sender, WriteSessions sessions, GacheBytes name, GacheLockOptions options)
     {
         if (KeyRequests.HasForbiddenPart(name))
             throw new ArgumentException("The name of a lock cannot have byte 0, or '.' or '..' between slashes.", nameof(name));
@@ -25,6 +26,7 @@ internal sealed class LockRequests
         (Sender, Ttl, Margin) = (sender, options.Ttl, options.Margin ?? options.Ttl / 6);
         ArgumentOutOfRangeException.ThrowIfLessThan(Margin, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(Margin, Ttl / 2);
+        this.sessions = sessions;
         this.name = name.Memory.ToArray(); // the lock outlives the call
         holder = options.Holder ?? $"{Environment.MachineName}:{Environment.ProcessId}\n";
     }
@@ -43,10 +45,11 @@ internal sealed class LockRequests
     /// <summary>True once a renewal had no answer. A paused node may deliver it at any later time.</summary>
     public bool HasUnansweredRenewal { get; private set; }
 
-    public static string NewId() => Guid.NewGuid().ToString("N");
+    /// <summary>Begins the write that all tries of one round share.</summary>
+    public NumberedWrite BeginTake() => sessions.Begin(name);
 
     /// <summary>Makes one try to take the lock. It waits up to <paramref name="wait"/>, but at most five minutes.</summary>
-    public async Task<ApiReply> TakeAsync(string id, TimeSpan wait, CancellationToken cancel)
+    public async Task<ApiReply> TakeAsync(string? id, TimeSpan wait, CancellationToken cancel)
     {
         // A node answers early, by a twentieth of the time. Ask for more, to stay in the queue for the whole time.
         wait = TimeMath.Min(wait, LongestWait);

@@ -1,4 +1,5 @@
-using System.Net.Sockets;
+using System.Collections.Concurrent;
+using System.Net;
 using System.Security.Authentication;
 using Gache.Primitives;
 
@@ -12,6 +13,8 @@ internal sealed class NodeConnections : IDisposable
 
     private readonly HttpMessageInvoker http;
     private readonly string? authorization;
+    private readonly NodeDialler dialler = new(AddressRace.ResolveAsync);
+    private readonly ConcurrentDictionary<string, bool> unavailable = new(); // names whose last answer was a 503
 
     public NodeConnections(ClientLogin login, Func<SocketsHttpHandler, HttpMessageHandler>? wrap)
     {
@@ -23,7 +26,7 @@ internal sealed class NodeConnections : IDisposable
             ConnectTimeout = ConnectTimeout,
             PooledConnectionLifetime = ConnectionLifetime,
             ResponseDrainTimeout = TimeSpan.Zero, // a watch never ends, so close its connection at once
-            ConnectCallback = ConnectAsync,
+            ConnectCallback = (context, cancel) => dialler.ConnectAsync(context.DnsEndPoint, cancel),
             SslOptions = login.CreateTlsOptions(),
         };
         http = new HttpMessageInvoker(new ConnectFaults(wrap?.Invoke(handler) ?? handler));
@@ -66,28 +69,20 @@ internal sealed class NodeConnections : IDisposable
 
         // The handler silently repeats a message without content if its connection ends. "Not applied" could then be a lie.
         if (message.Method != HttpMethod.Get && message.Method != HttpMethod.Head) message.Content ??= new ByteArrayContent([]);
-        return http.SendAsync(message, cancel);
+        return dialler.HasSeveralAddresses(message.RequestUri!)
+            ? SendToOneOfSeveralAsync(message, cancel)
+            : http.SendAsync(message, cancel);
     }
 
     public void Dispose() => http.Dispose();
 
-    /// <summary>Connects with TCP keep-alive. A waiting request is silent for minutes, and only the probes notice a lost machine.</summary>
-    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancel)
+    /// <summary>Sends to a name with several addresses. After a 503 the next message closes its connection, to reach another one.</summary>
+    private async Task<HttpResponseMessage> SendToOneOfSeveralAsync(HttpRequestMessage message, CancellationToken cancel)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 5);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 2);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
-            await socket.ConnectAsync(context.DnsEndPoint, cancel).ConfigureAwait(false);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
+        string name = message.RequestUri!.Authority;
+        if (unavailable.TryRemove(name, out _)) message.Headers.ConnectionClose = true;
+        HttpResponseMessage response = await http.SendAsync(message, cancel).ConfigureAwait(false);
+        if (response.StatusCode == HttpStatusCode.ServiceUnavailable && message.Headers.ConnectionClose != true) unavailable[name] = true;
+        return response;
     }
 }

@@ -25,7 +25,6 @@ internal sealed class RequestSender : IDisposable
     private readonly TimeSpan tryTimeout;
     private readonly bool failsFast;
     private readonly bool usesOnlyGivenAddresses;
-    private readonly bool usesIdempotencyKeys;
 
     /// <exception cref="ArgumentException">An option is not valid.</exception>
     public RequestSender(GacheClientOptions options)
@@ -36,7 +35,6 @@ internal sealed class RequestSender : IDisposable
         (Timeout, tryTimeout, onRetry) = (options.Timeout, options.TryTimeout, options.OnRetry);
         failsFast = options.FailsFastWhenUnreachable;
         usesOnlyGivenAddresses = options.UsesOnlyGivenAddresses;
-        usesIdempotencyKeys = options.UsesIdempotencyKeys;
         Clock = options.TimeProvider ?? LeaseClock.Instance;
         var login = new ClientLogin(options);
         Uri[] addresses = AddressList.Parse(options.Addresses, login.PrefersTls);
@@ -54,11 +52,11 @@ internal sealed class RequestSender : IDisposable
     /// <summary>The number of addresses that the user gave.</summary>
     public int AddressCount => nodes.GivenCount;
 
+    /// <summary>The address that gets the next request, unless the owner of its slot is known.</summary>
+    public string CurrentAddress => nodes.Choose(null).Node.Name;
+
     /// <summary>Fires when the client is disposed.</summary>
     public CancellationToken Disposed { get; }
-
-    /// <summary>Returns the Idempotency-Key for all tries of one write; null if the user wants none.</summary>
-    public string? NewIdempotencyKey() => usesIdempotencyKeys ? Guid.NewGuid().ToString("N") : null;
 
     /// <summary>Sends a request until it has a lasting answer, or until the timeout. A failure is in the reply.</summary>
     public Task<ApiReply> SendAsync(ApiRequest request, CancellationToken cancel) =>
@@ -199,7 +197,7 @@ internal sealed class RequestSender : IDisposable
                     if (location is null || redirects == MaxRedirects)
                     {
                         reply = location is null
-                            ? await ApiReply.ReadAsync(request, node.Name, response, end.Token).ConfigureAwait(false)
+                            ? await ApiReply.ReadAsync(request, node.Name, response, Clock, end.Token).ConfigureAwait(false)
                             : RedirectLoop(request, node);
                         break;
                     }

@@ -8,6 +8,7 @@ internal static class ApiErrors
 {
     public const string KeyNotFound = "key-not-found";
     public const string PreconditionFailed = "precondition-failed";
+    public const string IdempotencyFull = "idempotency-full";
 
     /// <summary>Returns true if the state of the key kept an operation from happening. Callers get that as a result.</summary>
     public static bool IsDeclined(GacheException error) => error.Code is KeyNotFound or PreconditionFailed or "out-of-range";
@@ -51,7 +52,13 @@ internal static class ApiErrors
             if (reply is not { Status: 503, Request.Target: "/readyz" }) return reply.Unexpected();
             string reasons = Encoding.UTF8.GetString(reply.Body.AsSpan(0, Math.Min(reply.Body.Length, 500))).Trim();
             string message = $"{reply.Address}: {reasons.ReplaceLineEndings("; ")}";
-            return new GacheException("not-serving", message, isRetryable: true) { Status = 503, Address = reply.Address };
+            return new GacheException("not-serving", message, isRetryable: true)
+            {
+                Status = 503,
+                Address = reply.Address,
+                RetryAfter = reply.RetryAfter,
+                ProxyWait = reply.RetryAfter,
+            };
         }
     }
 

@@ -18,6 +18,9 @@ internal sealed record ApiReply(ApiRequest Request, string Address)
 
     public TimeSpan? ExpiresIn { get; init; }
 
+    /// <summary>The wait that the standard header <c>Retry-After</c> asks for, or null.</summary>
+    public TimeSpan? RetryAfter { get; init; }
+
     /// <summary>Null for a success.</summary>
     public GacheException? Error { get; init; }
 
@@ -27,8 +30,12 @@ internal sealed record ApiReply(ApiRequest Request, string Address)
     /// <summary>True if the answer to an earlier try was lost, so that try may have had an effect.</summary>
     public bool FollowsUnknownTry { get; init; }
 
+    /// <summary>True if each try has ended with a known outcome.</summary>
+    public bool IsSettled => !FollowsUnknownTry && Error?.Outcome != GacheOutcome.Unknown;
+
     /// <summary>Reads a whole answer.</summary>
-    public static async Task<ApiReply> ReadAsync(ApiRequest request, string address, HttpResponseMessage response, CancellationToken cancel)
+    public static async Task<ApiReply> ReadAsync(
+        ApiRequest request, string address, HttpResponseMessage response, TimeProvider clock, CancellationToken cancel)
     {
         var reply = new ApiReply(request, address)
         {
@@ -38,7 +45,8 @@ internal sealed record ApiReply(ApiRequest Request, string Address)
             ExpiresIn = TimeOf(response.Headers, "Gache-Expires-In"),
         };
         if (response.IsSuccessStatusCode && !request.IsStreamed) return reply;
-        return reply with { Error = ApiErrors.Read(reply, TimeOf(response.Headers, "Gache-Retry-After-Ms")) };
+        reply = reply with { RetryAfter = RetryAfterOf(response.Headers, clock) };
+        return reply with { Error = ApiErrors.Read(reply, TimeOf(response.Headers, "Gache-Retry-After-Ms") ?? reply.RetryAfter) };
     }
 
     /// <summary>Reads the body of a success.</summary>
@@ -78,7 +86,16 @@ internal sealed record ApiReply(ApiRequest Request, string Address)
         {
             Status = Status,
             Address = Address,
+            RetryAfter = RetryAfter,
+            ProxyWait = RetryAfter,
         };
+    }
+
+    /// <summary>Reads seconds or a date. A date counts from the answer's own <c>Date</c>, because the two clocks may differ.</summary>
+    private static TimeSpan? RetryAfterOf(HttpResponseHeaders headers, TimeProvider clock)
+    {
+        TimeSpan? wait = headers.RetryAfter?.Delta ?? (headers.RetryAfter?.Date - (headers.Date ?? clock.GetUtcNow()));
+        return wait < TimeSpan.Zero ? TimeSpan.Zero : wait;
     }
 
     private static TimeSpan? TimeOf(HttpResponseHeaders headers, string name) =>
