@@ -114,7 +114,7 @@ public sealed class Replica : ITransportEvents
         waits = new ConditionWaits(state, limits, answers, writes, ServeAgain);
         ItemWaits = new ItemWaits(state, answers);
         reads = new ReadQueue(state, limits, answers, waits, parts.Time);
-        expiry = new TimeEntries(state);
+        expiry = new TimeEntries(state, reads.Overdue);
 
         members = new MemberKeeper(core, parts.Transport, parts.Identity, parts.Logger, Post, () => state.IsLoading ? new SlotSet() : store.ServedSlots(), () => levels!.OfLog());
         levels = new LevelSwitch(state, members);
@@ -658,7 +658,9 @@ public sealed class Replica : ITransportEvents
         if (!rehearser.HasLent) return;
         PassTicks();
         (int commands, long bytes) = rehearser.EndLoan(mayPropose: !transfer.HoldsProposals);
-        if (commands > 0) proposer.ProposeBatch(commands, bytes);
+        if (commands == 0) return;
+        expiry.PassDates(); // the entry has the date at which its rehearsal began
+        proposer.ProposeBatch(commands, bytes);
     }
 
     /// <summary>
@@ -805,6 +807,7 @@ public sealed class Replica : ITransportEvents
         if (state.IsLeader && parked.Count > 0) DispatchParked();
         while (!state.IsLeader && writes.TryTake(out WriteOperation? write)) Park(write);
         while (!state.IsLeader && rehearser.TakeWaiting() is { } request) Park(request);
+        while (!state.IsLeader && reads.Overdue.TakeAny() is { } read) Park(read);
 
         writes.NoteLength(oldest: 0); // waiting writes may have timed out, and others may have become ready
         Operation? next = incoming.TakeAll();
@@ -877,6 +880,7 @@ public sealed class Replica : ITransportEvents
             rehearsed = rehearser.Rehearse();
         }
 
+        if (rehearsed.Commands == 0 && writes.Count > 0 && !parts.Pacer.IsPacing) expiry.PassDates();
         proposer.ProposeBatch(rehearsed.Commands, rehearsed.Bytes);
         expiry.ProposeIfDue();
         return true;
@@ -994,7 +998,7 @@ public sealed class Replica : ITransportEvents
         waits.StopLeading(Park);
         ItemWaits.EndAll();
         while (writes.TryTake(out WriteOperation? write)) Park(write);
-        while (reads.TakeUnconfirmed() is { } read) Park(read);
+        while ((reads.Overdue.TakeAny() ?? reads.TakeUnconfirmed()) is { } read) Park(read);
         while (rehearser.TakeWaiting() is { } request) Park(request);
         sender.Stop();
         members.StopLeading(Refusals.NotLeading(state));

@@ -56,7 +56,7 @@ public sealed partial class KeyValueStore
             for (SeekNext(ref cursor, slot, prefix, after.Span); FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
             {
                 BlockRecord record = cursor.Record;
-                if (record.Expires && IsOver(slot, record))
+                if (record.Expires && IsHidden(slot, record))
                 {
                     if (passedLeft-- == 0) return Page(ScanEnd.Bound, last);
                     last = record.Key.ToArray();

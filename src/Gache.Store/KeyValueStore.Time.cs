@@ -19,6 +19,7 @@ public sealed partial class KeyValueStore
     private readonly DueSlots due = new();
     private readonly DueSlots dates = new(); // by their first date, while that has not passed
     private long scheduledVersion; // the version of the expiry times at the last scheduling
+    private Moment foundExpiry = Moment.Never; // the earliest time and date at which a key expires that was found
 
     /// <summary>The store time at which the next record expires, in milliseconds, or <see cref="ulong.MaxValue"/> if none does.</summary>
     /// <remarks>The items of a removed collection are due at once.</remarks>
@@ -40,6 +41,14 @@ public sealed partial class KeyValueStore
     /// Keys that expire up to this date are gone. It is forgotten when they are deleted, so a wrong clock does no lasting harm.
     /// </summary>
     internal ulong PassedDate => due.NextAt <= time.Applied ? clocks.PassedDate : 0;
+
+    /// <summary>Forgets the keys that were found so far. Call this before a read, and <see cref="HasFoundOverdue"/> after it.</summary>
+    public void BeginRead() => foundExpiry = Moment.Never;
+
+    /// <summary>Returns true if the read has found a key whose time is over, although no applied entry says so yet.</summary>
+    /// <param name="now">Returns the present. Called only if a key expires.</param>
+    public bool HasFoundOverdue(Func<Moment> now) => foundExpiry != Moment.Never && now() is var present
+        && (foundExpiry.StoreTime <= present.StoreTime || foundExpiry.Date <= present.Date);
 
     /// <summary>Returns the milliseconds until an expiry time, or 0 if it has come.</summary>
     internal ulong Remaining(int slot, ulong dueAt, Moment now)
@@ -117,6 +126,16 @@ public sealed partial class KeyValueStore
     private bool IsOver(int slot, BlockRecord record) => Dates.Is(record.Due)
         ? Dates.Decode(record.Due) <= clocks.PassedDate
         : record.Due <= SlotTime(slot) + (Planted.Is(PlantedFault.ExpiredEarly) ? PlantedEarly : 0);
+
+    /// <summary>Returns true if an expiring key is gone for readers. Otherwise notes it for <see cref="HasFoundOverdue"/>.</summary>
+    private bool IsHidden(int slot, BlockRecord record)
+    {
+        if (IsOver(slot, record)) return true;
+        foundExpiry = Dates.Is(record.Due)
+            ? foundExpiry with { Date = Math.Min(foundExpiry.Date, Dates.Decode(record.Due)) }
+            : foundExpiry with { StoreTime = Math.Min(foundExpiry.StoreTime, clocks.ShardTimeOf(slot, record.Due)) };
+        return false;
+    }
 
     /// <summary>Deletes an expired key before a command sees it. The result is then the same as if the key had been deleted in time.</summary>
     private void ExpireIfOver(int slot, ReadOnlySpan<byte> key)

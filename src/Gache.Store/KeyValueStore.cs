@@ -226,7 +226,7 @@ public sealed partial class KeyValueStore : IDisposable
 
     /// <summary>Finds the record of a key that has not expired.</summary>
     internal bool TryFind(int slot, ReadOnlySpan<byte> key, out BlockRecord record) =>
-        table.Blocks.TryFind(slot, key, out record) && !(record.Expires && IsOver(slot, record));
+        table.Blocks.TryFind(slot, key, out record) && !(record.Expires && IsHidden(slot, record));
 
     private void MoveTo(ulong index)
     {

@@ -1,7 +1,9 @@
 using Gache.Raft;
+using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
+using Gache.Store.Time;
 
 namespace Gache.Replication.Proposals;
 
@@ -9,7 +11,7 @@ namespace Gache.Replication.Proposals;
 /// Proposes time entries. Expired keys and answers are deleted when the log says that their time or their date has come, and perhaps no
 /// write says it. Owned by the step.
 /// </summary>
-internal sealed class TimeEntries(StepState state)
+internal sealed class TimeEntries(StepState state, OverdueReads overdue)
 {
     private const long EveryTicks = 5; // twice as often as the promised delay requires, so that the commit has its time as well
 
@@ -17,6 +19,7 @@ internal sealed class TimeEntries(StepState state)
     private readonly KeyValueStore store = state.Store;
     private ulong lastIndex;
     private long lastTick;
+    private ulong lastDate;
     private ulong datedTerm; // the last term in which this leader has dealt with the dates that passed before it
     private ulong datedIndex; // the entry for that; 0 if none was needed
 
@@ -37,9 +40,16 @@ internal sealed class TimeEntries(StepState state)
         return true;
     }
 
+    /// <summary>Ends the keys whose date has passed, before plain writes are proposed. Those carry only the store time.</summary>
+    public void PassDates()
+    {
+        if (store.HasDates && state.Clock.Date is var date && store.NextDate <= date && date != lastDate && core.TakesProposals) Propose();
+    }
+
     /// <summary>Proposes an entry if something in the store has expired.</summary>
     public void ProposeIfDue()
     {
+        if (overdue.NeedEntry && core.TakesProposals) Propose();
         if (!HasExpiries || state.AppliedIndex < lastIndex) return;
 
         // More had expired at once than one entry deletes. The next entry follows as soon as the last one is applied.
@@ -63,7 +73,10 @@ internal sealed class TimeEntries(StepState state)
 
     private ulong Propose()
     {
-        lastTick = state.NowTick;
-        return lastIndex = core.Propose(store.HasDates ? EffectsEntry.EncodeEmpty(state.Now) : Command.EncodeTime(state.Clock.Now()));
+        Moment now = state.Now;
+        (lastTick, lastDate) = (state.NowTick, store.HasDates ? now.Date : 0);
+        lastIndex = core.Propose(store.HasDates ? EffectsEntry.EncodeEmpty(now) : Command.EncodeTime(now.StoreTime));
+        overdue.Proposed(lastIndex);
+        return lastIndex;
     }
 }

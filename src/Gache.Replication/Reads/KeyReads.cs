@@ -115,6 +115,14 @@ public sealed class KeyReads
     /// <summary>Makes a refusal the answer for all keys.</summary>
     internal void Refuse(Refusal refusal) => answers.AsSpan(0, Count).Fill(new ReadAnswer(refusal));
 
+    /// <summary>Frees the answers, so that the keys can be read again.</summary>
+    internal void DropAnswers()
+    {
+        foreach (ref readonly ReadAnswer answer in answers.AsSpan(0, Count)) answer.Dispose();
+        answers.AsSpan(0, Count).Clear();
+        (copied, NoRoom) = (0, null);
+    }
+
     /// <summary>Reads the store. Called by the store's owner.</summary>
     /// <param name="store">The store.</param>
     /// <param name="now">Returns the present. Called only if a key expires.</param>

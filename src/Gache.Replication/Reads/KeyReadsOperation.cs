@@ -24,6 +24,8 @@ internal sealed class KeyReadsOperation(KeyReads reads) : RoundOperation, IValue
 
     public override void Refuse(Refusal refusal) => reads.Refuse(refusal);
 
+    public override void DropAnswer() => reads.DropAnswers();
+
     public override void Complete() => source.SetResult(true);
 
     public void GetResult(short token) => source.GetResult(token);

@@ -68,6 +68,12 @@ internal sealed class ReadOperation : RoundOperation, IValueTaskSource<ReadAnswe
         answer = new ReadAnswer(true, value.Revision, buffer.AsMemory(0, length), this, expiresIn);
     }
 
+    public override void DropAnswer()
+    {
+        large?.Release();
+        (large, answer) = (null, default);
+    }
+
     public override void Complete() => source.SetResult(answer);
 
     public ReadAnswer GetResult(short token)
@@ -81,10 +87,8 @@ internal sealed class ReadOperation : RoundOperation, IValueTaskSource<ReadAnswe
     /// <summary>Frees the operation for the next request, after the value was sent.</summary>
     public void Dispose()
     {
-        large?.Release();
-        large = null;
+        DropAnswer();
         Key = default;
-        answer = default;
         OperationPool<ReadOperation>.Return(this);
     }
 

@@ -22,7 +22,10 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     private bool hasBegunKeys; // in this step
 
     /// <summary>The number of linearizable reads that are not answered.</summary>
-    public int Count => pending.Count;
+    public int Count => pending.Count + Overdue.Count;
+
+    /// <summary>The reads that wait for a time entry.</summary>
+    public OverdueReads Overdue { get; } = new();
 
     /// <summary>Lets a read round wait for callers that are coming back.</summary>
     public ReadGathering Gathering { get; } = new(time);
@@ -63,18 +66,20 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     }
 
     /// <summary>Serves the confirmed reads whose index is applied.</summary>
-    /// <returns>True if requests have used up the work of one step (P10). The rest follows in the next one.</returns>
+    /// <returns>True if the next step must follow: requests have used up the work of this one (P10), or need a time entry.</returns>
     public bool ServeConfirmed()
     {
         hasBegunKeys = false;
+        bool neededEntry = Overdue.NeedEntry;
         long lastPacking = store.PackingWork + KeyValueStore.MaxPackingWork;
         long lastScan = store.ScanWork + (ScanQuery.MaxBlocksOfPage / 2); // one search of all slots is enough for a step
         for (int left = 0; !(hasBegunKeys && keys.IsFull) && store.PackingWork < lastPacking && store.ScanWork < lastScan; left--)
         {
             if (left <= 0 && !state.IsLoading) left = ExpectNext();
-            if (pending.TakeServable(state.AppliedIndex) is not { } read) return false;
+            RoundOperation? repeated = Overdue.TakeServable(state.AppliedIndex);
+            if ((repeated ?? pending.TakeServable(state.AppliedIndex)) is not { } read) return Overdue.NeedEntry && !neededEntry;
             if (state.IsLoading) answers.Refuse(read, Refusals.Loading);
-            else Serve(read);
+            else Serve(read, checksExpiry: repeated is null && read.Level == ReadLevel.Linearizable);
         }
 
         return true;
@@ -86,13 +91,14 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
         if (state.IsLoading) answers.Refuse(read, Refusals.Loading);
         else if (startsEmpty && !HasCaughtUp()) answers.Refuse(read, Refusals.CatchingUp); // an empty store would say of every key that it does not exist
         else if (read is RequestOperation or ReadOperation { MaxPackedBytes: > 0 }) pending.AddStale(read);
-        else Serve(read);
+        else Serve(read, checksExpiry: false);
     }
 
     /// <summary>Refuses the reads whose deadline has passed.</summary>
     public void Expire()
     {
-        while (pending.TakeExpired(state.NowTick) is { } read) answers.Refuse(read, Refusals.NoQuorum);
+        while ((pending.TakeExpired(state.NowTick) ?? Overdue.TakeExpired(state.NowTick)) is { } read)
+            answers.Refuse(read, Refusals.NoQuorum);
     }
 
     /// <summary>Takes the next read that is not confirmed, or returns null.</summary>
@@ -101,7 +107,8 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     /// <summary>Refuses all reads, because the replica has ended.</summary>
     public void RefuseAll(Refusal why)
     {
-        while ((pending.TakeServable(ulong.MaxValue) ?? pending.TakeUnconfirmed()) is { } read) answers.Refuse(read, why);
+        while ((Overdue.TakeAny() ?? pending.TakeServable(ulong.MaxValue) ?? pending.TakeUnconfirmed()) is { } read)
+            answers.Refuse(read, why);
     }
 
     /// <summary>Tells the store which keys are read next, so that it waits for memory once for all of them.</summary>
@@ -113,48 +120,60 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
         return count;
     }
 
-    private void Serve(RoundOperation read)
+    /// <summary>Answers a read, or lets it wait.</summary>
+    /// <param name="read">The read.</param>
+    /// <param name="checksExpiry">False for a stale read, and after a time entry that was proposed later than the read arrived.</param>
+    private void Serve(RoundOperation read, bool checksExpiry)
     {
+        store.BeginRead();
+        int served = read.Count;
         switch (read)
         {
             case ReadOperation ofKey:
-                Serve(ofKey);
-                return;
+                if (!TryServe(ofKey)) return;
+                break;
             case KeyReadsOperation ofKeys:
-                int served = ofKeys.Reads.Serve(store, now);
-                state.Counters.Reads += served;
-                state.Counters.Refusals += ofKeys.Count - served;
+                served = ofKeys.Reads.Serve(store, now);
                 break;
             case RequestOperation { IsWrite: true }: // it was rehearsed, and changed nothing
-                break;
+                answers.Add(read);
+                return;
             case RequestOperation ofCommands:
                 if (!hasBegunKeys) keys.Begin(state.Now);
                 hasBegunKeys = true;
                 ofCommands.Request.Run(keys, noSpace: null);
-                state.Counters.Reads += ofCommands.Count;
                 break;
             default:
                 ((InspectOperation)read).Look(store, now);
                 break;
         }
 
+        if (checksExpiry && store.HasFoundOverdue(now))
+        {
+            read.DropAnswer();
+            Overdue.Add(read);
+            return;
+        }
+
+        if (read.Waiting is { } waited) waits.Decided(waited);
+        if (read is not InspectOperation) state.Counters.Reads += served;
+        state.Counters.Refusals += read.Count - served;
         answers.Add(read);
     }
 
-    private void Serve(ReadOperation read)
+    /// <summary>Reads a key. Returns false if the read is refused, or waits for a change.</summary>
+    private bool TryServe(ReadOperation read)
     {
         // Only the state at the read's index decides whether the slot is served. This node's view of the cluster does not count (P9).
         int slot = Slot.Of(read.Key.Span);
         if (!store.IsServed(slot))
         {
             answers.Refuse(read, Refusals.NotServed);
-            return;
+            return false;
         }
 
-        if (read.Waiting is WaitingRead request && !waits.MayBeServed(request)) return;
-        if (read.Waiting is { } waited) waits.Decided(waited);
+        if (read.Waiting is WaitingRead request && !waits.MayBeServed(request)) return false;
         read.Serve(store, slot, now);
-        state.Counters.Reads++;
-        answers.Add(read);
+        return true;
     }
 }

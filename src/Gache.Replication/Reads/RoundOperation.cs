@@ -12,4 +12,9 @@ internal abstract class RoundOperation : Operation
 
     /// <summary>The promise of the read. A stale one needs no round.</summary>
     public ReadLevel Level { get; protected set; }
+
+    /// <summary>Frees what the operation has read, because it will read again.</summary>
+    public virtual void DropAnswer()
+    {
+    }
 }

@@ -3,4 +3,8 @@ namespace Gache.Store.Time;
 /// <summary>The present, as a replica knows it.</summary>
 /// <param name="StoreTime">The shard's store time, in milliseconds. Times to live use it.</param>
 /// <param name="Date">The date of the replica's machine, in milliseconds since 1970. Dates of expiry use it.</param>
-public readonly record struct Moment(ulong StoreTime, ulong Date = 0);
+public readonly record struct Moment(ulong StoreTime, ulong Date = 0)
+{
+    /// <summary>A moment that never comes.</summary>
+    public static Moment Never => new(ulong.MaxValue, ulong.MaxValue);
+}
