@@ -56,6 +56,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>The error with which a function has refused the present call; null if none has.</summary>
     public string? Refusal { get; set; }
 
+    /// <summary>The time of the running script in microseconds since 1970; null until it asks for that.</summary>
+    internal ulong? ScriptTime { get; set; }
+
     /// <summary>The largest reply, in bytes.</summary>
     internal int MaxReplyBytes { get; set; }
 

@@ -39,6 +39,10 @@ public static class CommandErrors
         : length > Databases.MaxNameBytes(database) ? $"ERR a key has at most {Databases.MaxNameBytes(database)} bytes"
         : null;
 
+    /// <summary>Returns that error for a key of a command. A script may declare the empty key, to build other names from it.</summary>
+    public static string? OfKey(CommandRow command, int database, int length) =>
+        length == 0 && command.Script != ScriptArgument.None ? null : OfKey(database, length);
+
     /// <summary>Returns the error for a caller without a right.</summary>
     /// <param name="what">"key" or "channel".</param>
     /// <param name="access">The rights that are needed.</param>

@@ -80,7 +80,7 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
     public ulong StoreTime => IsLeader ? Clock.Now() : Clock.HeardMilliseconds;
 
     /// <summary>The time in the store and the date, as exactly as this replica knows them.</summary>
-    public Moment Now => new(StoreTime, Clock.Date);
+    public Moment Now => Clock.At(StoreTime);
 
     /// <summary>True if an entry of the present term is applied, and so all that earlier leaders left.</summary>
     public bool IsTermApplied => AppliedIndex > 0 && Core.TermAt(AppliedIndex) == Core.Term;

@@ -1,3 +1,5 @@
+using Gache.Store.Time;
+
 namespace Gache.Replication;
 
 /// <summary>The time in the store, as leaders tell it. Within a term it advances with the leader's monotonic clock. It never goes back behind what
@@ -20,7 +22,14 @@ internal sealed class StoreClock(TimeProvider time)
     public ulong HeardMilliseconds => Math.Max(applied, told);
 
     /// <summary>The date of this machine, in milliseconds since 1970.</summary>
-    public ulong Date => (ulong)Math.Max(1, time.GetUtcNow().ToUnixTimeMilliseconds());
+    public ulong Date => At(0).Date;
+
+    /// <summary>Returns a store time together with the date of this machine.</summary>
+    public Moment At(ulong storeTime)
+    {
+        DateTimeOffset date = time.GetUtcNow();
+        return new Moment(storeTime, (ulong)Math.Max(1, date.ToUnixTimeMilliseconds())) { Microsecond = date.Microsecond };
+    }
 
     /// <summary>Records the time of an entry that was applied, or of a state that was loaded.</summary>
     public void Applied(ulong milliseconds) => applied = Math.Max(applied, milliseconds);

@@ -34,6 +34,9 @@ public sealed partial class KeyValueStore
     /// </summary>
     public ulong NextDate => dates.NextAt;
 
+    /// <summary>The time of scripts.</summary>
+    public ScriptClock ScriptClock { get; } = new();
+
     /// <summary>True if a key expires at a date.</summary>
     public bool HasDates => table.Dues.DatedCount > 0;
 

@@ -35,9 +35,10 @@ public static class CallableCommands
 
     private static void Time(CommandContext context, in RespArgs args)
     {
+        ulong time = context.ScriptTime ??= context.Stored.NextMicrosecond();
         context.Reply.Array(2);
-        context.Reply.Bulk((context.Keys.Date / 1_000).ToString(CultureInfo.InvariantCulture));
-        context.Reply.Bulk((context.Keys.Date % 1_000 * 1_000).ToString(CultureInfo.InvariantCulture));
+        context.Reply.Bulk((time / 1_000_000).ToString(CultureInfo.InvariantCulture));
+        context.Reply.Bulk((time % 1_000_000).ToString(CultureInfo.InvariantCulture));
     }
 
     private static void Select(CommandContext context, in RespArgs args)

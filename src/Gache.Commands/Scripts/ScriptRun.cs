@@ -46,6 +46,7 @@ internal sealed class ScriptRun
         Script script = context.Script!;
         (DatabaseKeys database, bool isVersion3) = (context.Keys, context.Reply.IsVersion3);
         (run.context, run.mayWrite, run.reportedWork, run.IsVersion3) = (context, mayWrite && !script.IsReadOnly, 0, false);
+        context.ScriptTime = null;
         (LuaValue result, string? error) = (default, null);
         try
         {

@@ -269,7 +269,7 @@ internal static class RequestWire
         if (!reader.IsValid || places.Length == 0 || database >= Databases.Count) return null;
         if (CommandTable.Find(args.Span(0)) is not { } row || !row.Takes(args.Count)) return null;
         foreach (int i in row.Keys.In(args))
-            if (CommandErrors.OfKey(database, places[i].Length) is not null) return null;
+            if (CommandErrors.OfKey(row, database, places[i].Length) is not null) return null;
 
         return new Invocation(row, args) { Database = database };
     }

@@ -59,6 +59,7 @@ internal sealed class Applier(
                     {
                         left -= effects.Changes + (entry.Payload.Length / BytesOfEntry);
                         if (effects.Changes > MaxChangesInStep) longEntry = entry;
+                        if (!state.IsLeader || entry.Term != core.Term) store.ScriptClock.Follow(effects.Date);
                     }
 
                     if (longEntry is null) next.Add(entry);

@@ -75,6 +75,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     }
 
     /// <inheritdoc/>
+    public override ulong NextMicrosecond() => store.ScriptClock.Next(Now);
+
+    /// <inheritdoc/>
     public override StoredKey Find(ReadOnlyMemory<byte> key) =>
         TryReach(key, out int slot) && TryFind(slot, key, out BlockRecord record) ? StateOf(slot, new(record, store.Ledger)) : default;
 

@@ -23,7 +23,7 @@ public ref struct EffectsEntry
     private ByteReader effects;
 
     /// <summary>The date of the rehearsal, in milliseconds since 1970.</summary>
-    internal ulong Date { get; private init; }
+    public ulong Date { get; private init; }
 
     /// <summary>The number of records that apply changes for the effects. It tells how long that takes.</summary>
     public int Changes { get; private init; }

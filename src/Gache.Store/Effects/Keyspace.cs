@@ -36,6 +36,9 @@ public abstract class Keyspace
         if (Verdict == CommandEnd.Done) Verdict = why;
     }
 
+    /// <summary>Returns the date for a script, in microseconds since 1970 (see <see cref="ScriptClock"/>).</summary>
+    public virtual ulong NextMicrosecond() => Date * 1_000;
+
     /// <summary>Returns the present state of a key. Its value is valid until the next change of any key.</summary>
     /// <param name="key">1 to 2,048 bytes. They must not change before the request is answered; the same holds for all methods.</param>
     public abstract StoredKey Find(ReadOnlyMemory<byte> key);

@@ -5,6 +5,9 @@ namespace Gache.Store.Time;
 /// <param name="Date">The date of the replica's machine, in milliseconds since 1970. Dates of expiry use it.</param>
 public readonly record struct Moment(ulong StoreTime, ulong Date = 0)
 {
+    /// <summary>The microsecond within the date's millisecond, 0 to 999.</summary>
+    public int Microsecond { get; init; }
+
     /// <summary>A moment that never comes.</summary>
     public static Moment Never => new(ulong.MaxValue, ulong.MaxValue);
 }

@@ -41,6 +41,35 @@ public sealed class ScriptTests
         foreach ((string script, string reply) in Replies) Assert.Equal(reply, await client.AskAsync("EVAL", script, "1", "k", "b"));
     }
 
+    [Theory]
+    [InlineData(Way.Leader, 0)]
+    [InlineData(Way.Follower, 0)]
+    [InlineData(Way.Follower, 3)]
+    public async Task A_script_may_declare_the_empty_key(Way way, int database)
+    {
+        await using RedisNode node = await RedisNode.StartAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal("OK", await client.AskLineAsync($"SELECT {database}"));
+        Assert.Equal("OK", await client.AskAsync("EVAL", "return redis.call('SET', KEYS[1] .. 'page', KEYS[2])", "2", "", "k"));
+        Assert.Equal("\"k\"", await client.AskLineAsync("GET page"));
+        Assert.StartsWith("-ERR a key has", await client.AskAsync("EVAL", Count, "1", ""), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Each_script_gets_a_later_microsecond_and_keeps_it()
+    {
+        const string Time = "local a, b = redis.call('TIME'), redis.call('TIME') assert(a[2] == b[2]) return a[1] * 1e6 + a[2]";
+        await using RedisNode node = await RedisNode.StartAsync(Way.Follower);
+        using RespClient client = await node.ConnectAsync();
+        await client.SendAllAsync([.. Enumerable.Range(0, 300).Select(i => RespClient.Encode(i < 150 ? "EVAL" : "EVAL_RO", Time, "0"))]);
+        for (long i = 0, before = 0; i < 300; i++)
+        {
+            long time = long.Parse((await client.ReadAsync())[1..], System.Globalization.CultureInfo.InvariantCulture);
+            Assert.True(time > before, $"script {i} got {time} after {before}");
+            before = time;
+        }
+    }
+
     [Fact]
     public async Task An_error_of_the_script_names_its_line_and_keeps_earlier_changes()
     {

@@ -1,0 +1,25 @@
+namespace Gache.Store.Time;
+
+/// <summary>Gives each script a later microsecond than the one before, because scripts make unique names from it.</summary>
+/// <remarks>It is no part of the replicated state. Only the store's owner may use it.</remarks>
+public sealed class ScriptClock
+{
+    /// <summary>A date that is further behind comes from a clock that was corrected. Limiters must not stand still for long.</summary>
+    private const ulong MaxLeadMicroseconds = 10_000_000;
+
+    /// <summary>The scripts of one entry may run ahead of its date by this much.</summary>
+    private const ulong LeadOfEntryMicroseconds = 20_000;
+
+    private ulong last;
+
+    /// <summary>Returns the next time, in microseconds since 1970.</summary>
+    public ulong Next(Moment now)
+    {
+        ulong date = (now.Date * 1_000) + (ulong)now.Microsecond;
+        return last = date > last || last - date > MaxLeadMicroseconds ? date : last + 1;
+    }
+
+    /// <summary>Continues after the scripts of another leader's entry, even if this machine's clock is behind.</summary>
+    /// <param name="date">The date of the entry, in milliseconds since 1970.</param>
+    public void Follow(ulong date) => last = (date * 1_000) + LeadOfEntryMicroseconds;
+}
