@@ -89,6 +89,9 @@ public sealed class CommandCall
     /// <summary>The size of the call in bytes.</summary>
     public int Bytes { get => field + (Options.Rights?.Bytes ?? 0); private init; }
 
+    /// <summary>The number of leaders that were lost while they had this call as a long request.</summary>
+    public int LostLeaders { get; set; }
+
     /// <summary>True if the call may be split if its keys belong to several shards.</summary>
     public bool CanBeSplit => !IsTransaction && !IsOnOneSlot && Commands[0].Row.Merge != ReplyMerge.None;
 

@@ -56,6 +56,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>The error with which a function has refused the present call; null if none has.</summary>
     public string? Refusal { get; set; }
 
+    /// <summary>Tells whether a client has killed the present call; null if the call cannot be killed.</summary>
+    public ScriptKill? Kill { get; set; }
+
     /// <summary>The time of the running script in microseconds since 1970; null until it asks for that.</summary>
     internal ulong? ScriptTime { get; set; }
 

@@ -79,4 +79,7 @@ public enum AlarmCode
 
     /// <summary>These answers have reached their limit, so writes with an Idempotency-Key are refused.</summary>
     IdempotencyFull,
+
+    /// <summary>One command holds the store and cannot be stopped. The node does not serve.</summary>
+    StoreBlocked,
 }

@@ -28,6 +28,9 @@ internal static partial class Events
     [LoggerMessage(EventId = 160, Level = LogLevel.Warning, Message = "this node leads, but {Condition}")]
     public static partial void CommitsNothing(this ILogger log, string condition);
 
+    [LoggerMessage(EventId = 169, Level = LogLevel.Error, Message = "this node cannot serve: {Why}")]
+    public static partial void StoreBlocked(this ILogger log, string why);
+
     [LoggerMessage(EventId = 146, Level = LogLevel.Information, Message = "the shard may use commands of level {Level} from now on, because an operator wants it and all members know them. Earlier versions of gache cannot run its members any more")]
     public static partial void SwitchesLevel(this ILogger log, uint level);
 

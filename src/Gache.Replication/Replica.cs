@@ -63,6 +63,7 @@ public sealed class Replica : ITransportEvents
     private readonly WriteProposer proposer;
     private readonly Rehearser rehearser;
     private readonly StoreLoan loan;
+    private readonly OverdueLoan overdueLoan;
     private readonly Receipts receipts;
     private readonly TimeEntries expiry;
     private readonly ReadQueue reads;
@@ -141,12 +142,13 @@ public sealed class Replica : ITransportEvents
 
         proposer = new WriteProposer(state, writes, answers, waits, space, levels, parts.Pacer);
         loan = new StoreLoan(parts.HandOver, () => guard.Signal());
+        overdueLoan = new OverdueLoan(state, loan);
         rehearser = new Rehearser(state, answers, reads, space, levels, loan);
         receipts = new Receipts(parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, answers.AfterStep);
         applier = new Applier(
             state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, parts.RememberAdopted);
         quiet = new QuietTime(state, expiry);
-        status = new StatusSource(state, members, limits, waits, reads, space, comparison, files, stall, slow);
+        status = new StatusSource(state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan);
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);
@@ -643,12 +645,19 @@ public sealed class Replica : ITransportEvents
     /// <summary>The step while another thread has the store. Requests, events and committed entries wait.</summary>
     private void KeepCoreAlive()
     {
+        long before = state.NowTick;
         PassTicks();
         TakeMessages(isLent: true);
         TakeDurableWrites();
+        bool isOverdue = overdueLoan.Tick(state.Since(before));
+        if (state.HasEnded) return;
         if (state.IsLeader) state.Clock.Lead(core.Term);
         DrainCore();
         PerformOutputs();
+        if (!isOverdue) return;
+        (ulong Term, NodeId Leader) told = (Status.Term, Status.Leader);
+        Status = status.Describe();
+        if (told != (Status.Term, Status.Leader)) parts.Changed();
     }
 
     private void EndLoan()

@@ -4,6 +4,7 @@ using Gache.Raft.Membership;
 using Gache.Replication.Checksums;
 using Gache.Replication.Health;
 using Gache.Replication.Membership;
+using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
 using Gache.Replication.Snapshots;
@@ -18,7 +19,7 @@ namespace Gache.Replication;
 /// <summary>Describes a replica for others. Owned by the step.</summary>
 internal sealed class StatusSource(
     StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space,
-    StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow)
+    StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow, StoreLoan loan, OverdueLoan overdueLoan)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
 
@@ -43,7 +44,7 @@ internal sealed class StatusSource(
     /// <summary>Returns the present status.</summary>
     public ReplicaStatus Describe()
     {
-        if (!state.IsLoading) // otherwise the background thread owns the store
+        if (!state.IsLoading && !loan.IsOut) // otherwise another thread owns the store
         {
             figures = (store.Revision, store.KeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
             databases = store.DatabaseSizes();
@@ -100,7 +101,7 @@ internal sealed class StatusSource(
             WaitingRequests = waits.Count,
             Alarms = [.. DescribeAlarms()],
             HasRoomForSlots = space.HasRoomForSlots,
-            MayServe = members.Own.NotServing is null && !state.IsStopping && !state.HasEnded,
+            MayServe = members.Own.NotServing is null && !state.IsStopping && !state.HasEnded && overdueLoan.Alarm is null,
         };
     }
 
@@ -150,6 +151,7 @@ internal sealed class StatusSource(
     private IEnumerable<Alarm> DescribeAlarms()
     {
         foreach (Alarm alarm in members.Own.Alarms.Concat(members.Lost.Alarms)) yield return alarm;
+        if (overdueLoan.Alarm is { } blocked) yield return blocked;
         if (state.IsStopping) yield return new Alarm(AlarmCode.Stopping, "the node is stopping");
         if (state.ReadOnlyBecause is { } readOnly) yield return readOnly;
         if (slow.Alarm is { } handedOver) yield return new Alarm(AlarmCode.SlowLeader, handedOver);

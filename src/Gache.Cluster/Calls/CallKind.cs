@@ -89,13 +89,16 @@ public enum CallKind : byte
 
     /// <summary>Like <see cref="StepsOfLevel3"/>, with a numbered write. Earlier versions refuse the call unread.</summary>
     StepsOfLevel4 = 29,
+
+    /// <summary>Stops the long script that runs at the receiver.</summary>
+    KillScript = 30,
 }
 
 /// <summary>Properties of call kinds.</summary>
 internal static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.StepsOfLevel4;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.KillScript;
 
     /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
     public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;

@@ -31,6 +31,8 @@ internal sealed class ScriptRun
     private string? lastError; // of the script's commands; the script may still pass it on to its client
     private long reportedWork; // the part of the interpreter's work that the keyspace has counted
 
+    private ScriptRun() => lua.Budget.Checkpoint = Check;
+
     /// <summary>True if the script has asked for replies in version 3 of the protocol.</summary>
     public bool IsVersion3 { get; set; }
 
@@ -143,6 +145,14 @@ internal sealed class ScriptRun
     {
         if (lastError is not null) context.OnCaughtError?.Invoke(lastError);
         return lastError = error;
+    }
+
+    /// <summary>Lets the keyspace measure time and memory, also in a loop that calls no command.</summary>
+    private void Check()
+    {
+        ReportWork();
+        if (context.Kill is { IsKilled: true }) context.Refuse(ScriptKill.Error);
+        if (context.Stored.IsRefused) throw new RefusedException(lua.Line);
     }
 
     private void ReportWork()

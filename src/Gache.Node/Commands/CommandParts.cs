@@ -1,6 +1,7 @@
 using Gache.Commands.Channels;
 using Gache.Commands.Scripts;
 using Gache.Primitives;
+using Gache.Store.Effects;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Commands;
@@ -28,6 +29,12 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
 
     /// <inheritdoc cref="Gache.Commands.CommandContext.OnCaughtError"/>
     public Action<string>? OnCaughtError { get; set; }
+
+    /// <summary>The measured limits of commands; null if only their work is counted.</summary>
+    public CommandLimits? Limits { get; init; }
+
+    /// <summary>Stops the long script that runs at this node.</summary>
+    public ScriptKill LongScript { get; } = new();
 
     /// <summary>Logs a fault in a command's function.</summary>
     public void Failed(Exception fault) => CommandFailed(log, fault);

@@ -95,6 +95,7 @@ internal sealed class CommandRunner
         {
             await router.Yield(); // all these ways may take long
             if (first[at].Kind == StepEndKind.MustRunLong) ends[at] = (await AskAsync([calls[at]], isLong: true).ConfigureAwait(false))[0];
+            if (ends[at].MayGoElsewhere && calls[at].LostLeaders > 1) ends[at] = StepEnd.Error(RedisErrors.EndedLeader); // it may be why
             if (ends[at].Answer.Refusal is { Code: RefusalCode.MemberTooOld })
                 ends[at] = (await computed.RunAsync(own, [steps[at]], gone).ConfigureAwait(false))[0];
 
@@ -143,6 +144,7 @@ internal sealed class CommandRunner
         CallResult result = await router
             .CallAsync(peer, calls[0].Slot, CallKind.Commands, body, isRead, ending?.Token ?? gone, timeout).ConfigureAwait(false);
         if (result.IsOfUnknownKind) return [TooOld];
+        if (isLong && result.Outcome == CallOutcome.Unknown) calls[0].LostLeaders++;
         if (result.Outcome == CallOutcome.Answered && result.Body.Span.SequenceEqual(RequestWire.ScriptsWanted.Span))
         {
             if (texts.Count > 0) return [StepEnd.Error(ScriptCache.Busy)];

@@ -31,12 +31,18 @@ internal static class RedisErrors
     /// </summary>
     public const string BeforeUnknownCondition = "UNKNOWN ";
 
+    public const string EndedLeader = "ERR the shard's leader failed while it ran this command, so the command was not repeated. "
+        + "It has changed nothing";
+
     public const string TooManyRunning = "TRYAGAIN this node is running too many large commands at once";
     public const string Starting = "LOADING the node is starting";
     public const string Loading = "LOADING this node cannot serve commands yet; its /readyz says why";
     public const string OnlyForwards = "ERR this node has no shard, it only forwards commands on keys: ask another node";
 
     public static string ReplyTooLarge(int mostBytes) => $"ERR a reply has at most {mostBytes} bytes: ask for less at once";
+
+    public static string TooMuchMemory(long maxBytes) => $"ERR a command, a script or a transaction may allocate {maxBytes} bytes here; "
+        + "nothing was done. Work in smaller parts, or give the nodes more memory";
 
     public static readonly string JoinedTooLarge = "ERR the keys of a command are read together, so they and their values have at most "
         + $"{ManyLimits.MaxJoinedBytes} bytes: ask for fewer";

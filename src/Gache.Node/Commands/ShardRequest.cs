@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Commands.Scripts;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Steps;
 using Gache.Primitives;
@@ -77,6 +78,7 @@ internal sealed class ShardRequest : StoreRequest
     {
         if (calls[0].Options.Arrival != 0) waits?.EndTurn(calls[0].Options.Arrival);
         if (Refusal is not { } refusal) return ends;
+        if (IsFatal) return [.. ends.Select(static _ => StepEnd.Error(RedisErrors.EndedLeader))];
 
         // If the outcome is unknown, that concerns only the calls that have changed keys.
         StepEnd refused = StepEnd.Refused(refusal);
@@ -88,6 +90,7 @@ internal sealed class ShardRequest : StoreRequest
     public override bool Run(AppliedKeys keys, Refusal? noSpace)
     {
         Array.Clear(ends); // all are deferred at first
+        keys.Limits = Parts.Limits;
         var replies = new ReplyBuffer(share, keys);
         var context = new CommandContext(keys, replies)
         {
@@ -129,6 +132,7 @@ internal sealed class ShardRequest : StoreRequest
         context.Refusal = null;
         replies.BeginReply(from, maxBytes);
         keys.BeginCommand(call.Slot, Outdated);
+        if (IsLong && call.Commands.Any(static one => one.Script is not null)) context.Kill = Parts.LongScript.Begin();
         try
         {
             if (MustStandInLine(call, keys)) context.Reply.Raw(BlockingRun.InLine);
@@ -138,6 +142,12 @@ internal sealed class ShardRequest : StoreRequest
         {
             if (!keys.IsRefused) Parts.Failed(fault); // after a refusal, a function misses its own changes
             keys.Refuse(CommandEnd.Failed);
+        }
+
+        if (context.Kill?.End() is true)
+        {
+            keys.Refuse(CommandEnd.Failed);
+            context.Refusal = ScriptKill.Error;
         }
 
         CommandEnd end = keys.EndCommand(out bool hasChanged);
@@ -151,7 +161,7 @@ internal sealed class ShardRequest : StoreRequest
             hasWatchedChanged = false;
         }
 
-        keys.Spend(replies.Length - from);
+        keys.CountReply(replies.Length - from);
         return new StepEnd(StepEndKind.Replied, new(null, Number: from), replies.Written[from..])
         {
             HasChanged = hasChanged, HasWatchedChanged = hasWatchedChanged,
@@ -177,6 +187,8 @@ internal sealed class ShardRequest : StoreRequest
             CommandEnd.TooMuchWork when !IsLong => (new StepEnd(StepEndKind.MustRunLong), null),
             _ when own is not null => (default, own),
             CommandEnd.TooMuchWork => (default, RedisErrors.TooMuchWork),
+            CommandEnd.TooMuchMemory => (default, RedisErrors.TooMuchMemory(Parts.Limits!.MaxBytes)),
+            CommandEnd.NoMemory => (WithoutMemory(from), null),
             CommandEnd.TooLarge => (default, RedisErrors.TooManyChanges),
             CommandEnd.EntryFull => (default, null),
             CommandEnd.NoSpace => (StepEnd.Refused(noSpace!), null),

@@ -143,7 +143,9 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         loan.Begin(() =>
         {
             TryRun(next, noSpace);
+            next.Request.IsFatal = true; // if the undoing throws
             run.Effects = rehearsal.End();
+            next.Request.IsFatal = false;
         });
         return true;
     }
@@ -195,7 +197,8 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     public void RefuseAll()
     {
         while (proposed.TryDequeue(out var first)) RefuseAsUnknown(first.Request);
-        rehearsed.ForEach(RefuseAsUnknown); // if a fault has ended their rehearsal
+        rehearsed.ForEach(static request => request.Request.IsFatal = true); // a fault has ended their rehearsal
+        rehearsed.ForEach(RefuseAsUnknown);
         rehearsed.Clear();
         if (lent is not null && !loan.IsOut) EndLoan(mayPropose: false);
         while (TakeWaiting() is { } request) answers.Refuse(request, Refusals.ShuttingDown);
@@ -214,7 +217,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     private bool TryRun(RequestOperation operation, Refusal? noSpace)
     {
         long changing = rehearsal.ChangingCommands;
-        bool hasRun = operation.Request.Run(rehearsal, noSpace);
+        bool hasRun = operation.Run(rehearsal, noSpace);
         operation.HasChanged = rehearsal.ChangingCommands != changing;
         return hasRun;
     }

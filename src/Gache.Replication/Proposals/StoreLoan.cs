@@ -13,10 +13,13 @@ internal sealed class StoreLoan(Action<Action> run, Action signal)
     /// <summary>True while another thread uses the store. The step must not read its records, nor change it.</summary>
     public bool IsOut => isOut;
 
+    /// <summary>The number of ticks for which the present loan has been out. The step counts them.</summary>
+    public long Ticks { get; set; }
+
     /// <summary>Lends the store. This must be the last thing that a step does.</summary>
     public void Begin(Action work)
     {
-        isOut = true;
+        (Ticks, isOut) = (0, true);
         run(() =>
         {
             try

@@ -20,6 +20,7 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     private readonly ReadOnlyMemory<byte>[] expected = new ReadOnlyMemory<byte>[KeyValueStore.MaxExpected];
     private readonly bool startsEmpty = state.AppliedIndex == 0; // this process has just joined, or no snapshot was taken yet
     private bool hasBegunKeys; // in this step
+    private RequestOperation? running; // stays set if it throws
 
     /// <summary>The number of linearizable reads that are not answered.</summary>
     public int Count => pending.Count + Overdue.Count;
@@ -107,6 +108,8 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     /// <summary>Refuses all reads, because the replica has ended.</summary>
     public void RefuseAll(Refusal why)
     {
+        if (running is not null) answers.Refuse(running, why);
+        running = null;
         while ((Overdue.TakeAny() ?? pending.TakeServable(ulong.MaxValue) ?? pending.TakeUnconfirmed()) is { } read)
             answers.Refuse(read, why);
     }
@@ -141,7 +144,9 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
             case RequestOperation ofCommands:
                 if (!hasBegunKeys) keys.Begin(state.Now);
                 hasBegunKeys = true;
-                ofCommands.Request.Run(keys, noSpace: null);
+                running = ofCommands;
+                ofCommands.Run(keys, noSpace: null);
+                running = null;
                 break;
             default:
                 ((InspectOperation)read).Look(store, now);

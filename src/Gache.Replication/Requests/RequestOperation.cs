@@ -1,5 +1,6 @@
 using System.Threading.Tasks.Sources;
 using Gache.Replication.Reads;
+using Gache.Store.Effects;
 
 namespace Gache.Replication.Requests;
 
@@ -28,6 +29,15 @@ internal sealed class RequestOperation(StoreRequest request) : RoundOperation, I
         (count, bytes, request.Refusal) = (request.Count, request.Bytes, null);
         source.Reset();
         return new ValueTask(this, source.Version);
+    }
+
+    /// <summary>Runs the request. If that throws, the replica ends, and the request <see cref="StoreRequest.IsFatal"/>.</summary>
+    public bool Run(AppliedKeys keys, Refusal? noSpace)
+    {
+        request.IsFatal = true;
+        bool hasRun = request.Run(keys, noSpace);
+        request.IsFatal = false;
+        return hasRun;
     }
 
     public override void Refuse(Refusal refusal) => request.Refusal = refusal;

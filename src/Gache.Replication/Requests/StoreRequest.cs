@@ -34,6 +34,9 @@ public abstract class StoreRequest
     /// <summary>Why the results of <see cref="Run"/> do not count, or are not known to count; null if they do.</summary>
     public Refusal? Refusal { get; set; }
 
+    /// <summary>True if the replica ended with a fault while it ran this request. No other replica should get it.</summary>
+    public bool IsFatal { get; internal set; }
+
     /// <summary>The request on its way through the replica.</summary>
     internal RequestOperation Operation { get; }
 

@@ -102,6 +102,7 @@ internal sealed class CallPart : IAsyncDisposable
             [CallKind.JoinedReads] = many,
             [CallKind.CountKeys] = many,
             [CallKind.Commands] = new RequestHandler(() => host.Parts.Shard, router, budget, host.Parts.Commands),
+            [CallKind.KillScript] = new KillHandler(host.Parts.Commands.LongScript),
             [CallKind.AwaitItems] = new WaitHandler(() => host.Parts.Shard, router, host.Parts.Commands),
             [CallKind.Subscribers] = new RemoteSubscribers(router, host.Parts.Commands.Subscribers, memory.Part(memory.LimitBytes / 4)),
         });

@@ -96,6 +96,9 @@ internal sealed class RedisServer : IDisposable
     /// <summary>The scripts that this node has compiled.</summary>
     public ScriptCache Scripts => node.Commands.Scripts;
 
+    /// <summary>Stops the long script that runs at this node.</summary>
+    public ScriptKill LongScript => node.Commands.LongScript;
+
     /// <summary>The subscriptions of all connections.</summary>
     public ChannelHub Channels => node.Channels;
 

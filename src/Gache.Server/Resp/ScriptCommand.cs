@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
@@ -12,7 +13,7 @@ internal static class ScriptCommand
     /// <summary>The row of the table.</summary>
     public static RedisCommand Row { get; } = new(
         "SCRIPT", CommandGroup.Scripts, "LOAD script \\| EXISTS sha1… \\| FLUSH \\| KILL", -2,
-        "keeps a script for all nodes, or looks for some; FLUSH needs `--admin`")
+        "keeps a script for all nodes, looks for some, or stops a long one; FLUSH and KILL need `--admin`")
     {
         Later = AnswerAsync,
     };
@@ -55,11 +56,23 @@ internal static class ScriptCommand
         if (args.Is(1, "FLUSH"u8) && (args.Count == 2 || (args.Count == 3 && (args.Is(2, "SYNC"u8) || args.Is(2, "ASYNC"u8)))))
             return FlushAsync(session, reply);
 
-        // A script ends by itself, and nobody is answered while it runs.
-        reply.Error(args.Is(1, "KILL"u8) && args.Count == 2 ? "NOTBUSY No scripts in execution right now."
-            : args.Is(1, "FLUSH"u8) ? "ERR SCRIPT FLUSH only support SYNC|ASYNC option"
-            : RedisCommands.UnknownSubcommand(args));
+        if (args.Is(1, "KILL"u8) && args.Count == 2) return KillAsync(session, reply);
+        reply.Error(args.Is(1, "FLUSH"u8) ? "ERR SCRIPT FLUSH only support SYNC|ASYNC option" : RedisCommands.UnknownSubcommand(args));
         return Task.CompletedTask;
+    }
+
+    /// <summary>Asks the leaders. A client that sees a cluster means only the shard of this node, as in Redis.</summary>
+    private static async Task KillAsync(RedisSession session, RespWriter reply)
+    {
+        session.Identify(out Grant grant);
+        RedisServer server = session.Server;
+        bool isOfAllShards = !session.SeenAs(grant).IsCluster || server.OnlyForwards;
+        IEnumerable<ClusterPeer> leaders = server.Router.OtherMembers()
+            .Where(one => one.IsLeader && (isOfAllShards || one.Peer.Node == server.Shard?.Status.Leader))
+            .Select(static one => one.Peer);
+        if (grant.For(Rights.Admin) is null) reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Admin)));
+        else if (await KillHandler.KillAsync(server.LongScript, server.Router, leaders).ConfigureAwait(false)) reply.Ok();
+        else reply.Error("NOTBUSY No scripts in execution right now.");
     }
 
     private static async Task LoadAsync(RedisSession session, ReadOnlyMemory<byte> text, RespWriter reply)

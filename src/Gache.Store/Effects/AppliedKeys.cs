@@ -25,6 +25,11 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>The work of passing a slot in a scan.</summary>
     private const int WorkOfSlot = 256;
 
+    /// <summary>Time and memory are measured after this much work: some microseconds, if the count is right.</summary>
+    private const int WorkBetweenChecks = 32 * 1024;
+
+    private readonly CommandMeter meter = new();
+    private long nextCheck;
     private SlotSet? without;
     private long work;
     private long workBefore; // of earlier commands
@@ -36,7 +41,10 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public override bool HoldsItems => true;
 
     /// <summary>True if no further command may begin now, because the store's owner has other work.</summary>
-    public virtual bool IsFull => work >= MaxWork;
+    public virtual bool IsFull => work >= MaxWork || meter.IsFull;
+
+    /// <summary>The measured limits of commands; null if only their work is counted.</summary>
+    public CommandLimits? Limits { get; set; }
 
     /// <summary>True if the present command has reached keys of several slots.</summary>
     public bool SpansSlots { get; private set; }
@@ -54,7 +62,11 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     protected Moment Now { get; private protected set; }
 
     /// <summary>Begins a series of commands.</summary>
-    public virtual void Begin(Moment now) => (Now, work) = (now, 0);
+    public virtual void Begin(Moment now)
+    {
+        (Now, work, nextCheck) = (now, 0, WorkBetweenChecks);
+        meter.Begin();
+    }
 
     /// <summary>Begins a command. All its changes stay, or none.</summary>
     /// <param name="slot">The slot that chose this shard for the command.</param>
@@ -71,6 +83,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public virtual CommandEnd EndCommand(out bool hasChanged)
     {
         hasChanged = false;
+        meter.EndCommand();
         return Verdict;
     }
 
@@ -122,7 +135,13 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     {
         work += bytes;
         if (WorkLeft < 0) Refuse(CommandEnd.TooMuchWork);
+        if (work < nextCheck || IsRefused) return;
+        nextCheck = work + WorkBetweenChecks;
+        if (Limits is not null) Refuse(meter.Check(Limits, IsLong));
     }
+
+    /// <summary>Counts the reply of a command that has ended, as work of the series.</summary>
+    public void CountReply(int bytes) => work += bytes;
 
     /// <summary>Notes that a collection is about to change. Returns false if the command is refused.</summary>
     internal virtual bool TryChange(Collection collection)
@@ -184,8 +203,14 @@ public enum CommandEnd
     /// <summary>Another of its slots belongs to another shard.</summary>
     OtherShard,
 
-    /// <summary>The command takes more work than it may (see <see cref="AppliedKeys.MaxCommandWork"/>).</summary>
+    /// <summary>The command takes more work or time than it may (see <see cref="AppliedKeys.MaxCommandWork"/>).</summary>
     TooMuchWork,
+
+    /// <summary>The command allocates more than <see cref="CommandLimits.MaxBytes"/>.</summary>
+    TooMuchMemory,
+
+    /// <summary>Other requests hold the memory that the command needs.</summary>
+    NoMemory,
 
     /// <summary>The command changes more than one log entry holds.</summary>
     TooLarge,

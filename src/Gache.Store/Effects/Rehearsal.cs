@@ -152,7 +152,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         hasReplies |= Verdict != CommandEnd.EntryFull;
         if (hasChanged) ChangingCommands++;
         if (SpansSlots && Verdict == CommandEnd.Done) CommandsAcrossSlots++;
-        return Verdict;
+        return base.EndCommand(out _);
     }
 
     /// <summary>Takes all changes back.</summary>

@@ -9,6 +9,9 @@ public ref struct ItemReader
 {
     private const int WorkOfItem = 128;
 
+    /// <summary>A large value is often not read. It still counts a little, so that time and memory are measured in between.</summary>
+    private const int BytesOfWork = 16;
+
     private readonly Collection collection;
     private readonly Keyspace keys;
     private readonly SlotTable table;
@@ -37,7 +40,7 @@ public ref struct ItemReader
         else if (version != table.Version || !cursor.TryMoveBackInLeaf()) collection.Seek(ref cursor, rank);
         version = table.Version;
         Current = new Item(cursor.Record, rank);
-        keys.Spend(WorkOfItem + cursor.Record.Length);
+        keys.Spend(WorkOfItem + cursor.Record.Length + (cursor.Record.IsLarge ? cursor.Record.Large.Length / BytesOfWork : 0));
         return true;
     }
 }

@@ -266,6 +266,52 @@ public sealed class RehearserTests
     }
 
     [Fact]
+    public void A_leader_whose_store_does_not_come_back_resigns_says_so_and_at_last_ends()
+    {
+        using var room = Room.OfVoters(3);
+        Seat first = room.Leader;
+        first.HoldsOtherThreads = true;
+        _ = new Grow(isLong: true).RunAtAsync(first);
+        room.Until("another leads", () => !first.Leads && room.Seats.Any(static seat => seat.Leads), withinTicks: 600);
+        Assert.Null(room.Answered(room.Leader.Replica.WriteAsync(Command.EncodeSet(Key, new byte[10])).AsTask()).Refusal);
+        room.Tick(5);
+        ReplicaStatus status = first.Replica.Status;
+        Assert.Equal((false, room.Leader.Node), (status.MayServe, status.Leader));
+        Assert.Equal(AlarmCode.StoreBlocked, Assert.Single(status.Alarms).Code);
+        room.Until("it ends", () => first.End is not null, withinTicks: 5_000);
+        Assert.Equal(NodeEndReason.Broken, first.End!.Reason);
+    }
+
+    [Fact]
+    public void A_node_whose_store_comes_back_late_serves_again_and_its_request_has_no_effect()
+    {
+        using var room = Room.OfVoters(3);
+        Seat first = room.Leader;
+        first.HoldsOtherThreads = true;
+        Task<Refusal?> answer = new Grow(isLong: true).RunAtAsync(first);
+        room.Until("another leads", () => !first.Leads && room.Seats.Any(static seat => seat.Leads), withinTicks: 600);
+        first.HoldsOtherThreads = false;
+        Assert.NotNull(room.Answered(answer));
+        room.Until("it serves", () => first.Replica.Status is { MayServe: true, Alarms: [] });
+        Assert.All(room.Seats, static seat => Assert.Equal(0, seat.Store.KeyCount));
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public void Only_the_request_that_ends_the_replica_is_fatal(bool isReadOnly, bool isLong)
+    {
+        using var room = Room.OfVoters(3);
+        Seat leader = room.Leader;
+        (Grow before, var faulty) = (new Grow(), new Faulty(isReadOnly, isLong));
+        Assert.Null(room.Answered(before.RunAtAsync(leader)));
+        Task answered = leader.Replica.RunAsync(faulty).AsTask();
+        room.Until("it is answered", () => answered.IsCompleted);
+        Assert.Equal((NodeEndReason.Broken, true, false), (leader.End?.Reason, faulty.IsFatal, before.IsFatal));
+    }
+
+    [Fact]
     public void Other_requests_get_as_much_time_as_long_ones()
     {
         using var room = Room.OfVoters(3);
@@ -326,6 +372,17 @@ public sealed class RehearserTests
             served();
             return true;
         }
+    }
+
+    private sealed class Faulty : StoreRequest
+    {
+        public Faulty(bool isReadOnly, bool isLong) => (IsReadOnly, IsLong) = (isReadOnly, isLong);
+
+        public override int Count => 1;
+
+        public override int Bytes => 1;
+
+        public override bool Run(AppliedKeys keys, Refusal? noSpace) => throw new InvalidOperationException("a fault in gache");
     }
 
     /// <summary>Makes the key's value one byte longer. Its receipt is the length that it found.</summary>

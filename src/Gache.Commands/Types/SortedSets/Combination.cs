@@ -142,12 +142,18 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
         if (source.Items.Kind == ValueKind.Set)
         {
             foreach (Item item in source.Items.Read())
+            {
+                keys.Spend(2L * item.Value.Length); // a long member is copied
                 if (!visit(SetItems.MemberOf(item), source.Weight)) return;
+            }
         }
         else
         {
             foreach (ScoredMember member in new SortedSetItems(keys, source.Items).Read())
+            {
+                keys.Spend(2L * member.Rest.Length);
                 if (!visit(member.Name, OrZero(member.Score * source.Weight))) return;
+            }
         }
     }
 

@@ -26,7 +26,10 @@ internal sealed class NodeParts
             LeaderTimeout = settings.LeaderTimeout, MaxPackedBytes = settings.MaxValueBytes,
         };
         Clients = new SlowClients(TimeProvider.System, settings.BufferBytes);
-        Commands = new CommandParts(settings.Memory, log);
+        Commands = new CommandParts(settings.Memory, log)
+        {
+            Limits = new(TimeProvider.System, settings.LongestCommand, settings.Memory, GC.GetAllocatedBytesForCurrentThread),
+        };
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log)
         {
             Events = settings.KeyspaceEvents,

@@ -1,0 +1,45 @@
+using Gache.Raft;
+using Gache.Replication.Proposals;
+
+namespace Gache.Replication.Health;
+
+/// <summary>
+/// Notices that a lent store does not come back. The node then resigns, reports that it cannot serve, and at last ends. Owned by the step.
+/// </summary>
+internal sealed class OverdueLoan(StepState state, StoreLoan loan)
+{
+    private const long LeastTicks = 500;
+
+    /// <summary>The node ends after this many times as long, so that its service manager starts it again.</summary>
+    private const int EndFactor = 10;
+
+    private readonly RaftCore core = state.Core;
+
+    // By then the client of the command has given up, so the next leader does not get the command.
+    private readonly long limitTicks = Math.Max(LeastTicks, ReplicaOptions.InTicks(state.Options.RequestTimeout));
+
+    /// <summary>The reason why this node cannot serve; null unless the store is overdue.</summary>
+    public Alarm? Alarm => loan.IsOut && loan.Ticks >= limitTicks ? new Alarm(AlarmCode.StoreBlocked, Describe()) : null;
+
+    /// <summary>Counts ticks that have passed during a loan.</summary>
+    /// <returns>True if the store is overdue.</returns>
+    public bool Tick(long passed)
+    {
+        bool wasOverdue = loan.Ticks >= limitTicks;
+        if (passed == 0 || (loan.Ticks += passed) < limitTicks) return false;
+        if (!wasOverdue) state.Logger.StoreBlocked(Describe());
+        if (loan.Ticks >= EndFactor * limitTicks) state.End(new NodeEnd(NodeEndReason.Broken, Describe()));
+        else if (state.IsLeader) Resign();
+        return true;
+    }
+
+    private string Describe() =>
+        $"one command has held the store for {loan.Ticks * ReplicaOptions.Tick.TotalSeconds:F0} s, and cannot be stopped. "
+        + "Restart this node, and report this fault";
+
+    private void Resign()
+    {
+        IEnumerable<FollowerStatus> voters = core.Followers.Where(one => core.Configuration.IsVoter(one.Node));
+        if (voters.Any()) core.Resign(voters.MinBy(static one => one.SilentTicks).Node);
+    }
+}
