@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
 using Gache.Server.Hosting;

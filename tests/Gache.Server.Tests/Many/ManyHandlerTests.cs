@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Gache.Cluster.Calls;
 using Gache.Node.Steps;
 using Gache.Primitives;
