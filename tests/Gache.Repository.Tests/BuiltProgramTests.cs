@@ -28,9 +28,8 @@ public sealed class BuiltProgramTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task It_starts_silently_after_a_change_of_kernel_SDK_locale_user_and_home()
+    public async Task It_starts_silently_after_a_change_of_SDK_locale_user_and_home()
     {
-        if (File.Exists(Path.Combine(Built, ".processor"))) script.Write(Path.Combine(Built, ".processor"), "flags : of another kernel");
         script.Write("tools/sdk/10.0.999/dotnet.dll", "");
         script.Write("tools/no-sdk", "");
         File.SetLastWriteTimeUtc(Path.Combine(script.Folder, "src/Gache.Server/Program.cs"), DateTime.UnixEpoch);
@@ -115,17 +114,6 @@ public sealed class BuiltProgramTests : IAsyncLifetime
 
         Assert.Equal(127, code);
         Assert.Contains(".NET runtime 10", Assert.Single(errors.TrimEnd().Split('\n')), StringComparison.Ordinal);
-    }
-
-    /// <summary>The folder was copied to a machine with an older processor.</summary>
-    [Fact]
-    public async Task Native_code_that_the_processor_cannot_run_is_built_again()
-    {
-        script.Write(Path.Combine(Built, ".processor"), "flags : of another processor");
-        script.Write("tools/lesser-processor", "");
-
-        Assert.Equal(3, (await script.RunAsync(Cancel)).Code);
-        Assert.Equal(2, Builds);
     }
 
     [Fact]

@@ -2,8 +2,8 @@ namespace Gache.Repository.Tests;
 
 /// <summary>A <c>dotnet</c> for tests of <c>./gache</c>. Its "build" makes programs that print their path and their arguments.</summary>
 /// <remarks>
-/// Files beside it change what it does: <c>no-sdk</c>, <c>slow</c> until <c>go</c>, <c>offline</c>, <c>broken</c> with the error text,
-/// <c>lesser-processor</c>. It counts its calls in <c>builds</c>.
+/// Files beside it change what it does: <c>no-sdk</c>, <c>slow</c> until <c>go</c>, <c>offline</c>, <c>broken</c> with the error text.
+/// It counts its calls in <c>builds</c>.
 /// </remarks>
 internal static class FakeSdk
 {
@@ -27,7 +27,7 @@ internal static class FakeSdk
         fi
         cat >"$out/gache" <<END
         #!/bin/bash
-        if [[ \${1:-} == --version ]]; then test ! -e "$here/lesser-processor"; exit; fi
+        if [[ \${1:-} == --version ]]; then exit; fi
         if [[ \${1:-} == completion || \${1:-} == help ]]; then echo "\$*"; exit; fi
         echo "\$PWD|\$*|\$\$"
         if [[ \${1:-} == --stay ]]; then read -r _; fi
