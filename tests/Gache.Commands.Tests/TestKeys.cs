@@ -31,6 +31,9 @@ internal sealed class TestKeys : IDisposable
     /// <summary>True if memory is only a little above its limit.</summary>
     public bool HasReserve { get; set; }
 
+    /// <summary>The measured limits of commands; null if only their work is counted.</summary>
+    public CommandLimits? Limits { get; init; }
+
     /// <summary>The caller's rights for keys that a command does not name.</summary>
     public KeyRights Rights { get; set; } = KeyRights.All;
 
@@ -60,6 +63,7 @@ internal sealed class TestKeys : IDisposable
     public (CommandEnd End, string Reply) Run(params RespArgs[] commands)
     {
         var keys = new Rehearsal(Store, MaxEntryBytes) { IsLong = IsLong, HasSpace = HasSpace, UsedReserve = HasReserve ? 0 : 1 };
+        keys.Limits = Limits;
         var reply = ReplyBuffer.Unbudgeted(keys, 16 << 20);
         var call = new CommandCall([.. commands.Select(static args => new Invocation(CommandTable.Find(args.Span(0))!, args))])
         {

@@ -32,6 +32,8 @@ internal sealed record RefusalKind(string Label, string Remedy, params string[] 
             "ERR refused: database 0"),
         new("too-much-work", "it takes too long. Do less in one command, transaction or script",
             "ERR these commands take too long", "ERR the script takes too long", "ERR these strings are too long"),
+        new("too-much-memory", "it allocates too much while it runs. Do less in one call, or give the nodes more memory",
+            "ERR a command, a script or a transaction may allocate"),
         new("script-too-large", "the script is too long or needs too much memory. Do less in one call, or give the nodes more memory",
             "ERR the script needs more than", "ERR a script has at most"),
         new("command-too-large", "a command has too many bytes or arguments. Split it, or give the nodes more memory",
@@ -55,7 +57,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params string[] 
         FeatureLevel,
         Overloaded,
         new("unavailable", "no leader served it in time. Let the client repeat it; /readyz?scope=cluster says what is wrong",
-            "CLUSTERDOWN ", "TRYAGAIN "),
+            "CLUSTERDOWN ", "TRYAGAIN ", RedisErrors.EndedLeader),
         new("outcome-unknown", "it may or may not have taken effect. Let the client read before it repeats; look at /readyz",
             RedisErrors.Unknown, RedisErrors.BeforeUnknownCondition),
     ];

@@ -86,6 +86,36 @@ internal sealed class RespClient : IDisposable
         }
     }
 
+    /// <summary>Sends the last bytes, and closes the sending side. The server may close the connection before it has them all.</summary>
+    public async Task TrySendLastAsync(ReadOnlyMemory<byte> bytes)
+    {
+        using var late = new CancellationTokenSource(Patience);
+        try
+        {
+            await stream.WriteAsync(bytes, late.Token);
+            EndSending();
+        }
+        catch (Exception fault) when (fault is IOException or SocketException)
+        {
+            // The reader sees that the connection is closed.
+        }
+    }
+
+    /// <summary>Drops all replies. Returns true if the server closes the connection in time.</summary>
+    public async Task<bool> SkipUntilClosedAsync()
+    {
+        using var late = new CancellationTokenSource(Patience);
+        try
+        {
+            await stream.CopyToAsync(Stream.Null, late.Token);
+            return true;
+        }
+        catch (Exception fault) when (fault is IOException or OperationCanceledException)
+        {
+            return fault is IOException; // a reset also closes the connection
+        }
+    }
+
     public void Dispose()
     {
         stream.Dispose();

@@ -31,6 +31,29 @@ public sealed class ScriptTests
         Assert.Equal(("nil", term), (await client.AskLineAsync("GET k"), await shard.TermAsync()));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_follower_kills_the_script_that_runs_at_the_leader(bool hasClusterPorts)
+    {
+        await using Shard shard = await (hasClusterPorts ? Shard.StartOfClusterAsync(3, Shard.Steady) : Shard.StartAsync(3, Shard.Steady));
+        Node leader = await shard.LeaderAsync();
+        Node[] others = [.. shard.Nodes.Where(node => node != leader)];
+        using RespClient runner = await RespClient.OpenAsync(others[0].Port), killer = await RespClient.OpenAsync(others[1].Port);
+        Assert.StartsWith("-NOTBUSY", await killer.AskLineAsync("SCRIPT KILL"), StringComparison.Ordinal);
+
+        // An endless script ends by itself, too. So the next one is there at once, until a kill has met one.
+        byte[] endless = RespClient.Encode("EVAL", "redis.call('SET', 'k', 1) while true do end", "0");
+        await runner.SendAllAsync([.. Enumerable.Repeat(endless, 20)]);
+        await Wait.UntilAsync("a kill meets a script", async () => await killer.AskLineAsync("SCRIPT KILL") == "OK");
+        string reply;
+        do reply = await runner.ReadAsync();
+        while (reply.StartsWith("-ERR the script takes too long", StringComparison.Ordinal));
+
+        Assert.StartsWith("-ERR Script killed by user", reply, StringComparison.Ordinal);
+        Assert.Equal("nil", await killer.AskLineAsync("GET k"));
+    }
+
     [Fact]
     public Task A_connection_that_outlives_a_failover_sees_no_missing_script_and_counts_once() =>
         StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>

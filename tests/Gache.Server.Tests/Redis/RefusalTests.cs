@@ -87,6 +87,8 @@ public sealed partial class RefusalTests
         (string Kind, string Error)[] cases =
         [
             ("too-much-work", RedisErrors.TooMuchWork),
+            ("too-much-memory", RedisErrors.TooMuchMemory(1)),
+            ("unavailable", RedisErrors.EndedLeader),
             ("transaction-too-large", RedisErrors.TooManyChanges),
             ("reply-too-large", RedisErrors.ReplyTooLarge(1)),
             ("reply-too-large", RedisErrors.JoinedTooLarge),

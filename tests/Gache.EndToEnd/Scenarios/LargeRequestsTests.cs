@@ -1,0 +1,83 @@
+using System.Diagnostics;
+using System.Globalization;
+using Gache.EndToEnd.Harness;
+using Gache.Tests;
+
+namespace Gache.EndToEnd.Scenarios;
+
+/// <summary>No request ends a node of 128 MiB, and none holds its shard for long (P10).</summary>
+/// <remarks><c>GACHE_LARGE_ROUNDS</c> makes the run longer. The output names the seed of each request.</remarks>
+public sealed class LargeRequestsTests
+{
+    private const int Clients = 3;
+    private const int RequestsOfClient = 12;
+    private const string Heap = "DOTNET_GCHeapHardLimit=6000000"; // 96 MiB in hexadecimal: what the runtime takes of 128 MiB
+
+    private static readonly int Rounds =
+        int.TryParse(Environment.GetEnvironmentVariable("GACHE_LARGE_ROUNDS"), CultureInfo.InvariantCulture, out int rounds) ? rounds : 4;
+
+    private static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>A command gets three seconds. The other clients' commands may run before it, and a pipeline has three.</summary>
+    private static readonly TimeSpan Bound = TimeSpan.FromSeconds((3 * Clients * 3) + 10);
+
+    private static readonly string[] Faults = ["OutOfMemory", "\"level\":\"error\"", "\"level\":\"fatal\""];
+
+    [Fact]
+    public Task Random_large_commands_scripts_and_transactions_end_no_node_and_cause_no_election() =>
+        StallMeter.RoundWithDiskAsync(ElectionTimeout, static async () =>
+    {
+        await using var shard = Shard.NotStarted(3, "--election-timeout", $"{ElectionTimeout.TotalMilliseconds}ms");
+        foreach (Node node in shard.Nodes)
+        {
+            node.Start("env", Heap);
+            await node.ReadyAsync();
+        }
+
+        await shard.VotersAsync(3);
+        string term = await shard.TermAsync();
+        for (int round = 0; round < Rounds; round++)
+        {
+            await FillAsync(shard);
+            await Task.WhenAll(shard.Nodes.Select((node, client) => SendAsync(shard, node, seed: (round * Clients) + client)));
+        }
+
+        await shard.WriteAsync(shard.First, "last", "1");
+        foreach (Node node in shard.Nodes) await node.HasAsync("last", "1");
+        Assert.Equal(term, await shard.TermAsync());
+        Assert.All(shard.Nodes, static node => Assert.DoesNotContain(Faults, node.Process.Log.Contains));
+    });
+
+    private static async Task FillAsync(Shard shard)
+    {
+        using RespClient client = await RespClient.OpenAsync((await shard.LeaderAsync()).Port);
+        await Wait.UntilAsync("the keys are filled", async () =>
+        {
+            string[][] commands = [.. LargeRequests.Fillings()];
+            await client.SendAllAsync([.. commands.Select(RespClient.Encode)]);
+            int refused = 0;
+            foreach (string[] _ in commands) refused += (await client.ReadAsync())[0] == '-' ? 1 : 0;
+            return refused == 0; // the memory of deleted keys comes back a little later
+        });
+    }
+
+    /// <summary>Sends requests, each on a connection of its own. Any reply will do, but the node must come to an end with it.</summary>
+    private static async Task SendAsync(Shard shard, Node node, int seed)
+    {
+        var requests = new LargeRequests(new Random(seed));
+        for (int i = 0; i < RequestsOfClient; i++)
+        {
+            (string description, byte[] bytes) = requests.Next();
+            long began = Stopwatch.GetTimestamp();
+            using RespClient client = await RespClient.OpenAsync(node.Port);
+            client.Patience = Bound;
+            Task<bool> closing = client.SkipUntilClosedAsync();
+            await client.TrySendLastAsync(bytes);
+            bool isClosed = await closing;
+            TestContext.Current.TestOutputHelper?.WriteLine(
+                $"seed {seed}, {Stopwatch.GetElapsedTime(began).TotalMilliseconds:0} ms at {node.Name}: {description}");
+            Assert.All(shard.Nodes, one => Assert.True(one.IsRunning, $"{one.Name} has ended; the last request was {description}"));
+            Assert.True(isClosed, $"{node.Name} stands still: {description}");
+        }
+    }
+}
