@@ -40,6 +40,7 @@ public sealed class WholeSourceTests
     [InlineData("", "run_id:2", 1, "has restarted or failed over")]
     [InlineData("", Replica, 1, "has restarted or failed over")]
     [InlineData(Replica, "role:slave master_link_status:down", 1, "not in sync")]
+    [InlineData(Replica, $"{Replica} rdb_changes_since_last_save:1", 1, "may be behind its primary")]
     [InlineData("", "db0:keys=4,expires=0", 1, "counts 4 keys in database 0, but has listed only 2")]
     [InlineData("", "db0:keys=4,expires=1", 1, "counts 4 keys")]
     [InlineData("", "db0:keys=4,expires=2", 0, "may have expired")]
@@ -120,6 +121,19 @@ public sealed class WholeSourceTests
             _ => null,
         };
         await ExpectAsync(rig, redis, exitCode, message);
+    }
+
+    [Fact]
+    public async Task Keys_that_a_broken_move_has_left_at_another_node_are_not_taken_for_deleted()
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+        using ScriptedRedis redis = new() { Status = static () => "redis_mode:cluster" }, other = new() { Status = redis.Status };
+        string slots = ArrayOf(Range(0, 9_999, redis), Range(10_000, 16_383, other)); // each node lists a key of the other one
+        redis.Replace = other.Replace = line => line == "CLUSTER SLOTS" ? slots : null;
+        await ExpectAsync(rig, redis, 1, "has keys at a node that does not own their slot");
+
+        static string Range(int first, int last, ScriptedRedis at) =>
+            ArrayOf($":{first}", $":{last}", ArrayOf(Bulk("127.0.0.1"), $":{at.Port}"));
     }
 
     [Fact]

@@ -81,6 +81,9 @@ internal sealed class RespSession : IDisposable
         return [.. Enumerable.Range(0, Slot.Count).DistinctBy(slot => owners[slot])];
     }
 
+    /// <summary>Returns true if one shard serves both slots.</summary>
+    public bool HaveOneOwner(int slot, int other) => owners is null || owners[slot] == owners[other];
+
     /// <summary>Runs one command, and returns its reply.</summary>
     /// <exception cref="TransferException">The server stays away, or refuses all further work.</exception>
     public RespValue Run(RespCommand command)

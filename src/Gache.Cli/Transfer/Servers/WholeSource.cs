@@ -1,5 +1,6 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Store.Slots;
 
 namespace Gache.Cli.Transfer.Servers;
 
@@ -60,7 +61,9 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
             return "has restarted or failed over meanwhile. Check its data, and run the command again";
         if (first["run_id"] is null && hasReconnected)
             return "has lost the connection, and does not say whether it has restarted. Allow the user INFO, or run the command again";
-        return SourceHealth.CheckNode(last);
+        return SourceHealth.CheckNode(last) ?? (last.IsReplica && last.CountChangesSince(first) > 0
+            ? "is a replica that has changed meanwhile, so it may be behind its primary. Give the address of the primary"
+            : null);
     }
 
     private ShardStatus Begin(int slot)
@@ -73,8 +76,15 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
     private IEnumerable<SourceKey> ReadAndCount()
     {
         var reader = new KeyReader(session, clock);
+        bool hasStrayKeys = false;
         foreach (KeyPage page in scanner.Scan(selection))
         {
+            if (!hasStrayKeys && page.Names.Exists(name => !session.HaveOneOwner(Slot.Of(name), page.Place.Slot)))
+            {
+                hasStrayKeys = true; // no command reaches them, so they would pass for deleted
+                Doubt("has keys at a node that does not own their slot. Repair the cluster with redis-cli --cluster fix");
+            }
+
             (long keys, long expiring) = page.IsFirst ? default : listed[page.Place];
             foreach (SourceKey key in reader.Read(page.Place.Database, page.Names).OfType<SourceKey>())
             {
