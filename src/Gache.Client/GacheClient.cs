@@ -192,7 +192,7 @@ public sealed class GacheClient : IGacheClient, IDisposable
         if (!request.IsWrite || writes is null) return await sender.SendAsync(request, cancel).ConfigureAwait(false);
         using NumberedWrite write = writes.Begin(key);
         ApiReply reply = await sender.SendAsync(request with { IdempotencyKey = write.IdempotencyKey }, cancel).ConfigureAwait(false);
-        write.IsSettled = reply.IsSettled;
+        (write.IsSettled, write.AnswerBytes) = (reply.IsSettled, reply.Body.Length);
         return reply;
     }
 

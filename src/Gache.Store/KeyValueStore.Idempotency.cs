@@ -11,9 +11,13 @@ namespace Gache.Store;
 public sealed partial class KeyValueStore
 {
     private const int ReleasedByACommand = 1_024; // later writes of the session release the rest
+    private const int OverheadOfAnswer = 64; // the keys and heads of its record, and of its session's
 
     /// <summary>The number of answers that are kept for repeats.</summary>
     public long IdempotencyCount => table.IdempotencyCount;
+
+    /// <summary>The approximate memory of these answers, in bytes. The answer of a transaction has the values that it has read.</summary>
+    public long IdempotencyBytes => (table.IdempotencyCount * OverheadOfAnswer) + table.IdempotencyValueBytes;
 
     /// <summary>
     /// Returns true if the answer to this command is already kept. The command is then a repeat and needs no new record. Use this before a proposal; apply checks again.

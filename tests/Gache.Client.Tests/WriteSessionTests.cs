@@ -86,6 +86,42 @@ public sealed class WriteSessionTests : IDisposable
         Assert.Equal(7UL, (await call)!.Token);
     }
 
+    [Fact]
+    public async Task A_lock_without_an_idempotency_key_is_released_if_its_caller_gives_up()
+    {
+        using var cancel = new CancellationTokenSource();
+        Task<IGacheLock> call = gache.LockAsync("job", cancel: cancel.Token);
+        (await nodes.NextAsync()).Refuse(429, "idempotency-full");
+        ScriptedRequest plain = await nodes.AfterPauseAsync();
+        nodes.Clock.Advance(TimeSpan.FromSeconds(20)); // after so long a wait, the lock is renewed first
+        plain.Answer(201, revision: 7);
+        await nodes.NextAsync();
+        await cancel.CancelAsync();
+
+        ScriptedRequest release = await nodes.NextAsync();
+        Assert.Equal(("DELETE /key/job", "\"7\""), (release.Line, release["If-Match"]));
+        release.Answer(204);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
+    }
+
+    [Fact]
+    public void Large_answers_are_released_early()
+    {
+        List<GacheBytes> released = [];
+        var sessions = new Transport.WriteSessions((_, keys) =>
+        {
+            released.AddRange(keys);
+            return Task.CompletedTask;
+        });
+        for (int user = 0; user < 300; user++)
+        {
+            using Transport.NumberedWrite write = sessions.Begin($"user{user}");
+            (write.IsSettled, write.AnswerBytes) = (true, 20_000);
+        }
+
+        Assert.InRange(released.Count, 200, 300);
+    }
+
     public void Dispose()
     {
         gache.Dispose();

@@ -13,6 +13,7 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
     private NumberedWrite? write; // null while the shard cannot keep its answer
     private TimeSpan firstSent; // of all tries of this round
     private bool mayHold; // a try of this round may have taken the lock
+    private ulong? taken; // the token, if a try of this round has taken it
 
     private TimeSpan WaitLeft => TimeMath.Max(wait - (requests.Now - began), TimeSpan.Zero);
 
@@ -27,7 +28,8 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
         catch (Exception failure) when (mayHold && failure is GacheException or OperationCanceledException)
         {
             write?.IsSettled = false; // the repeat may get no answer
-            if (write is not null) await SettleAsync(write.IdempotencyKey).ConfigureAwait(false);
+            if (taken is { } token) await requests.ReleaseAsync(token).ConfigureAwait(false);
+            else if (write is not null) await SettleAsync(write.IdempotencyKey).ConfigureAwait(false);
             throw;
         }
         finally
@@ -39,7 +41,7 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
     private void BeginRound()
     {
         write?.Dispose();
-        (write, firstSent, mayHold) = (requests.BeginTake(), requests.Now, false);
+        (write, firstSent, mayHold, taken) = (requests.BeginTake(), requests.Now, false, null);
     }
 
     private async Task<IGacheLock?> TakeAsync(CancellationToken cancel)
@@ -73,7 +75,8 @@ internal sealed class LockAttempt(LockRequests requests, TimeSpan wait)
             }
 
             write?.IsSettled = !mightHold;
-            if (reply.Error is null && await ConfirmAsync(reply.Revision!.Value, cancel).ConfigureAwait(false) is { } held) return held;
+            taken = reply.Error is null ? reply.Revision : null;
+            if (taken is { } token && await ConfirmAsync(token, cancel).ConfigureAwait(false) is { } held) return held;
 
             if (reply.Error is not null && WaitLeft <= Least) return null;
             BeginRound(); // the node has kept this answer, so the next round needs a new Idempotency-Key

@@ -11,6 +11,7 @@ internal sealed class WriteSessions(Func<WriteSessions, GacheBytes[], Task> rele
     private const int SessionDigits = 20;
     private const int LeastLeftOfSlot = 4; // a write that releases fewer answers is not worth its cost
     private const int MostLeft = 16_384;
+    private const int BytesOfAnswer = 256; // a longer answer counts as several
 
     private readonly Lock gate = new();
     private readonly Dictionary<int, Session> sessions = [];
@@ -33,10 +34,10 @@ internal sealed class WriteSessions(Func<WriteSessions, GacheBytes[], Task> rele
         }
 
         string text = string.Create(CultureInfo.InvariantCulture, $"gache:{session.Id}:{number}:{floor}");
-        return new NumberedWrite(text, isSettled => End(slot, key, session, number, isSettled));
+        return new NumberedWrite(text, write => End(slot, key, session, number, write));
     }
 
-    private void End(int slot, GacheBytes key, Session session, uint number, bool isSettled)
+    private void End(int slot, GacheBytes key, Session session, uint number, NumberedWrite write)
     {
         GacheBytes[] keys;
         lock (gate)
@@ -45,9 +46,9 @@ internal sealed class WriteSessions(Func<WriteSessions, GacheBytes[], Task> rele
             if (sessions.GetValueOrDefault(slot) != session) return;
 
             // A try may still be on its way, through a node that knows no numbers. Its answer must stay, so the session ends here.
-            if (!isSettled) sessions.Remove(slot);
-            long answers = session.Last - session.Floor + 1;
-            if (!isSettled || session.Running.Count > 0 || answers < LeastLeftOfSlot) return;
+            if (!write.IsSettled) sessions.Remove(slot);
+            long answers = session.Last - session.Floor + 1L + (write.AnswerBytes / BytesOfAnswer);
+            if (!write.IsSettled || session.Running.Count > 0 || answers < LeastLeftOfSlot) return;
 
             session.Running.Capacity = 0;
             idle[slot] = (key.Memory.ToArray(), answers);
@@ -75,14 +76,17 @@ internal sealed class WriteSessions(Func<WriteSessions, GacheBytes[], Task> rele
 }
 
 /// <summary>A write whose answer the nodes must keep until it is disposed.</summary>
-internal sealed class NumberedWrite(string idempotencyKey, Action<bool> end) : IDisposable
+internal sealed class NumberedWrite(string idempotencyKey, Action<NumberedWrite> end) : IDisposable
 {
-    private Action<bool>? end = end;
+    private Action<NumberedWrite>? end = end;
 
     public string IdempotencyKey => idempotencyKey;
 
     /// <summary>True if each try has ended with a known outcome, so none can arrive later. Only then is the answer released.</summary>
     public bool IsSettled { get; set; }
 
-    public void Dispose() => Interlocked.Exchange(ref end, null)?.Invoke(IsSettled);
+    /// <summary>The size of the answer. That of a transaction has the values that it has read.</summary>
+    public int AnswerBytes { get; set; }
+
+    public void Dispose() => Interlocked.Exchange(ref end, null)?.Invoke(this);
 }

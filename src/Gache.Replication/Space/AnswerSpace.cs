@@ -6,7 +6,7 @@ namespace Gache.Replication.Space;
 /// <summary>Limits the answers that are kept for repeated writes, and warns before they reach the limit. Owned by the step.</summary>
 internal sealed class AnswerSpace(StepState state)
 {
-    private const int BytesPerAnswer = 96; // with the record of its session
+    private const int SmallAnswerBytes = 96;
     private const int WarnPercent = 70;
     private const int CalmPercent = 60; // lower, so that a count near the threshold does not fill the log
 
@@ -26,6 +26,8 @@ internal sealed class AnswerSpace(StepState state)
     /// <summary>The warning for operators, or null.</summary>
     public Alarm? Alarm => raised is { } code ? new Alarm(code, Describe(code)) : null;
 
+    private long MeanAnswerBytes => Math.Max(SmallAnswerBytes, store.IdempotencyBytes / Math.Max(1, store.IdempotencyCount));
+
     /// <summary>Returns true if the answer to a keyed write can be kept.</summary>
     /// <param name="command">The write.</param>
     /// <param name="proposed">The number of keyed writes that are proposed and not applied yet.</param>
@@ -35,10 +37,9 @@ internal sealed class AnswerSpace(StepState state)
     {
         if (store.Bytes >= boundBytes) return store.Remembers(command); // also deletes, which otherwise need no memory
         long excess = store.IdempotencyCount + proposed - LimitAt(usedBytes, boundBytes);
-        long reserve = Math.Min(most / 8, boundBytes / 32 / BytesPerAnswer);
         return excess < 0
-            || (excess < reserve && Command.TakesLock(command))
-            || (excess < reserve / 2 && store.Releases(command))
+            || (excess < Math.Min(most / 8, boundBytes / 32 / SmallAnswerBytes) && Command.TakesLock(command))
+            || (excess < Math.Min(most / 16, boundBytes / 64 / MeanAnswerBytes) && store.Releases(command))
             || store.Remembers(command);
     }
 
@@ -58,8 +59,8 @@ internal sealed class AnswerSpace(StepState state)
     private long LimitAt(long usedBytes, long boundBytes)
     {
         long sixteenth = boundBytes / 16;
-        long fitting = store.IdempotencyCount + ((boundBytes - sixteenth - usedBytes) / BytesPerAnswer);
-        return Math.Min(most, Math.Max(fitting, 1 + (sixteenth / BytesPerAnswer)));
+        long freeBytes = Math.Max(boundBytes - sixteenth - usedBytes, sixteenth - store.IdempotencyBytes);
+        return Math.Clamp(store.IdempotencyCount + (freeBytes / MeanAnswerBytes), 1, most);
     }
 
     private string Describe(AlarmCode code) =>

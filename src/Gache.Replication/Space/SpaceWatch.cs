@@ -52,7 +52,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     public long ExpectedSnapshotBytes => store.ContentBytes / 8 * 9; // it was 0.96 to 1.07 of that
 
     /// <summary>True if the shard can take slots of other shards.</summary>
-    public bool HasRoomForSlots => !IsLow && store.Bytes * 10 < MemoryBoundBytes * 9 && store.IdempotencyCount * 10 < options.MaxIdempotencyRecords * 9;
+    public bool HasRoomForSlots => !IsLow && store.Bytes * 10 < MemoryBoundBytes * 9 && store.IdempotencyCount * 10 < Answers.Limit * 9;
 
     /// <summary>True if some commands that need space cannot be proposed now. Nothing changes this while a batch is proposed.</summary>
     public bool IsShort => IsLow || IsFull;

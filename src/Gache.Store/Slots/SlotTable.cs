@@ -31,6 +31,9 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
     public long IdempotencyCount { get; private set; }
 
+    /// <summary>The bytes of the values in the trees of kept answers.</summary>
+    public long IdempotencyValueBytes { get; private set; }
+
     /// <summary>A counter that rises with every change of a record.</summary>
     public long Version { get; private set; }
 
@@ -112,9 +115,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     /// <param name="record">The record.</param>
     public void Append(LeafWriter leaves, int slot, in RecordDraft record)
     {
-        UInt128 checksum = leaves.Append(slot, record).ChecksumIn(slot);
-        checksums[slot] += checksum;
-        Checksum += checksum;
+        TakeIn(slot, leaves.Append(slot, record));
         Count(slot, record.Key, 1);
         if (record.Due != 0) AddDue(slot, record.Due, record.Key);
     }
@@ -209,7 +210,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         Reserved.Clear();
         Checksum = 0;
         KeyCount = 0;
-        IdempotencyCount = 0;
+        (IdempotencyCount, IdempotencyValueBytes) = (0, 0);
     }
 
     private bool Set(ref BlockPath path, in RecordDraft draft)
@@ -220,9 +221,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         if (existed) TakeOut(slot, path.Record, draft.Key);
         else Count(slot, draft.Key, 1);
 
-        UInt128 checksum = Blocks.Put(ref path, draft).ChecksumIn(slot);
-        checksums[slot] += checksum;
-        Checksum += checksum;
+        TakeIn(slot, Blocks.Put(ref path, draft));
         Blocks.Settle();
         if (draft.Due != 0) AddDue(slot, draft.Due, draft.Key);
         return existed;
@@ -251,11 +250,21 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         if (IsReserved(tree, key)) Reserved.Count(tree, key, change);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void TakeIn(int slot, BlockRecord record)
+    {
+        UInt128 checksum = record.ChecksumIn(slot);
+        checksums[slot] += checksum;
+        Checksum += checksum;
+        if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes += record.Value.Length;
+    }
+
     private void TakeOut(int slot, BlockRecord record, ReadOnlySpan<byte> key)
     {
         UInt128 checksum = record.ChecksumIn(slot);
         checksums[slot] -= checksum;
         Checksum -= checksum;
+        if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes -= record.Value.Length;
         if (record.Flags == 0) return;
         if (record.IsLarge) record.Large.Release(ledger);
         if (!record.Expires) return;

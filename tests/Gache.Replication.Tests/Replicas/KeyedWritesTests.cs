@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Replication.Proposals;
 using Gache.Store.Commands;
+using Gache.Store.Transactions;
 using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
@@ -92,6 +93,25 @@ public sealed class KeyedWritesTests
         Refusal? refusal = null;
         for (int i = 0; refusal is null; i++) refusal = Write(room, i).Refusal;
         Assert.Equal(RefusalCode.IdempotencyFull, refusal.Code);
+        Assert.Null(Write(room, Lock("a")).Refusal);
+    }
+
+    [Fact]
+    public void Large_answers_of_transactions_raise_the_alarm_and_leave_memory_for_locks()
+    {
+        using var empty = new Store.KeyValueStore();
+        using Room room = Limited(1, Room.ReplicaSizes with { MaxStoreBytes = empty.Bytes + (4 << 20) });
+        room.Write("large", valueBytes: 20_000);
+        TxnOperation[] operations =
+        [
+            new(TxnOperationKind.Get, "large"u8.ToArray()), new(TxnOperationKind.Set, "small"u8.ToArray(), "1"u8.ToArray()),
+        ];
+        Refusal? refusal = null;
+        for (int i = 0; refusal is null; i++)
+            refusal = Write(room, new TxnCommand([], operations, [], Encoding.ASCII.GetBytes($"name{i}")).Encode()).Refusal;
+
+        Assert.Equal(RefusalCode.IdempotencyFull, refusal.Code);
+        room.Until("it says so", () => room.Leader.Replica.Status.Has(AlarmCode.IdempotencyFull));
         Assert.Null(Write(room, Lock("a")).Refusal);
     }
 
