@@ -115,6 +115,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     public void Start(Func<ForwardedRequest, CancellationToken, Task<ForwardedAnswer?>> asking, ISavedAccess? copy)
     {
         (ask, saved) = (asking, copy);
+        Volatile.Write(ref confirmedAt, time.GetTimestamp()); // nobody was asked while the node read its data, however long that took
         running = RunAsync();
     }
 

@@ -91,6 +91,22 @@ public sealed class AccessKeeperTests
         Assert.Same(Grant.Open, keeper.Find(new ForwardedLogin(2, "1", "bob")));
     }
 
+    /// <summary>The saved copy may have a token that was revoked while the node was down.</summary>
+    [Fact]
+    public async Task A_slow_start_does_not_count_as_a_wait_for_the_shard()
+    {
+        var clock = new TwoClocks();
+        await using var keeper = new AccessKeeper(new AccessOptions(() => SecuredNode.Key), clock, NullLogger.Instance);
+        clock.Passed = TimeSpan.FromSeconds(10);
+        var saved = new Saved(SecuredNode.With(("ann", AccessUser.Nobody)).Write(SecuredNode.Key));
+        keeper.Start(static (_, _) => Task.FromResult<ForwardedAnswer?>(null), saved);
+        Assert.Null(keeper.Rules);
+
+        clock.Passed = TimeSpan.FromSeconds(13);
+        await keeper.FirstRules;
+        Assert.NotNull(keeper.Rules!.Find(SecuredNode.TokenOf("ann")));
+    }
+
     /// <summary>Whoever asks for the change compares this revision with those of the nodes.</summary>
     [Fact]
     public async Task A_change_has_its_own_revision_although_this_node_does_not_have_it_yet()
@@ -106,6 +122,13 @@ public sealed class AccessKeeperTests
 
     private static ForwardedAnswer Answer(int status, AccessDocument? document, int revision) =>
         new(status, [new(Headers.Revision, $"{revision}")], document?.Write(SecuredNode.Key) ?? []);
+
+    private sealed class Saved(byte[] bytes) : ISavedAccess
+    {
+        public byte[]? Read() => bytes;
+
+        public void Write(byte[] document) => bytes = document;
+    }
 
     /// <summary>Clocks that the test moves. Timers follow the real time.</summary>
     private sealed class TwoClocks : TimeProvider

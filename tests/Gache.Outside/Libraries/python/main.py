@@ -77,12 +77,7 @@ def django_cache(scenario, *addresses):
         expect([other.incr('hits', 4), one.decr('hits')], [5, 4], 'the counter')
         expect(other.delete_pattern('user:*', itersize=1000), 2, 'the keys that the pattern deletes')
         expect(one.get_many(['hits', 'user:1']), {'hits': 4}, 'the remaining keys')
-        try:
-            other.clear()
-        except redis.ResponseError as error:  # the manual says to repeat a flush that a failover has stopped
-            if not str(error).startswith('outcome unknown'):
-                raise
-            other.clear()
+        other.clear()
         expect(one.get_many(['hits', 'page']), {}, 'the keys after clear')
         expect(database0.get(same_name), b'of database 0', 'the key with the same name in database 0')
 
