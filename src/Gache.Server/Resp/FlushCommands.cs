@@ -56,11 +56,12 @@ internal static class FlushCommands
             ? new Inspected<SlotSet>(SlotSet.All, null)
             : await own.InspectOwnAsync(permit, static (store, _) => store.ServedSlots()).ConfigureAwait(false);
         if (slots.Refusal is { } refusal) return RedisErrors.Of(Declined.Of(refusal));
-        if (!await server.Flushes.WaitAsync(server.Settings.RedisPatience / 2).ConfigureAwait(false))
+        if (!await server.Flushes.WaitAsync(server.Settings.RedisPatience * 13 / 16).ConfigureAwait(false))
             return "TRYAGAIN too many flushes are running at this node; nothing was changed";
 
         try
         {
+            session.Connection!.NoteProgress(); // the time of the first slice begins here
             await server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
             IEnumerable<PrefixDeletion> deletions =
                 from database in Enumerable.Range(first, last - first + 1)

@@ -31,6 +31,9 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <summary>The most that this time grows to, if many commands cannot wait.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
+    /// <summary>A long pause looks for a new leader this often. A leader that stops refuses waits, too.</summary>
+    private static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(500);
+
     /// <summary>A wait that a leader ends later than this was not refused. That leader has resigned.</summary>
     private static readonly TimeSpan LatestRefusal = TimeSpan.FromSeconds(1);
 
@@ -195,13 +198,13 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         long arguments = ArgumentsOfTry + call.Commands[0].Args.Count;
         Interlocked.Add(ref refusedArguments, arguments);
         await PauseAsync(Pause, ended).ConfigureAwait(false);
-        if (router.Find(own, call.Slot) is { Nowhere: null } leader && leader.Peer?.Node == refusing.Peer?.Node)
-        {
-            var share = TimeSpan.FromSeconds((double)Volatile.Read(ref refusedArguments) / ArgumentsPerSecond);
-            await PauseAsync((share < LongestPause ? share : LongestPause) - Pause, ended).ConfigureAwait(false);
-        }
+        var share = TimeSpan.FromSeconds((double)Volatile.Read(ref refusedArguments) / ArgumentsPerSecond);
+        for (TimeSpan left = (share < LongestPause ? share : LongestPause) - Pause; left > TimeSpan.Zero && StillLeads(); left -= Slice)
+            await PauseAsync(left < Slice ? left : Slice, ended).ConfigureAwait(false);
 
         Interlocked.Add(ref refusedArguments, -arguments);
+
+        bool StillLeads() => router.Find(own, call.Slot) is { Nowhere: null } leader && leader.Peer?.Node == refusing.Peer?.Node;
     }
 
     /// <summary>Pauses until the time is over or the wait ends.</summary>
