@@ -44,6 +44,8 @@ public sealed partial class RefusalTests
             ("unsupported-command", ["geoadd k 1 2 m"]),
             ("unsupported-command", ["HEXPIRE k 1 FIELDS 1 f"]),
             ("unsupported-command", ["JSON.GET k"]),
+            ("unsupported-command", ["MEMORY STATS"]),
+            ("unsupported-command", ["EVAL return(coroutine.running()) 0"]),
             ("unsupported-command", ["CLIENT TRACKING ON"]),
             ("unsupported-command", ["MULTI", "DBSIZE", "EXEC"]),
             ("unsupported-command", ["EVAL return(redis.call('DUMP','k')) 0"]),
