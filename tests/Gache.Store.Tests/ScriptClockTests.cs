@@ -22,6 +22,7 @@ public sealed class ScriptClockTests
         (ScriptClock first, ScriptClock second) = (new(), new());
         ulong last = Enumerable.Range(0, 3_000).Max(_ => first.Next(Now));
         second.Follow(Now.Date);
+        second.Follow(Now.Date - 2_000); // of a leader between them, whose clock is behind as well
         Assert.InRange(second.Next(Now with { Date = Now.Date - 2_000 }), last + 1, last + 100_000);
     }
 

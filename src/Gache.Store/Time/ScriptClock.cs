@@ -21,5 +21,5 @@ public sealed class ScriptClock
 
     /// <summary>Continues after the scripts of another leader's entry, even if this machine's clock is behind.</summary>
     /// <param name="date">The date of the entry, in milliseconds since 1970.</param>
-    public void Follow(ulong date) => last = (date * 1_000) + LeadOfEntryMicroseconds;
+    public void Follow(ulong date) => last = Math.Max(last, (date * 1_000) + LeadOfEntryMicroseconds);
 }
