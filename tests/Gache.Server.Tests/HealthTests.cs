@@ -159,6 +159,14 @@ public sealed class HealthTests
         return (answer.Status, answer.Text);
     }
 
+    [Fact]
+    public async Task A_node_whose_store_is_blocked_is_not_alive()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        node.Shard.Status = MemoryShard.Leading() with { Alarms = [new Alarm(AlarmCode.StoreBlocked, "a command holds the store")] };
+        Assert.Equal(503, (await node.AskAsync("GET", "/livez")).Status);
+    }
+
     private static async Task<(int Status, string Text)> ReadyAsync(Func<ReplicaStatus, ReplicaStatus> change, string target = "/readyz")
     {
         await using TestNode node = await TestNode.StartAsync();

@@ -188,7 +188,7 @@ internal sealed partial class Dispatcher
         {
             case "/" or "" when HealthPages.IsProbe(context): return HealthPages.AnswerReadyAsync(context, this, grant, default); // "" is the path of OPTIONS *
             case "/": return help.AnswerAsync(context);
-            case "/livez": return HealthPages.AnswerLiveAsync(context);
+            case "/livez": return HealthPages.AnswerLiveAsync(context, node.Shard?.Status);
             case "/readyz": return HealthPages.AnswerReadyAsync(context, this, grant, target.Query);
             case "/cluster": return cluster.AnswerAsync(context, Judged(permit), node.Shard, router, target.Query);
             case "/join" when context.Request.Method == HttpMethods.Get && OriginRule.CheckChangingGet(context) is { } refused: return refused;

@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Node.Access;
 using Gache.Node.Problems;
+using Gache.Replication;
 using Gache.Server.Http.Problems;
 
 namespace Gache.Server.Http.Health;
@@ -9,6 +10,7 @@ namespace Gache.Server.Http.Health;
 internal static class HealthPages
 {
     private static readonly byte[] Alive = "ok\n"u8.ToArray();
+    private static readonly byte[] Blocked = "one command holds the store and cannot be stopped; restart this node\n"u8.ToArray();
 
     /// <summary>Returns true for an <c>OPTIONS</c> that is not a browser's preflight. HAProxy and Apache check health with it by default.</summary>
     public static bool IsProbe(HttpContext context)
@@ -18,7 +20,13 @@ internal static class HealthPages
     }
 
     /// <summary>Answers 200 while the process can do its work. A node with a fatal fault exits, and does not report it here.</summary>
-    public static Task AnswerLiveAsync(HttpContext context) => RefuseUnlessAsked(context) ?? Page.SendAsync(context, Headers.PlainText, Alive);
+    public static Task AnswerLiveAsync(HttpContext context, ReplicaStatus? status)
+    {
+        if (RefuseUnlessAsked(context) is { } refused) return refused;
+        bool isBlocked = status?.Has(AlarmCode.StoreBlocked) is true;
+        if (isBlocked) context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+        return Page.SendAsync(context, Headers.PlainText, isBlocked ? Blocked : Alive);
+    }
 
     /// <summary>Answers 200 if the node should get traffic, else 503 with the reasons.</summary>
     public static Task AnswerReadyAsync(HttpContext context, Dispatcher node, Grant grant, ReadOnlySpan<char> query)
