@@ -125,6 +125,7 @@ public sealed class CommandCall
             command.Row.Run!(context, command.Args);
         }
 
+        CommandContext.EndCall();
         return hasWatchedChanged || (!IsTransaction && HasWatchedChanged(context.Stored));
     }
 

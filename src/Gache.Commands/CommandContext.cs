@@ -151,8 +151,8 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
         return draft;
     }
 
-    /// <summary>Frees the buffer of <see cref="BeginValue"/> if it has become large.</summary>
-    internal static void EndValue() => draft?.ClearAndTrim(KeptDraftBytes);
+    /// <summary>Frees the buffer of <see cref="BeginValue"/> if it has become large. All commands of a call share it.</summary>
+    internal static void EndCall() => draft?.ClearAndTrim(KeptDraftBytes);
 
     /// <summary>Stores the buffer of <see cref="BeginValue"/>, and keeps the key's expiry.</summary>
     /// <returns>False if the value is too large. The error is written then.</returns>
@@ -161,7 +161,6 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
         bool fits = isSmaller || value.Length <= MaxValueBytes;
         if (fits) Keys.Put(key, value.Written, Expiry.Keep);
         else Keys.Spend(2L * value.Length); // the value was copied all the same
-        EndValue();
         return fits || Fail($"{CommandErrors.ValueTooLarge(MaxValueBytes)}; a hash or a list is one value");
     }
 }

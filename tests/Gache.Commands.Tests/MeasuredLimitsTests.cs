@@ -51,6 +51,14 @@ public sealed class MeasuredLimitsTests
         Assert.Equal(takenMebibytes << 20, memory.Taken);
     }
 
+    [Fact]
+    public void Many_changes_of_one_large_string_share_a_buffer()
+    {
+        using var keys = new TestKeys { IsLong = true, Limits = LimitsOf(new ByteBudget(4 << 20), 0) };
+        keys.Ask("SETRANGE k 100000 x");
+        Assert.Equal(CommandEnd.Done, keys.Run([.. Enumerable.Repeat(RandomLines.ArgsOf(["APPEND", "k", "y"]), 100)]).End);
+    }
+
     private static CommandLimits LimitsOf(ByteBudget memory, int millisecondsPerLook) => new(
         new HastyTime { Step = TimeSpan.FromMilliseconds(millisecondsPerLook) }, LongTime, memory, GC.GetAllocatedBytesForCurrentThread);
 

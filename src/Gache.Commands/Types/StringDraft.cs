@@ -31,7 +31,6 @@ internal readonly ref struct StringDraft
         draft = new StringDraft(context, buffer.GetSpan((int)length)[..(int)length]);
         value.CopyTo(draft.Bytes);
         draft.Bytes[value.Length..].Clear();
-        CommandContext.EndValue(); // the span keeps a large buffer alive for as long as it is needed
         return true;
     }
 

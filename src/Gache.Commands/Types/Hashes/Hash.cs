@@ -74,7 +74,6 @@ internal readonly ref struct Hash
         removed = PackedHash.WriteWithout(context, packed, args, changed);
         if (removed > 0 && removed == Count) context.Keys.Remove(key);
         else if (removed > 0) TryStore(changed, isSmaller: true);
-        CommandContext.EndValue();
         return removed;
     }
 
@@ -143,7 +142,6 @@ internal readonly ref struct Hash
         if (HashConversion.IsDue(context, packed, hash)) HashConversion.Convert(context, key, hash);
         else if (fits = changed.Length <= StoreLimits.MaxValueBytes) context.Keys.Put(key, changed.Written, Expiry.Keep);
         else context.Keys.Spend(2L * changed.Length); // the value was copied all the same
-        CommandContext.EndValue();
         return fits || context.Fail(
             $"ERR this hash is one value of at most {StoreLimits.MaxValueBytes} bytes, because it is too large to be converted: "
             + "remove fields first");

@@ -116,7 +116,6 @@ internal static class HyperLogLogCommands
         old.WriteNext(registers, mayBeSparse, value);
         bool fits = context.Fits(value.Length);
         if (fits) context.Keys.Put(key, value.Written, Expiry.Keep);
-        CommandContext.EndValue();
         return fits;
     }
 }

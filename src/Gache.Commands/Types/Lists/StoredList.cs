@@ -165,7 +165,6 @@ internal readonly ref struct StoredList
 
         draft.WriteBytes(rest.Items[rest.Position..]);
         if (count < Count) TryStore(draft, count, Expiry.Keep);
-        else CommandContext.EndValue();
     }
 
     private static bool Recount(Collection items)
@@ -215,7 +214,6 @@ internal readonly ref struct StoredList
         else if (ShouldConvert(count, bytes)) Convert(new PackedValue(draft.Written), expiry);
         else if (fits = draft.Length <= maxBytes || bytes <= packed.Items.Length) context.Keys.Put(key, draft.Written, expiry);
         else context.Keys.Spend(2L * bytes); // the value was copied all the same
-        CommandContext.EndValue();
         return fits || context.Fail(context.Stored.HoldsItems
             ? $"ERR this list is one value of at most {maxBytes} bytes, because it is too long to be converted: remove elements first"
             : $"{CommandErrors.ValueTooLarge(maxBytes)}; a hash or a list is one value");

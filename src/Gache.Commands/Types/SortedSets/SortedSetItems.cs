@@ -183,7 +183,6 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         items.RemoveRange(first, number);
         for (var reader = new ByteReader(memberKeys.Written); reader.Remaining > 0 && !keys.IsRefused;) items.Remove(reader.ReadBlob());
         items.Count -= number;
-        CommandContext.EndValue();
     }
 
     /// <summary>Refuses the command at once, and returns false, if the work that is left cannot add or remove so many members.</summary>

@@ -43,8 +43,6 @@ internal static class StreamCommands
             options.Trim(stream);
             context.Reply.Id(id);
         }
-
-        CommandContext.EndValue();
     }
 
     private static string? ErrorOfEntry(in RespArgs args, in AddOptions options) =>
