@@ -38,6 +38,9 @@ public sealed record ReplicaOptions
     /// <summary>The bytes that the waits of blocking commands may hold together, with their lines.</summary>
     public long MaxBlockedBytes { get; init; } = 256 << 20;
 
+    /// <summary>The most bytes of the entry that has the effects of Redis commands. The log's own limit counts, too.</summary>
+    public long MaxEffectsBytes { get; init; } = 16 << 20;
+
     /// <summary>The most commands that are proposed in one batch.</summary>
     public int MaxBatchEntries { get; init; } = 1_024;
 

@@ -50,6 +50,7 @@ internal sealed class RecordWriter
 
     public void WriteEntry(in Entry entry)
     {
+        bytes.GetSpan(entry.Payload.Length + 64); // with head and padding; one more byte would double the buffer of a large entry
         BeginRecord(RecordType.Entry);
         bytes.WriteUInt64(entry.Index);
         bytes.WriteUInt64(entry.Term);

@@ -47,7 +47,8 @@ internal static class RedisErrors
     public static readonly string JoinedTooLarge = "ERR the keys of a command are read together, so they and their values have at most "
         + $"{ManyLimits.MaxJoinedBytes} bytes: ask for fewer";
 
-    public const string TooManyChanges = "ERR a command or a transaction stores at most 8 MiB; nothing was done";
+    public static string TooManyChanges(int maxBytes) =>
+        $"ERR a command or a transaction stores at most {maxBytes >> 20} MiB; nothing was done";
 
     /// <summary>Returns true if an error says that the command may have been carried out.</summary>
     public static bool IsUnknown(string error) => error.StartsWith(Unknown, StringComparison.Ordinal);

@@ -153,7 +153,7 @@ internal sealed class ShardRequest : StoreRequest
         CommandEnd end = keys.EndCommand(out bool hasChanged);
         if (end != CommandEnd.Done)
         {
-            (StepEnd refused, string? error) = RefusalOf(call, end, context.Refusal, replies.State, from, noSpace);
+            (StepEnd refused, string? error) = RefusalOf(call, keys, context.Refusal, replies.State, from, noSpace);
             replies.BeginReply(from, maxBytes);
             if (error is null) return refused;
             context.Reply.Error(error);
@@ -177,19 +177,20 @@ internal sealed class ShardRequest : StoreRequest
     private StepEnd WithoutMemory(int earlierBytes) => earlierBytes > 0 ? default : StepEnd.Refused(NoMemory);
 
     private (StepEnd End, string? Error) RefusalOf(
-        CommandCall call, CommandEnd end, string? own, ReplyState reply, int from, Refusal? noSpace) =>
-        end switch
+        CommandCall call, AppliedKeys keys, string? own, ReplyState reply, int from, Refusal? noSpace) =>
+        keys.Verdict switch
         {
             CommandEnd.Moving or CommandEnd.OtherShard when call.CanBeSplit => (new StepEnd(StepEndKind.MustSplit), null),
             CommandEnd.NotServed or CommandEnd.Moving => (StepEnd.Refused(NotServed), null),
             CommandEnd.OtherShard => (default, RedisErrors.CrossSlot),
-            CommandEnd.TooMuchWork when Compat.ComputedRun.TakesLong(call) => (new StepEnd(StepEndKind.MustCompute), null),
+            CommandEnd.TooMuchWork when keys.WorkLeft < 0 && Compat.ComputedRun.TakesLong(call) => // the clock may only have met a pause
+                (new StepEnd(StepEndKind.MustCompute), null),
             CommandEnd.TooMuchWork when !IsLong => (new StepEnd(StepEndKind.MustRunLong), null),
             _ when own is not null => (default, own),
             CommandEnd.TooMuchWork => (default, RedisErrors.TooMuchWork),
             CommandEnd.TooMuchMemory => (default, RedisErrors.TooMuchMemory(Parts.Limits!.MaxBytes)),
             CommandEnd.NoMemory => (WithoutMemory(from), null),
-            CommandEnd.TooLarge => (default, RedisErrors.TooManyChanges),
+            CommandEnd.TooLarge => (default, RedisErrors.TooManyChanges(((Rehearsal)keys).MaxEntryBytes)),
             CommandEnd.EntryFull => (default, null),
             CommandEnd.NoSpace => (StepEnd.Refused(noSpace!), null),
             _ when reply == ReplyState.TooLarge => (default, RedisErrors.ReplyTooLarge(call.Options.MaxReplyBytes)),

@@ -34,6 +34,9 @@ internal sealed class MemoryPlan
     /// <summary>The least memory for requests. A transaction of the largest size fits into it.</summary>
     private const long LeastRequestBytes = 11 * MiB;
 
+    /// <summary>The least limit of one command's effects. They are copied several times on their way to the followers.</summary>
+    private const long LeastEffectsBytes = (4 * MiB) + (256 * KiB);
+
     /// <summary>The memory that OpenSSL uses for a connection, outside the heap.</summary>
     private const long TlsBytes = 24 * KiB;
 
@@ -58,6 +61,7 @@ internal sealed class MemoryPlan
             MaxWaitingBytes = Within(heap / 64, commandBytes, replica.MaxWaitingBytes),
             MaxBlockedBytes = Within(heap / 64, commandBytes, replica.MaxBlockedBytes),
             MaxBatchBytes = Within(heap / 128, 512 * KiB, replica.MaxBatchBytes),
+            MaxEffectsBytes = Within(heap / 16, Math.Max(LeastEffectsBytes, commandBytes), replica.MaxEffectsBytes),
         };
         Raft = raft with
         {

@@ -63,6 +63,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <summary>The number of commands that have reached keys of several slots, since the object was created.</summary>
     public long CommandsAcrossSlots { get; private set; }
 
+    /// <summary>The size of the largest entry that a rehearsal makes.</summary>
+    public int MaxEntryBytes => maxEntryBytes;
+
     /// <summary>The most bytes that <see cref="AddReceipt"/> takes now.</summary>
     public int ReceiptCapacity => Math.Min(MaxReceiptBytes, maxEntryBytes - EntryBytes - EffectsEntry.ReceiptHeadBytes);
 

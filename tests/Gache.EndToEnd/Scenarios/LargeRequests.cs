@@ -14,13 +14,15 @@ internal sealed class LargeRequests(Random random)
     private static readonly int[] Lengths = [1_000, 60_000, 1_000_000];
     private static readonly int[] Counts = [3, 100, 5_000];
 
-    /// <summary>Scripts that run the command in their arguments: they drop its replies, keep them, or return them.</summary>
+    /// <summary>Most scripts run the command in their arguments, and drop, keep or return its replies. The others fill memory.</summary>
     private static readonly string[] Scripts =
     [
         "while true do redis.pcall(unpack(ARGV)) end",
         "local t = {} while true do t[#t + 1] = redis.pcall(unpack(ARGV)) end",
         "local t = {} for i = 1, 40 do t[i] = redis.pcall(unpack(ARGV)) end return t",
         "local r = redis.pcall(unpack(ARGV)) return #cjson.encode({r, r, r, r}) + #cmsgpack.pack(r, r, r, r)",
+        "for i = 1, 4 do redis.call('SETRANGE', '@o' .. i, 1000000, 'x') end",
+        "for i = 1, 8 do redis.call('SETRANGE', '@o' .. i, 1000000, 'x') end",
         "return #string.rep('x', 20000000)",
     ];
 

@@ -91,7 +91,7 @@ public sealed partial class RefusalTests
             ("too-much-work", RedisErrors.TooMuchWork),
             ("too-much-memory", RedisErrors.TooMuchMemory(1)),
             ("unavailable", RedisErrors.EndedLeader),
-            ("transaction-too-large", RedisErrors.TooManyChanges),
+            ("transaction-too-large", RedisErrors.TooManyChanges(1)),
             ("reply-too-large", RedisErrors.ReplyTooLarge(1)),
             ("reply-too-large", RedisErrors.JoinedTooLarge),
             ("memory-full", RedisErrors.Of(ProblemTable.MemoryFull, "")),
