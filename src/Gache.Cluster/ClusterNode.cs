@@ -473,7 +473,13 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         return ReferenceEquals(all.Nodes, view.Nodes) ? map : new SlotMap(all, owners);
     }
 
-    private void Remap() => map = new SlotMap(view, learnt.Unknown(view));
+    private void Remap()
+    {
+        map = new SlotMap(view, learnt.Unknown(view));
+
+        // The map of a second ago may lack slots that this node has just heard of, and they may move at once.
+        if (former.Unassigned().Count is > 0 and int lacking && map.Unassigned().Count < lacking) former = next = map;
+    }
 
     /// <summary>Notes that the target of a move confirmed that it owns the slot. The map then knows it before gossip does.</summary>
     private void Learn(int slot, ShardId shard, ulong epoch)
