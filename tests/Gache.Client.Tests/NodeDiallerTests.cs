@@ -6,7 +6,7 @@ using static Gache.Client.Tests.ScriptedNodes;
 
 namespace Gache.Client.Tests;
 
-/// <summary>Checks connections to a name with two addresses.</summary>
+/// <summary>Checks connections to a name with two addresses. Linux has both on its loopback.</summary>
 public sealed class NodeDiallerTests : IDisposable
 {
     private static readonly IPAddress First = IPAddress.Parse("127.0.0.2");
@@ -19,7 +19,6 @@ public sealed class NodeDiallerTests : IDisposable
 
     public NodeDiallerTests()
     {
-        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux has these addresses");
         first.Bind(new IPEndPoint(First, 0));
         port = ((IPEndPoint)first.LocalEndPoint!).Port;
         second.Bind(new IPEndPoint(Second, port));

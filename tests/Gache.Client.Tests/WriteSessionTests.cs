@@ -66,7 +66,7 @@ public sealed class WriteSessionTests : IDisposable
                 kept[id[1]].Add(uint.Parse(id[2], provider: null));
             }
 
-            return request.Answer(200, string.Concat(lines.Select(_ => "{\"revision\":1}\n")));
+            return request.Answer(200, string.Concat(lines.Select(_ => "{\"status\":200,\"revision\":1}\n")));
         };
 
         for (int user = 0; user < 500; user++)

@@ -109,6 +109,9 @@ internal sealed class RequestSender : IDisposable
         if (nodes.Choose(null).Node is var node && node.Name == address) nodes.Failed(node, null, hasAnswered: true);
     }
 
+    /// <summary>Makes the next request go to the next given address, even if that one has failed.</summary>
+    public void UseNextAddress() => nodes.UseNextGiven();
+
     /// <summary>Counts a failure after which the client tries again, and tells the user.</summary>
     public void ReportRetry(GacheException error)
     {

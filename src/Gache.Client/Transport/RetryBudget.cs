@@ -28,7 +28,7 @@ internal sealed class RetryBudget(RequestSender sender, TimeSpan timeout)
         else if (error is { ProxyWait: { } wait, Address: { } proxy }) (notBefore ??= [])[proxy] = Elapsed + wait;
         if (notBefore is not null)
         {
-            for (int i = 0; i < sender.AddressCount && WaitOfCurrent() > next; i++) sender.LeaveNode(sender.CurrentAddress);
+            for (int i = 0; i < sender.AddressCount && WaitOfCurrent() > next; i++) sender.UseNextAddress();
             next = TimeMath.Max(next, WaitOfCurrent());
         }
 

@@ -97,6 +97,12 @@ internal sealed class RouteTable(IReadOnlyList<Uri> given, TimeProvider clock, F
         }
     }
 
+    /// <summary>Goes on to the next given node, whatever its state.</summary>
+    public void UseNextGiven()
+    {
+        lock (gate) current = Next(static other => other.IsGiven)!.Value;
+    }
+
     private int? Next(Predicate<ApiNode> fits)
     {
         for (int step = 1; step <= nodes.Count; step++)
