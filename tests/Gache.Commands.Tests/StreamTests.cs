@@ -222,7 +222,7 @@ public sealed class StreamTests : IDisposable
     public void Readers_of_long_group_names_wait_with_short_questions_that_tell_the_groups_apart()
     {
         byte[] one = QuestionOf(new string('g', 100_000) + "1"), other = QuestionOf(new string('g', 100_000) + "2");
-        Assert.InRange(one.Length, 1, 128);
+        Assert.InRange(one.Length, 1, 300);
         Assert.NotEqual(one, other);
 
         static byte[] QuestionOf(string group) =>

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Commands.Scripts;
 using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Time;
@@ -65,7 +66,7 @@ internal sealed class TestKeys : IDisposable
         var keys = new Rehearsal(Store, MaxEntryBytes) { IsLong = IsLong, HasSpace = HasSpace, UsedReserve = HasReserve ? 0 : 1 };
         keys.Limits = Limits;
         var reply = ReplyBuffer.Unbudgeted(keys, 16 << 20);
-        var call = new CommandCall([.. commands.Select(static args => new Invocation(CommandTable.Find(args.Span(0))!, args))])
+        var call = new CommandCall([.. commands.Select(InvocationOf)])
         {
             Options = new(false, MaxValueBytes, 0) { Rights = Rights },
         };
@@ -92,4 +93,9 @@ internal sealed class TestKeys : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => Store.Dispose();
+
+    private static Invocation InvocationOf(RespArgs args) => new(CommandTable.Find(args.Span(0))!, args)
+    {
+        Script = args.Is(0, "EVAL"u8) ? Script.Compile(args[1].ToArray()) : null,
+    };
 }

@@ -23,7 +23,7 @@ public sealed partial class EveryCommandFailoverTests
 
         // Only the leader has the script in its cache. The survivors must find it in the store.
         string sha = (await filler.AskAsync("SCRIPT", "LOAD", Script)).Trim('"');
-        string[] examples = [.. CommandExamples.All.Where(one => mode == "cluster" || !one.Contains("CLUSTER", StringComparison.Ordinal))];
+        string[] examples = [.. RedisExamples.All.Where(one => mode == "cluster" || !one.Contains("CLUSTER", StringComparison.Ordinal))];
         using var usual = await Clients.OpenAsync("usual", leader, examples, sha, filler);
         using var early = await Clients.OpenAsync("early", survivors[0], examples, sha, filler);
         using var first = await Clients.OpenAsync("first", survivors[0], examples, sha, filler);
@@ -98,8 +98,8 @@ public sealed partial class EveryCommandFailoverTests
     {
         IEnumerable<string> known = commandList.Trim('[', ']').Split(' ')
             .Select(static name => name.Trim('"').Split('|')[0].ToUpperInvariant());
-        IEnumerable<string> sent = CommandExamples.All.SelectMany(CommandExamples.CommandsOf).Select(static line => line.Split(' ')[0]);
-        Assert.Equal(known.Distinct().Order(), sent.Union(CommandExamples.Excluded.Keys).Order());
+        IEnumerable<string> sent = RedisExamples.All.SelectMany(RedisExamples.CommandsOf).Select(static line => line.Split(' ')[0]);
+        Assert.Equal(known.Distinct().Order(), sent.Union(RedisExamples.Excluded.Keys).Order());
     }
 
     private static string Show(string[] replies) => string.Join(", ", replies.Select(static one => one[..Math.Min(one.Length, 200)]));
@@ -123,8 +123,8 @@ public sealed partial class EveryCommandFailoverTests
             {
                 string tag = $"{{{name}{i}}}";
                 IEnumerable<string> keys = Keys().Matches(example).Select(static key => key.Value).Distinct();
-                fillings.AddRange(keys.SelectMany(static key => CommandExamples.Fillings.GetValueOrDefault(key, [])).Select(Fill));
-                clients.all.Add((await RespClient.OpenAsync(node.Port), tag, [.. CommandExamples.CommandsOf(example).Select(Fill)]));
+                fillings.AddRange(keys.SelectMany(static key => RedisExamples.Fillings.GetValueOrDefault(key, [])).Select(Fill));
+                clients.all.Add((await RespClient.OpenAsync(node.Port), tag, [.. RedisExamples.CommandsOf(example).Select(Fill)]));
 
                 string Fill(string line) => line.Replace("@sha", sha, StringComparison.Ordinal).Replace("@", tag, StringComparison.Ordinal);
             }

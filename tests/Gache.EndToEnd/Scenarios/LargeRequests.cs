@@ -3,7 +3,7 @@ using Gache.EndToEnd.Harness;
 
 namespace Gache.EndToEnd.Scenarios;
 
-/// <summary>Makes random requests from the <see cref="CommandExamples"/>, with large arguments and on large keys.</summary>
+/// <summary>Makes random requests from the <see cref="RedisExamples"/>, with large arguments and on large keys.</summary>
 internal sealed class LargeRequests(Random random)
 {
     private const int MaxBytes = 3 << 20;
@@ -49,7 +49,7 @@ internal sealed class LargeRequests(Random random)
     /// <summary>Returns one command, or many of it in a pipeline, a transaction or a script.</summary>
     public (string Description, byte[] Bytes) Next()
     {
-        string[] words = Enlarge(Pick(CommandExamples.CommandsOf(Pick(CommandExamples.All))).Split(' '));
+        string[] words = Enlarge(Pick(RedisExamples.CommandsOf(Pick(RedisExamples.All))).Split(' '));
         bool isInScript = random.Next(3) == 0, isInTransaction = random.Next(3) == 0;
         if (isInScript) words = ["EVAL", Pick(Scripts), "0", .. words];
         byte[] command = RespClient.Encode(words);

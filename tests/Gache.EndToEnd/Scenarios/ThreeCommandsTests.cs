@@ -6,7 +6,7 @@ namespace Gache.EndToEnd.Scenarios;
 public sealed class ThreeCommandsTests
 {
     /// <summary>The first start builds the server.</summary>
-    private static readonly TimeSpan FirstStart = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan FirstStart = TimeSpan.FromMinutes(18);
 
     [Fact]
     public async Task The_three_commands_of_the_readme_make_a_shard_and_any_node_answers()

@@ -1,7 +1,7 @@
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>A valid example of each Redis command, for keys of its own.</summary>
-internal static class CommandExamples
+internal static class RedisExamples
 {
     /// <summary>Commands that have no example, each with the reason.</summary>
     public static IReadOnlyDictionary<string, string> Excluded { get; } = new Dictionary<string, string>
