@@ -83,7 +83,9 @@ public sealed partial class MemoryPlanTests
     {
         MemoryPlan plan = Plan(limitMiB, storeMiB);
         Assert.Equal((12_000, WatchBounds.MaxInFlightBytesOfAll), (plan.Connections, plan.WatchBytes));
-        Assert.Equal(new ReplicaOptions { MaxStoreBytes = plan.Replica.MaxStoreBytes }, plan.Replica);
+        var usual = new ReplicaOptions { MaxStoreBytes = plan.Replica.MaxStoreBytes };
+        Assert.Equal(usual with { MaxBlockedBytes = plan.Replica.MaxBlockedBytes }, plan.Replica);
+        Assert.InRange(plan.Replica.MaxBlockedBytes, usual.MaxWaitingBytes, usual.MaxBlockedBytes);
         Assert.Equal(new RaftOptions(), plan.Raft);
         Assert.Equal(warns, plan.Warning is not null);
     }

@@ -59,7 +59,9 @@ internal sealed class MemoryPlan
             MaxPreimageBytes = preimageBytes,
             MaxQueuedBytes = Within(heap / 12, Math.Max(5 * MiB, 2 * commandBytes), replica.MaxQueuedBytes),
             MaxWaitingBytes = Within(heap / 64, commandBytes, replica.MaxWaitingBytes),
-            MaxBlockedBytes = Within(heap / 64, commandBytes, replica.MaxBlockedBytes),
+            MaxBlockedBytes = isLarge
+                ? Math.Clamp(heap / 32, replica.MaxWaitingBytes, replica.MaxBlockedBytes)
+                : Math.Max(heap / 64, commandBytes),
             MaxBatchBytes = Within(heap / 128, 512 * KiB, replica.MaxBatchBytes),
             MaxEffectsBytes = Within(heap / 16, Math.Max(LeastEffectsBytes, commandBytes), replica.MaxEffectsBytes),
         };
