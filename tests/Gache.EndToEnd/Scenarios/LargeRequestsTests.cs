@@ -23,7 +23,7 @@ public sealed class LargeRequestsTests
 
     private static readonly string[] Faults = ["OutOfMemory", "\"level\":\"error\"", "\"level\":\"fatal\""];
 
-    [Fact]
+    [Fact(DisableParallelization = true)] // beside other tests, a collection of garbage may stop a leader for seconds
     public Task Random_large_commands_scripts_and_transactions_end_no_node_and_cause_no_election() =>
         StallMeter.RoundWithDiskAsync(ElectionTimeout, static async () =>
     {

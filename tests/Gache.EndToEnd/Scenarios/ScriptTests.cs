@@ -15,7 +15,8 @@ public sealed class ScriptTests
         "local t = {} for i = 1, 1e9 do t = {t} end",
     ];
 
-    [Fact]
+    /// <summary>A collection of a script's garbage stops the leader for a moment. Beside other tests that moment takes seconds.</summary>
+    [Fact(DisableParallelization = true)]
     public async Task Harmful_scripts_end_with_an_error_and_cause_no_election()
     {
         await using Shard shard = await Shard.StartAsync(3, Shard.Steady);
@@ -42,16 +43,20 @@ public sealed class ScriptTests
         using RespClient runner = await RespClient.OpenAsync(others[0].Port), killer = await RespClient.OpenAsync(others[1].Port);
         Assert.StartsWith("-NOTBUSY", await killer.AskLineAsync("SCRIPT KILL"), StringComparison.Ordinal);
 
-        // An endless script ends by itself, too. So the next one is there at once, until a kill has met one.
-        byte[] endless = RespClient.Encode("EVAL", "redis.call('SET', 'k', 1) while true do end", "0");
-        await runner.SendAllAsync([.. Enumerable.Repeat(endless, 20)]);
-        await Wait.UntilAsync("a kill meets a script", async () => await killer.AskLineAsync("SCRIPT KILL") == "OK");
-        string reply;
-        do reply = await runner.ReadAsync();
-        while (reply.StartsWith("-ERR the script takes too long", StringComparison.Ordinal));
-
+        Task<string> running = RunAsync();
+        await Wait.UntilAsync("a kill meets a script", async () => await killer.AskLineAsync("SCRIPT KILL") == "OK" || running.IsCompleted);
+        string reply = await running;
         Assert.StartsWith("-ERR Script killed by user", reply, StringComparison.Ordinal);
         Assert.Equal("nil", await killer.AskLineAsync("GET k"));
+
+        // An endless script also ends by itself. The next one follows then, so that a kill can meet one.
+        async Task<string> RunAsync()
+        {
+            string last;
+            do last = await runner.AskAsync("EVAL", "redis.call('SET', 'k', 1) while true do end", "0");
+            while (last.StartsWith("-ERR the script takes too long", StringComparison.Ordinal));
+            return last;
+        }
     }
 
     [Fact]
