@@ -113,7 +113,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             if (wasEmpty && !isWoken && step is { IsDone: true, Error: CommandErrors.WrongType }) step.EndWith(nothing);
         }
 
-        CommandCall NextTry() => new([step.Command], [.. step.Call!.Watched]) { Options = step.Options with { Arrival = arrival } };
+        CommandCall NextTry() => new([step.Command], [.. step.Call?.Watched ?? []]) { Options = step.Options with { Arrival = arrival } };
     }
 
     private static TimeSpan Milliseconds(double left) => TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(left)));
