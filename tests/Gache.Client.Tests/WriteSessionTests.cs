@@ -90,12 +90,13 @@ public sealed class WriteSessionTests : IDisposable
     public async Task A_lock_without_an_idempotency_key_is_released_if_its_caller_gives_up()
     {
         using var cancel = new CancellationTokenSource();
+        nodes.IsPaused = static _ => false;
         Task<IGacheLock> call = gache.LockAsync("job", cancel: cancel.Token);
         (await nodes.NextAsync()).Refuse(429, "idempotency-full");
         ScriptedRequest plain = await nodes.AfterPauseAsync();
         nodes.Clock.Advance(TimeSpan.FromSeconds(20)); // after so long a wait, the lock is renewed first
         plain.Answer(201, revision: 7);
-        await nodes.NextAsync();
+        Assert.Contains("touch", (await nodes.NextAsync()).Line, StringComparison.Ordinal);
         await cancel.CancelAsync();
 
         ScriptedRequest release = await nodes.NextAsync();

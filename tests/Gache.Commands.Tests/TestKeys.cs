@@ -11,6 +11,7 @@ namespace Gache.Commands.Tests;
 internal sealed class TestKeys : IDisposable
 {
     private const int MaxEntryBytes = (8 << 20) + (64 << 10); // as in a server
+    private const int MaxReplyBytes = 16 << 20;
 
     private readonly Random random = new(1);
 
@@ -65,10 +66,10 @@ internal sealed class TestKeys : IDisposable
     {
         var keys = new Rehearsal(Store, MaxEntryBytes) { IsLong = IsLong, HasSpace = HasSpace, UsedReserve = HasReserve ? 0 : 1 };
         keys.Limits = Limits;
-        var reply = ReplyBuffer.Unbudgeted(keys, 16 << 20);
+        var reply = ReplyBuffer.Unbudgeted(keys, MaxReplyBytes);
         var call = new CommandCall([.. commands.Select(InvocationOf)])
         {
-            Options = new(false, MaxValueBytes, 0) { Rights = Rights },
+            Options = new(false, MaxValueBytes, MaxReplyBytes) { Rights = Rights },
         };
         keys.Begin(Now);
         keys.BeginCommand(call.Slot, outdated: null);

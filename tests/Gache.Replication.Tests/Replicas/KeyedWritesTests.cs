@@ -100,8 +100,8 @@ public sealed class KeyedWritesTests
     public void Large_answers_of_transactions_raise_the_alarm_and_leave_memory_for_locks()
     {
         using var empty = new Store.KeyValueStore();
-        using Room room = Limited(1, Room.ReplicaSizes with { MaxStoreBytes = empty.Bytes + (4 << 20) });
-        room.Write("large", valueBytes: 20_000);
+        using Room room = Limited(1, Room.ReplicaSizes with { MaxStoreBytes = empty.Bytes + (2 << 20) });
+        room.Write("large", valueBytes: 6_000);
         TxnOperation[] operations =
         [
             new(TxnOperationKind.Get, "large"u8.ToArray()), new(TxnOperationKind.Set, "small"u8.ToArray(), "1"u8.ToArray()),
