@@ -53,7 +53,7 @@ public sealed class FailoverBoundsTests
             foreach (RespClient worker in workers) await worker.SendAsync(RespClient.Encode("BLPOP", "jobs", "0"));
             using RespClient other = await RespClient.OpenAsync(node.EndPoint);
             await Polling.UntilAsync(() => calls.Count >= TryQueue.MaxRunning);
-            await Wait.UntilAsync("the others count as blocked", async () => calls.Count >= Workers
+            await Polling.UntilAsync(async () => calls.Count >= Workers
                 || (await other.AskLineAsync("INFO clients")).Contains("blocked_clients:40\r", StringComparison.Ordinal));
             Assert.Equal(TryQueue.MaxRunning, calls.Count);
         }
