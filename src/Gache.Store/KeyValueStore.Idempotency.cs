@@ -48,8 +48,7 @@ public sealed partial class KeyValueStore
         answer = new ApplyResult(ApplyStatus.IdempotencyKeyReused, 0, false);
         if (mark.IsEmpty) return false;
 
-        // A write below the floor is a late copy of one whose answer is released.
-        if (!TryRecall(slot, mark, out BlockRecord kept)) return !number.IsEmpty && number.Number < SessionOf(slot, number.Session).Floor;
+        if (!TryRecall(slot, mark, out BlockRecord kept)) return !number.IsEmpty && IsUsed(slot, number);
         if (IdempotencyRecord.FingerprintIn(kept.Value).SequenceEqual(mark[IdempotencyMark.IdentityBytes..]))
             answer = IdempotencyRecord.AnswerIn(kept);
         return true;
@@ -90,6 +89,20 @@ public sealed partial class KeyValueStore
         }
 
         return (number, floor);
+    }
+
+    /// <summary>Returns true for a late copy of a write whose answer is released, or for a repeat with another floor.</summary>
+    private bool IsUsed(int slot, WriteNumber write)
+    {
+        (uint highest, uint floor) = SessionOf(slot, write.Session);
+        if (write.Number < floor || write.Number > highest) return write.Number < floor;
+        for ((uint window, uint last) = KeptWindows(slot); window <= last; window++)
+        {
+            if (SessionRecord.TryFind(table.Blocks, slot, window, write.Session, write.Number, out BlockRecord found)
+                && SessionRecord.NumberIn(found) == write.Number) return true;
+        }
+
+        return false;
     }
 
     /// <summary>Adds a kept answer to its session, and releases the session's answers below the floor.</summary>

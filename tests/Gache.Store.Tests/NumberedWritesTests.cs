@@ -42,6 +42,16 @@ public sealed class NumberedWritesTests : IDisposable
         Assert.Equal((1, ulong.MaxValue), (store.RecordCountOf(MoveDriver.Number), store.NextDueMilliseconds));
     }
 
+    [Fact]
+    public void A_repeat_with_another_floor_changes_nothing_and_a_late_first_try_counts()
+    {
+        Apply(store, Add(3, 1));
+        Apply(store, Add(4, 1), at: 150_000);
+        Assert.Equal(ApplyStatus.IdempotencyKeyReused, Apply(store, Add(3, 2)).Status);
+        Assert.Equal(ApplyStatus.Done, Apply(store, Add(2, 1)).Status);
+        Assert.Equal("3"u8.ToArray(), store.Get(Key));
+    }
+
     /// <summary>A node of an earlier version encodes the same request without its number.</summary>
     [Theory]
     [InlineData(false)]

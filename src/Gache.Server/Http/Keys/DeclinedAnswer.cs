@@ -30,8 +30,8 @@ internal static class DeclinedAnswer
         ApplyStatus.KeyNotFound => (ProblemTable.KeyNotFound, "nothing is stored under this key, so touch cannot change it"),
         ApplyStatus.IdempotencyKeyReused => (
             ProblemTable.IdempotencyKeyReused,
-            "this Idempotency-Key was used before with another method, condition, query or body, or a later write has released its answer: "
-            + "use a new one for each command"),
+            "this Idempotency-Key was used before with another method, condition, query or body: use a new one for each command. "
+            + "If it is numbered, the write with this number may have been applied, and must not be sent again"),
         ApplyStatus.AnswerTooLarge => (ProblemTable.AnswerTooLarge, $"the transaction reads more than {TxnCommand.MaxAnswerBytes} bytes. Nothing was changed: read less at once"),
         _ => (ProblemTable.Fault, $"apply answered {answer.Status}"),
     };
