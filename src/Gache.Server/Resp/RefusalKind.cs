@@ -26,7 +26,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params string[] 
     [
         new("value-too-large", "a value is too large, so the key keeps its old one. Raise --max-value at all nodes, or store less",
             "ERR a value has at most", "ERR string exceeds maximum", "ERR this list is one value", "ERR this hash is one value"),
-        new("name-length", "the name of a key, a channel or a connection is empty or too long. Use a shorter name, such as a hash of it",
+        new("name-length", "the name of a key, a channel or a connection is empty or too long. Use another name; hash a long one",
             "ERR a key has at", "ERR a channel has at most", "ERR a connection's name has"),
         new("flush", "database 0 was not flushed, so its old keys stay. Start the node with --redis-flush, or use another database",
             "ERR refused: database 0"),
