@@ -42,7 +42,7 @@ public static class FeatureLevels
     /// <summary>Returns true if only an operator sends such a command. It then raises the level by itself.</summary>
     public static bool IsOperatorsWord(ReadOnlySpan<byte> command) => (CommandKind)command[0] == CommandKind.Adopt;
 
-    /// <summary>Returns true if a slot may move between shards of these levels. From level 3 on, each level has records of its own.</summary>
+    /// <summary>Returns true if a slot may move between shards of these levels. From level 3 on, each has its own records.</summary>
     /// <param name="source">The level of the shard that has the slot.</param>
     /// <param name="target">The level of the shard that gets it; 0 if it runs a version that does not announce one.</param>
     public static bool AllowsMove(uint source, uint target) => source < Third || target >= source;
