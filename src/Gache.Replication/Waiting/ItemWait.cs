@@ -16,14 +16,11 @@ public abstract class ItemWait(long arrival, int keyCount, long bytes)
 
     internal long Bytes => bytes;
 
-    /// <summary>Distinguishes waits with the same arrival; 0 while the wait is in no line.</summary>
-    internal long Number { get; set; }
+    /// <summary>Stands for it in its lines; null until it is added.</summary>
+    internal WaitTicket? Ticket { get; set; }
 
     /// <summary>The line of each key; null for a key that an earlier one repeats.</summary>
     internal ItemLine?[] Lines { get; set; } = [];
-
-    /// <summary>The command's position in each of these lines.</summary>
-    internal int[] Positions { get; set; } = [];
 
     internal TaskCompletionSource<bool> Woken { get; } = new();
 

@@ -15,6 +15,9 @@ public sealed class ItemWaits
     /// <summary>The memory of a wait's own objects, and of the call that brought it.</summary>
     private const int BytesOfWait = 1_024;
 
+    /// <summary>More than the memory of a line with the longest question, beside its key.</summary>
+    private const int BytesOfNewLine = 1_024;
+
     /// <summary>A woken command has this many ticks for its try. Then the next one is woken.</summary>
     private const int TurnTicks = 10;
 
@@ -70,8 +73,8 @@ public sealed class ItemWaits
         ArgumentNullException.ThrowIfNull(wait);
         for (int i = 0; i < wait.KeyCount; i++)
         {
-            if (lines.Find(wait.KeyAt(i)) is not { } line) continue;
-            if (wait.Available(keys, i) is > 0 and var items && items <= line.Count + line.Turns) return true;
+            if (wait.Available(keys, i) is not (> 0 and var items)) continue;
+            if (lines.Find(wait.KeyAt(i)) is { } line && items <= line.Count + line.Turns) return true;
         }
 
         return false;
@@ -92,12 +95,7 @@ public sealed class ItemWaits
     {
         foreach (ItemLine line in lines.All)
         {
-            lines.Check(line); // to remove it
-            foreach (ItemWait wait in line.TakeAll().Where(static wait => wait.Number != 0))
-            {
-                wait.Lines = []; // all lines are emptied, so none needs to be kept in order
-                End(wait, isWoken: false);
-            }
+            foreach (ItemWait wait in line.ToArray()) End(wait, isWoken: false);
         }
     }
 
@@ -107,7 +105,7 @@ public sealed class ItemWaits
     {
         state.Post(() =>
         {
-            if (wait.Number != 0) Remove(wait);
+            if (wait.Ticket?.Wait is not null) Remove(wait);
         });
         wait.Woken.TrySetResult(false);
     }
@@ -121,13 +119,13 @@ public sealed class ItemWaits
         }
 
         if (!isObserving) state.Store.Observe(lines);
-        (isObserving, wait.Number, bytes) = (true, ++numbers, bytes + BytesOf(wait));
-        (wait.Lines, wait.Positions) = (new ItemLine?[wait.KeyCount], new int[wait.KeyCount]);
+        var ticket = new WaitTicket(wait, ++numbers);
+        (isObserving, wait.Ticket, wait.Lines, bytes) = (true, ticket, new ItemLine?[wait.KeyCount], bytes + BytesOf(wait));
         for (int i = 0; i < wait.KeyCount; i++)
         {
             ItemLine line = lines.Of(wait.KeyAt(i));
-            if (line.LastAdded == wait.Number) continue;
-            line.Add(wait, i);
+            if (line.LastAdded == ticket.Number) continue;
+            (wait.Lines[i] = line).Add(ticket, i);
 
             // An item may have come since the try. A line that had commands already has seen it.
             if (line.Count == 1 && !Planted.Is(PlantedFault.WaitMissesEarlierPush)) lines.Check(line);
@@ -138,6 +136,7 @@ public sealed class ItemWaits
     private bool Fits(ItemWait wait)
     {
         long free = state.Options.MaxBlockedBytes - bytes - lines.Bytes - BytesOf(wait);
+        if (free >= BytesOf(wait) + ((long)wait.KeyCount * BytesOfNewLine)) return true;
         for (int i = 0; i < wait.KeyCount && free >= 0; i++)
             if (wait.KeyAt(i) is var key && lines.Find(key) is null) free -= ItemLines.BytesOf(key);
 
@@ -146,7 +145,7 @@ public sealed class ItemWaits
 
     private void Wake(ItemLine line)
     {
-        (ItemWait first, int index) = line.First;
+        (ItemWait first, int index) = line.FindFirst();
         applied.Begin(state.Now);
         applied.BeginCommand(line.Slot, outdated: null);
         long available = first.Available(applied, index);
@@ -154,7 +153,7 @@ public sealed class ItemWaits
         // If the slot has left, the tries find its new owner.
         if (applied.EndCommand(out _) != CommandEnd.Done || available == long.MaxValue)
         {
-            while (line.Count > 0) End(line.First.Wait, isWoken: true);
+            while (line.Count > 0) End(line.FindFirst().Wait, isWoken: true);
             return;
         }
 
@@ -162,7 +161,7 @@ public sealed class ItemWaits
         long most = Math.Min(available, Math.Max(1 + line.Misses, available - ItemsInOrder + 1));
         while (line.Turns < most && line.Count > 0)
         {
-            ItemWait next = line.First.Wait;
+            ItemWait next = line.FindFirst().Wait;
             End(next, isWoken: true);
             EndTurn(next.Arrival, hasTried: true); // two nodes may have chosen the same number
 
@@ -193,14 +192,12 @@ public sealed class ItemWaits
 
     private void Remove(ItemWait wait)
     {
-        for (int i = 0; i < wait.Lines.Length; i++)
+        (wait.Ticket!.Wait, bytes) = (null, bytes - BytesOf(wait));
+        foreach (ItemLine? line in wait.Lines)
         {
-            if (wait.Lines[i] is not { } line) continue;
-            line.RemoveAt(wait.Positions[i]);
-            if (line.Count == 0) lines.Check(line); // to remove it
+            line?.NoteEnded();
+            if (line?.Count == 0) lines.Check(line); // to remove it
         }
-
-        (wait.Number, bytes) = (0, bytes - BytesOf(wait));
     }
 
     /// <summary>The time in which a woken command may try before another one is woken for its item.</summary>

@@ -77,6 +77,7 @@ internal static class PopCommands
     {
         foreach (int i in keys)
         {
+            if (keys.Count > 1 && !context.Keys.Find(args[i]).Exists) continue; // most queues are empty, and to open one allocates
             if (!StoredList.TryOpen(context, args[i], out StoredList list)) return;
             if (list.Count == 0) continue;
             context.Reply.Array(2);

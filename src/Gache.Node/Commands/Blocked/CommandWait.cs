@@ -12,6 +12,7 @@ internal sealed class CommandWait : ItemWait
     private readonly Invocation command;
     private readonly AwaitedItems items;
     private readonly CommandParts parts;
+    private CommandContext? context; // one for all keys
 
     private CommandWait(CommandCall call, AwaitedItems items, CommandParts parts)
         : base(call.Options.Arrival, items.KeyIndexes.Count, call.Bytes + ((long)call.Commands[0].Args.Count * BytesOfArgument)) =>
@@ -31,7 +32,9 @@ internal sealed class CommandWait : ItemWait
     /// <inheritdoc/>
     public override long Available(AppliedKeys applied, int index)
     {
-        var context = new CommandContext(applied, ReplyBuffer.Unbudgeted(applied, 0)) { Keys = new(applied, command.Database) };
+        if (context?.Stored != applied)
+            context = new CommandContext(applied, ReplyBuffer.Unbudgeted(applied, 0)) { Keys = new(applied, command.Database) };
+
         try
         {
             return items.Available(context, items.KeyIndexes[index]);
