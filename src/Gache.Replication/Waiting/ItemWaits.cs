@@ -15,9 +15,6 @@ public sealed class ItemWaits
     /// <summary>The memory of a wait's own objects, and of the call that brought it.</summary>
     private const int BytesOfWait = 1_024;
 
-    /// <summary>More than the memory of a line with the longest question, beside its key.</summary>
-    private const int BytesOfNewLine = 1_024;
-
     /// <summary>A woken command has this many ticks for its try. Then the next one is woken.</summary>
     private const int TurnTicks = 10;
 
@@ -136,9 +133,11 @@ public sealed class ItemWaits
     private bool Fits(ItemWait wait)
     {
         long free = state.Options.MaxBlockedBytes - bytes - lines.Bytes - BytesOf(wait);
-        if (free >= BytesOf(wait) + ((long)wait.KeyCount * BytesOfNewLine)) return true;
-        for (int i = 0; i < wait.KeyCount && free >= 0; i++)
-            if (wait.KeyAt(i) is var key && lines.Find(key) is null) free -= ItemLines.BytesOf(key);
+        for (int i = 0; i < wait.KeyCount; i++) free -= ItemLines.BytesOf(wait.KeyAt(i));
+
+        // Lines that exist cost nothing. They are looked up only if that matters.
+        for (int i = 0; i < wait.KeyCount && free < 0; i++)
+            if (wait.KeyAt(i) is var key && lines.Find(key) is not null) free += ItemLines.BytesOf(key);
 
         return free >= 0;
     }
