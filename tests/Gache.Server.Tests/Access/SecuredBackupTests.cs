@@ -4,6 +4,7 @@ using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Server.Hosting;
 using Gache.Server.Tls;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Access;
@@ -45,7 +46,7 @@ public sealed class SecuredBackupTests : IDisposable
     [InlineData(false, true)]
     public async Task A_restore_carries_the_users_over_from_a_retired_key_and_the_tokens_unless_it_was_stolen(bool isNamed, bool isStolen)
     {
-        await BackUpAsync(new AccessUser { Roles = Rights.Admin });
+        await MakeBackupAsync();
         ClusterKey next = ClusterKey.Create();
         string key = Write("cluster.key", next.ToSecretPem());
         string retired = Write(
@@ -77,7 +78,7 @@ public sealed class SecuredBackupTests : IDisposable
     [Fact]
     public async Task A_check_and_a_restore_name_the_key_that_the_users_need()
     {
-        await BackUpAsync(new AccessUser { Roles = Rights.Admin });
+        await MakeBackupAsync();
         string key = Write("cluster.key", ClusterKey.Create().ToSecretPem());
         string[] restore = ["restore", Backup, "--raft-dir", Target];
 
@@ -103,7 +104,7 @@ public sealed class SecuredBackupTests : IDisposable
     public async Task Restored_folders_and_files_are_private(string shards, bool exists)
     {
         if (OperatingSystem.IsWindows()) return; // it has other permissions
-        await BackUpAsync(new AccessUser { Roles = Rights.Admin });
+        await MakeBackupAsync();
         if (exists) Directory.CreateDirectory(Target, Open);
 
         Assert.Equal(0, (await RunAsync(["restore", Backup, "--raft-dir", Target, "--shards", shards])).Code);
@@ -128,6 +129,13 @@ public sealed class SecuredBackupTests : IDisposable
         Assert.Equal(Open, File.GetUnixFileMode(Target));
         Assert.Contains($"chmod 700 {Target}", FolderLock.WarningOf(Target), StringComparison.Ordinal);
     }
+
+    /// <summary>Makes the backup that a test restores. The command gives a node two seconds for its handshake.</summary>
+    private Task MakeBackupAsync() => StallMeter.RoundAsync(TimeSpan.FromSeconds(2), async () =>
+    {
+        (int code, string words) = await BackUpAsync(new AccessUser { Roles = Rights.Admin });
+        Assert.True(code == 0, words);
+    });
 
     private async Task<(int Code, string Words)> BackUpAsync(AccessUser user)
     {
