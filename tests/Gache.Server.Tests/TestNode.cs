@@ -3,7 +3,7 @@ using System.Text.Json;
 using Gache.Cluster.Calls;
 using Gache.Node.Access;
 using Gache.Node.Clients;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;

@@ -1,7 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Node.Clients;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Routing;

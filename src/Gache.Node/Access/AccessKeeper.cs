@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Microsoft.Extensions.Logging;

@@ -5,7 +5,7 @@ using System.Text.Json;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Replication;
 using Gache.Replication.Node;

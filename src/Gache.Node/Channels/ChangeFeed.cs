@@ -1,6 +1,6 @@
 using Gache.Cluster.Watches;
 using Gache.Node.Access;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Replication.History;
 
 namespace Gache.Node.Channels;

@@ -1,6 +1,6 @@
 using Gache.Cluster.Watches;
 using Gache.Commands.Channels;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.History;
 using Gache.Store;

@@ -1,7 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Commands.Channels;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 
 namespace Gache.Node.Channels;

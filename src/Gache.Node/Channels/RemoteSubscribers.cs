@@ -1,6 +1,6 @@
 using Gache.Cluster.Calls;
 using Gache.Commands.Channels;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 
 namespace Gache.Node.Channels;

@@ -4,7 +4,7 @@ using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Commands.Compat;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;

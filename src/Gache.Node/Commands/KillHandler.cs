@@ -1,7 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Commands.Scripts;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 
 namespace Gache.Node.Commands;
 

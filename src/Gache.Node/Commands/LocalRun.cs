@@ -1,6 +1,6 @@
 using Gache.Cluster.Routing;
 using Gache.Commands;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;

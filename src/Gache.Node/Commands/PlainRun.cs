@@ -1,7 +1,7 @@
 using Gache.Cluster.Routing;
 using Gache.Commands;
 using Gache.Commands.Types;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;

@@ -2,7 +2,7 @@ using Gache.Cluster;
 using Gache.Cluster.Slots;
 using Gache.Node.Access;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Node.Recovery;

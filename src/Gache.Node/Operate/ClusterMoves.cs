@@ -2,7 +2,7 @@ using System.Globalization;
 using Gache.Cluster;
 using Gache.Cluster.Slots;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;

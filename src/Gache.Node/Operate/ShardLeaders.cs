@@ -1,5 +1,5 @@
 using Gache.Cluster.Slots;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;

@@ -3,7 +3,7 @@ using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;

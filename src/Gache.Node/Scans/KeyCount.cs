@@ -1,4 +1,4 @@
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Replication.Node;
 using Gache.Store.Scans;

@@ -1,6 +1,6 @@
 using Gache.Cluster.Slots;
 using Gache.Node.Commands;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Replication;
 using Gache.Replication.Node;

@@ -1,6 +1,6 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Replication;
 using Gache.Replication.Reads;
 using Gache.Store.Commands;

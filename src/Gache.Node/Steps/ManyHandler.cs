@@ -1,7 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Node.Access;
 using Gache.Node.Clients;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;

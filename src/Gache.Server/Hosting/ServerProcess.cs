@@ -7,7 +7,7 @@ using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Life;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;

@@ -1,5 +1,5 @@
 using Gache.Node.Access;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Microsoft.Extensions.Primitives;
 
 namespace Gache.Server.Http;

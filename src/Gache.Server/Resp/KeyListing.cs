@@ -2,7 +2,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Node.Steps;
 using Gache.Replication;

@@ -6,7 +6,7 @@ using Gache.Node.Access;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;

@@ -1,5 +1,5 @@
 using Gache.Node.Access;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives.Keys;
 using Gache.Server.Http;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,6 +1,6 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;

@@ -3,7 +3,7 @@ using Gache.Commands;
 using Gache.Commands.Tests;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Commands;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

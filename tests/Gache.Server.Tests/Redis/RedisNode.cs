@@ -6,7 +6,7 @@ using Gache.Cluster.Gossip.Records;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Server.Tests.Routing;

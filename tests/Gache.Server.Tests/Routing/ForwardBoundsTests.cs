@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Node.Clients;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;

@@ -4,7 +4,7 @@ using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;

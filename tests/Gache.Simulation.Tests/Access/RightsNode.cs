@@ -2,7 +2,7 @@ using System.Globalization;
 using Gache.Cluster.Calls;
 using Gache.Node.Access;
 using Gache.Node.Life;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Proposals;

@@ -3,7 +3,7 @@ using Gache.Commands;
 using Gache.Node.Channels;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;

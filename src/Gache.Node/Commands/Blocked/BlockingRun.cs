@@ -1,7 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Commands;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;

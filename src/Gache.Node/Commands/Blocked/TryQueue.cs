@@ -1,4 +1,4 @@
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 
 namespace Gache.Node.Commands.Blocked;

@@ -3,7 +3,7 @@ using Gache.Node.Access;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Replication.Node;
 
 namespace Gache.Server.Hosting.Clients;

@@ -6,7 +6,7 @@ using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Operate;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Replication.Node;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Gache.Node.Json;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Node.Steps;
 using Gache.Primitives;

@@ -3,7 +3,7 @@ using Gache.Cluster.Watches;
 using Gache.Node.Clients;
 using Gache.Node.Json;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Node.Steps;
 using Gache.Primitives;

@@ -2,7 +2,7 @@ using Gache.Cluster.Watches;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;

@@ -5,7 +5,7 @@ using Gache.Cluster.Slots;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;

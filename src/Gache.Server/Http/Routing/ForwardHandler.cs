@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Gache.Cluster.Calls;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Server.Http.Problems;
 using Microsoft.AspNetCore.Http.Features;

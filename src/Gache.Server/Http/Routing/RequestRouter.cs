@@ -2,7 +2,7 @@ using Gache.Cluster;
 using Gache.Cluster.Routing;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;

@@ -3,7 +3,7 @@ using System.Text;
 using Gache.Cluster.Watches;
 using Gache.Node.Access;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Replication.Node;

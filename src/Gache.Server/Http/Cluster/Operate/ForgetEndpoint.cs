@@ -1,6 +1,6 @@
 using Gache.Cluster.Gossip;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Server.Http.Problems;
 

@@ -1,5 +1,5 @@
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Replication.Node;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;

@@ -3,7 +3,7 @@ using Gache.Cluster.Slots;
 using Gache.Node.Access;
 using Gache.Node.Operate;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Server.Http.Problems;

@@ -1,7 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Primitives;
 
-namespace Gache.Node.Routing;
+namespace Gache.Node.Requests;
 
 /// <summary>One call to a leader. It ends once: with the call's result, or earlier if it is a read and its leader was replaced.</summary>
 #pragma warning disable CA1001 // The call disposes its token source when it ends.

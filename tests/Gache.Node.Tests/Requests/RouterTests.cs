@@ -2,12 +2,12 @@ using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Cluster.Tests.Calls;
 using Gache.Node.Problems;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Xunit;
 
-namespace Gache.Node.Tests.Routing;
+namespace Gache.Node.Tests.Requests;
 
 /// <summary>The router of a follower whose leader answers only when the test says so. Time and continuations are handed in.</summary>
 public sealed class RouterTests : ICalls

@@ -1,7 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Primitives;
 
-namespace Gache.Node.Routing;
+namespace Gache.Node.Requests;
 
 /// <summary>A client's request as nodes send it over the cluster port.</summary>
 /// <param name="Hops">How many nodes have forwarded the request, including this one.</param>

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Gache.Node.Routing;
+namespace Gache.Node.Requests;
 
 /// <summary>An awaitable that always continues through the given action, never on the caller's stack.</summary>
 /// <remarks>It moves only the method that awaits it. That method may end before its caller awaits it, and the caller then stays.</remarks>

@@ -10,7 +10,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Store.Slots;
 
-namespace Gache.Node.Routing;
+namespace Gache.Node.Requests;
 
 /// <summary>Where the leader of a slot's shard is: on this node, at a peer, or unknown at the moment.</summary>
 /// <param name="Peer">The peer to ask.</param>

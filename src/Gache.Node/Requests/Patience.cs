@@ -1,4 +1,4 @@
-namespace Gache.Node.Routing;
+namespace Gache.Node.Requests;
 
 /// <summary>Measures how long a request has looked for the leaders of slots. <see cref="Router.LeaderTimeout"/> is the limit.</summary>
 internal sealed class Patience(TimeProvider time)

@@ -1,10 +1,10 @@
 using Gache.Cluster.Routing;
-using Gache.Node.Routing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Xunit;
 
-namespace Gache.Node.Tests.Routing;
+namespace Gache.Node.Tests.Requests;
 
 /// <summary>All slots of a node's own shard go one way, even those that only gossip knows of (P14).</summary>
 public sealed class OwnLeaderTests

@@ -1,7 +1,7 @@
 using Gache.Cluster.Slots;
 using Gache.Primitives;
 
-namespace Gache.Node.Routing;
+namespace Gache.Node.Requests;
 
 /// <summary>Gives up forwarded reads whose leader was replaced. One timer serves all of them, while there are some.</summary>
 /// <param name="time">Makes the timer.</param>
