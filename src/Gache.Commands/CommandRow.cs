@@ -55,6 +55,15 @@ public record CommandRow(string Name, CommandGroup Group, string Syntax, int Ari
     /// <summary>Says how the first argument gives a script.</summary>
     public ScriptArgument Script { get; init; }
 
+    /// <summary>The facts that the other members cannot tell.</summary>
+    public CommandTraits Traits { get; init; }
+
+    /// <summary>True if a client may send the command before it has logged in.</summary>
+    public bool IsForAll { get; init; }
+
+    /// <summary>True if the command takes effect at once within a transaction, too.</summary>
+    public bool IsNeverQueued { get; init; }
+
     /// <summary>The arguments after the name, as plain text.</summary>
     public string PlainSyntax => Syntax.Replace("\\|", "|", StringComparison.Ordinal);
 
@@ -82,6 +91,9 @@ public record CommandRow(string Name, CommandGroup Group, string Syntax, int Ari
 
     /// <summary>Returns true if the command may have this number of arguments.</summary>
     public bool Takes(int count) => Arity >= 0 ? count == Arity : count >= -Arity;
+
+    /// <summary>Returns true if the command has one of these traits.</summary>
+    public bool Has(CommandTraits traits) => (Traits & traits) != 0;
 }
 
 /// <summary>The ways in which a command uses a key. Each needs the right of the same name.</summary>

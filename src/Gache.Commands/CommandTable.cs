@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Text;
 using Gache.Commands.Channels;
 using Gache.Commands.Scripts;
@@ -39,23 +38,23 @@ public static class CommandTable
 
 /// <summary>Finds rows by their names.</summary>
 /// <typeparam name="TRow">The type of the rows.</typeparam>
-/// <param name="rows">The rows. Their names have at most 16 letters.</param>
-public sealed class CommandIndex<TRow>(IEnumerable<TRow> rows)
+/// <param name="rows">The rows. The constructor throws if two names have the same hash.</param>
+public sealed class CommandIndex<TRow>(IReadOnlyList<TRow> rows)
     where TRow : CommandRow
 {
-    private const int MaxNameBytes = 16;
-
-    private readonly Dictionary<UInt128, TRow> byName = rows.ToDictionary(static row => KeyOf(Encoding.ASCII.GetBytes(row.Name)));
+    private readonly Dictionary<long, TRow> byHash = rows.ToDictionary(static row => HashOf(Encoding.ASCII.GetBytes(row.Name)));
+    private readonly int longestName = rows.Max(static row => row.Name.Length);
 
     /// <summary>Finds a row by its name, in upper or lower case.</summary>
     public TRow? Find(ReadOnlySpan<byte> name) =>
-        name.Length is > 0 and <= MaxNameBytes && name[^1] != 0 ? byName.GetValueOrDefault(KeyOf(name)) : null;
+        name.Length <= longestName && byHash.TryGetValue(HashOf(name), out TRow? row) && Ascii.EqualsIgnoreCase(name, row.Name)
+            ? row
+            : null;
 
-    private static UInt128 KeyOf(ReadOnlySpan<byte> name)
+    private static long HashOf(ReadOnlySpan<byte> name)
     {
-        Span<byte> upper = stackalloc byte[MaxNameBytes];
-        upper.Clear();
-        for (int i = 0; i < name.Length; i++) upper[i] = name[i] is >= (byte)'a' and <= (byte)'z' ? (byte)(name[i] - 32) : name[i];
-        return BinaryPrimitives.ReadUInt128LittleEndian(upper);
+        long hash = 0;
+        foreach (byte letter in name) hash = unchecked((hash * 131) + (letter | 0x20)); // the bit makes a letter lower case
+        return hash;
     }
 }

@@ -24,6 +24,7 @@ internal static class ChannelCommands
         new(name, CommandGroup.Channels, "channel message", 3, summary)
         {
             Access = KeyAccess.Write,
+            Traits = CommandTraits.Fast,
             ReachOf = static _ => Reach.FirstSlot,
             SlotWithoutKeys = static args => Slot.Of(args.Span(1)),
             Run = (context, in args) => Publish(context, args, kind),

@@ -1,4 +1,5 @@
 using Gache.Store.Effects;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.StringCommands;
 
@@ -12,11 +13,11 @@ internal static class BitCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("SETBIT", "key offset bit", 4, "sets a bit and returns its previous value", ReadWrite, Set),
-        Row("GETBIT", "key offset", 3, "returns a bit", Read, Get),
-        Row("BITCOUNT", $"key [first last {Units}]", -2, "counts the bits that are 1", Read, Count),
-        Row("BITPOS", $"key bit [first [last {Units}]]", -3, "finds the first bit that is 0, or 1", Read, Find),
-        Row("BITOP", "AND \\| OR \\| XOR \\| NOT target source…", -4, "combines strings bit by bit", ReadWrite, Combine) with
+        Row("SETBIT", "key offset bit", 4, "sets a bit and returns its previous value", ReadWrite, Set, Bitmap),
+        Row("GETBIT", "key offset", 3, "returns a bit", Read, Get, Fast | Bitmap),
+        Row("BITCOUNT", $"key [first last {Units}]", -2, "counts the bits that are 1", Read, Count, Bitmap),
+        Row("BITPOS", $"key bit [first [last {Units}]]", -3, "finds the first bit that is 0, or 1", Read, Find, Bitmap),
+        Row("BITOP", "AND \\| OR \\| XOR \\| NOT target source…", -4, "combines strings bit by bit", ReadWrite, Combine, Bitmap) with
         {
             Keys = new KeyPositions(2, -1, 1), AccessByPlace = (Write, Read),
         },

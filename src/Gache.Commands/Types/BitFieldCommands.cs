@@ -1,4 +1,5 @@
 using Gache.Store.Effects;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.StringCommands;
 
@@ -31,11 +32,11 @@ internal static class BitFieldCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("BITFIELD", Syntax, -2, "reads and changes numbers of 1 to 64 bits in the value", ReadWrite, Run) with
+        Row("BITFIELD", Syntax, -2, "reads and changes numbers of 1 to 64 bits in the value", ReadWrite, Run, Bitmap) with
         {
             AccessOf = static args => args.HasFrom(2, "SET"u8) || args.HasFrom(2, "INCRBY"u8) ? ReadWrite : Read,
         },
-        Row("BITFIELD_RO", "key [GET type offset]…", -2, "reads such numbers", Read, Run),
+        Row("BITFIELD_RO", "key [GET type offset]…", -2, "reads such numbers", Read, Run, Fast | Bitmap),
     ];
 
     private static void Run(CommandContext context, in RespArgs args)

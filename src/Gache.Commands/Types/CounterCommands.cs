@@ -2,6 +2,7 @@ using System.Text;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.StringCommands;
 
@@ -17,12 +18,12 @@ internal static class CounterCommands
         Counter("DECR", "key", 2, "subtracts 1 from a number", sign: -1),
         Counter("INCRBY", "key number", 3, "adds to a number", sign: 1),
         Counter("DECRBY", "key number", 3, "subtracts from a number", sign: -1),
-        Row("INCRBYFLOAT", "key number", 3, "adds to a number that may have a fraction", ReadWrite, AddFloat),
+        Row("INCRBYFLOAT", "key number", 3, "adds to a number that may have a fraction", ReadWrite, AddFloat, Fast),
     ];
 
     private static CommandRow Counter(string name, string syntax, int arity, string summary, int sign)
     {
-        return Row(name, syntax, arity, summary, ReadWrite, Run) with { Plain = new(Encode, ReplySum) };
+        return Row(name, syntax, arity, summary, ReadWrite, Run, Fast) with { Plain = new(Encode, ReplySum) };
 
         void Run(CommandContext context, in RespArgs args) => Add(context, args, sign);
 

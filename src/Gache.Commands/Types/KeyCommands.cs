@@ -1,6 +1,7 @@
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 
 namespace Gache.Commands.Types;
@@ -14,11 +15,11 @@ internal static class KeyCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Counting("DEL", "removes keys", Write, Remove) with { Plain = PlainRemove },
-        Counting("UNLINK", "the same as DEL", Write, Remove) with { Plain = PlainRemove },
-        Counting("EXISTS", "counts the keys that exist", Read, Count),
-        Counting("TOUCH", "the same as EXISTS", Read, Count),
-        Row("TYPE", "key", 2, "returns `string`, `hash`, `list`, `set`, `zset`, `stream` or `none`", Read, Type),
+        Counting("DEL", "removes keys", Write, Remove, Removes) with { Plain = PlainRemove },
+        Counting("UNLINK", "the same as DEL", Write, Remove, Fast | Removes) with { Plain = PlainRemove },
+        Counting("EXISTS", "counts the keys that exist", Read, Count, Fast),
+        Counting("TOUCH", "the same as EXISTS", Read, Count, Fast),
+        Row("TYPE", "key", 2, "returns `string`, `hash`, `list`, `set`, `zset`, `stream` or `none`", Read, Type, Fast),
         Expiring("EXPIRE", "s", "sets the time to live in seconds", ExpiryUnit.Seconds),
         Expiring("PEXPIRE", "ms", "sets the time to live in milliseconds", ExpiryUnit.Milliseconds),
         Expiring("EXPIREAT", "time", "sets the time at which a key expires, in seconds since 1970", ExpiryUnit.AtSecond),
@@ -27,12 +28,13 @@ internal static class KeyCommands
         Telling("PTTL", "the same in milliseconds", ExpiryUnit.Milliseconds),
         Telling("EXPIRETIME", "returns the time at which a key expires, in seconds since 1970, or -1 or -2", ExpiryUnit.AtSecond),
         Telling("PEXPIRETIME", "the same in milliseconds", ExpiryUnit.AtMillisecond),
-        Row("PERSIST", "key", 2, "removes the expiry of a key", Write, Persist),
+        Row("PERSIST", "key", 2, "removes the expiry of a key", Write, Persist, Fast | SetsExpiry),
     ];
 
     /// <summary>Returns the row of a command on one key.</summary>
-    public static CommandRow Row(string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run) =>
-        new(name, CommandGroup.Keys, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run };
+    public static CommandRow Row(
+        string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
+        new(name, CommandGroup.Keys, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
     /// <summary>Removes the expiry of a key. Returns false if it has none.</summary>
     /// <remarks>The key gets a new revision. Otherwise it would look unchanged to a client that watched it before the expiry.</remarks>
@@ -47,8 +49,8 @@ internal static class KeyCommands
     /// <summary>Returns the name of a key's type.</summary>
     public static ReadOnlySpan<byte> TypeOf(CommandContext context, StoredKey key) => key.Exists ? context.KindOf(key).Name() : "none"u8;
 
-    private static CommandRow Counting(string name, string summary, KeyAccess access, CommandFunction run) =>
-        Row(name, "key…", -2, summary, access, run) with { Keys = KeyPositions.All, Merge = ReplyMerge.Sum, IgnoresValues = true };
+    private static CommandRow Counting(string name, string summary, KeyAccess access, CommandFunction run, CommandTraits traits) =>
+        Row(name, "key…", -2, summary, access, run, traits) with { Keys = KeyPositions.All, Merge = ReplyMerge.Sum, IgnoresValues = true };
 
     private static void ReplyExisted(RespWriter reply, in ApplyResult result) =>
         reply.Number(result is { Status: ApplyStatus.Done, Existed: true } ? 1 : 0);
@@ -71,7 +73,8 @@ internal static class KeyCommands
 
     private static CommandRow Expiring(string name, string time, string summary, ExpiryUnit unit)
     {
-        return Row(name, $"key {time} [NX \\| XX \\| GT \\| LT]", -3, summary, Write, Run) with { Plain = new(Encode, ReplyExisted) };
+        return Row(name, $"key {time} [NX \\| XX \\| GT \\| LT]", -3, summary, Write, Run, Fast | SetsExpiry)
+            with { Plain = new(Encode, ReplyExisted) };
 
         void Run(CommandContext context, in RespArgs args) => Expire(context, args, unit);
 
@@ -119,7 +122,7 @@ internal static class KeyCommands
     private static CommandRow Telling(string name, string summary, ExpiryUnit unit)
     {
         ulong divisor = unit is ExpiryUnit.Seconds or ExpiryUnit.AtSecond ? 1_000u : 1u;
-        return Row(name, "key", 2, summary, Read, Run) with { IgnoresValues = true };
+        return Row(name, "key", 2, summary, Read, Run, Fast) with { IgnoresValues = true };
 
         void Run(CommandContext context, in RespArgs args)
         {

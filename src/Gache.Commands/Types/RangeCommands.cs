@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Store.Effects;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.StringCommands;
 
@@ -11,8 +12,8 @@ internal static class RangeCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("APPEND", "key value", 3, "appends to the value and returns its length", ReadWrite, Append),
-        Row("STRLEN", "key", 2, "returns the length of the value", Read, Length),
+        Row("APPEND", "key value", 3, "appends to the value and returns its length", ReadWrite, Append, Fast),
+        Row("STRLEN", "key", 2, "returns the length of the value", Read, Length, Fast),
         Row("GETRANGE", "key first last", 4, "returns a part of the value", Read, GetRange),
         Row("SUBSTR", "key first last", 4, "the same as GETRANGE", Read, GetRange),
         Row("SETRANGE", "key offset value", 4, "overwrites a part of the value and returns the whole length", ReadWrite, SetRange),

@@ -1,6 +1,7 @@
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 
 namespace Gache.Commands.Types;
@@ -17,27 +18,28 @@ public static class StringCommands
     /// <summary>The rows of the table.</summary>
     internal static IEnumerable<CommandRow> All =>
     [
-        Row("GET", "key", 2, "returns the value", Read, Get),
+        Row("GET", "key", 2, "returns the value", Read, Get, Fast | PlainRead),
         Row("SET", $"key value [NX \\| XX \\| IFEQ old] [GET] [{Times} \\| KEEPTTL]", -3, "sets the value", Write, Set) with
         {
             AccessOf = static args => args.HasFrom(3, "GET"u8) || args.HasFrom(3, "IFEQ"u8) ? ReadWrite : Write,
             HasCondition = static args => args.HasFrom(3, "NX"u8) || args.HasFrom(3, "XX"u8) || args.HasFrom(3, "IFEQ"u8),
             Plain = new(EncodeSet, ReplyOkOrNull),
         },
-        Row("SETNX", "key value", 3, "sets the value if the key does not exist", Write, SetIfNew) with
+        Row("SETNX", "key value", 3, "sets the value if the key does not exist", Write, SetIfNew, Fast) with
         {
             HasCondition = static _ => true,
             Plain = new(EncodeSetIfNew, static (reply, in result) => reply.Number(result.Status == ApplyStatus.Done ? 1 : 0)),
         },
         SetFor("SETEX", "key s value", "sets the value with a time to live in seconds", ExpiryUnit.Seconds),
         SetFor("PSETEX", "key ms value", "sets the value with a time to live in milliseconds", ExpiryUnit.Milliseconds),
-        Row("GETSET", "key value", 3, "sets the value and returns the previous one", ReadWrite, GetAndSet),
-        Row("GETDEL", "key", 2, "returns the value and removes the key", ReadWrite, GetAndRemove),
+        Row("GETSET", "key value", 3, "sets the value and returns the previous one", ReadWrite, GetAndSet, Fast | Lookup),
+        Row("GETDEL", "key", 2, "returns the value and removes the key", ReadWrite, GetAndRemove, Fast | Removes | Lookup),
         Row("GETEX", $"key [{Times} \\| PERSIST]", -2, "returns the value and sets or removes its expiry", ReadWrite, GetAndExpire) with
         {
+            Traits = Fast | SetsExpiry | Lookup,
             AccessOf = static args => args.Count == 2 ? Read : ReadWrite,
         },
-        Row("MGET", "key…", -2, "returns the values", Read, GetAll) with { Keys = KeyPositions.All, Merge = ReplyMerge.ByKey },
+        Row("MGET", "key…", -2, "returns the values", Read, GetAll, Fast) with { Keys = KeyPositions.All, Merge = ReplyMerge.ByKey },
         Row("MSET", "key value…", -3, "sets several keys at once", Write, SetAll) with { Keys = Pairs },
         Row("MSETNX", "key value…", -3, "sets several keys if none of them exists", Write, SetAll) with
         {
@@ -57,8 +59,9 @@ public static class StringCommands
     }
 
     /// <summary>Returns the row of a command on one string.</summary>
-    internal static CommandRow Row(string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run) =>
-        new(name, CommandGroup.Strings, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run };
+    internal static CommandRow Row(
+        string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
+        new(name, CommandGroup.Strings, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
     private static void Reply(CommandContext context, StoredKey key)
     {

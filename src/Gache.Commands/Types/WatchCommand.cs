@@ -12,6 +12,7 @@ public static class WatchCommand
         "WATCH", CommandGroup.Transactions, "key…", -2, "cancels the next transaction if one of the keys changes before it")
     {
         Keys = KeyPositions.All, Access = KeyAccess.Read, IgnoresValues = true, Run = ReadVersions,
+        Traits = CommandTraits.Fast | CommandTraits.Watches,
     };
 
     /// <summary>Returns the version of each key from the reply.</summary>

@@ -34,7 +34,7 @@ internal sealed class PlainRun(Router router)
 
     /// <summary>Returns true if commands with these rows may be plain, and in one run. That also depends on their arguments.</summary>
     public static bool MayTake(CommandRow first, CommandRow row) =>
-        (row.Plain is not null || row.Name == "GET") && row.IsWrite == first.IsWrite;
+        (row.Plain is not null || row.Has(CommandTraits.PlainRead)) && row.IsWrite == first.IsWrite;
 
     /// <summary>Adds a command of database 0 that watches no key. Returns false if it is not plain, or not for this node.</summary>
     /// <param name="command">The command. Its row must be one that <see cref="MayTake"/> accepts.</param>

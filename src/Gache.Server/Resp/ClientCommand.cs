@@ -20,7 +20,7 @@ internal static class ClientCommand
         -2, "names the connection, or describes or ends connections of this node; LIST needs `--observe`, "
             + "KILL and UNBLOCK need `--operate`")
     {
-        Answer = Answer,
+        Answer = Answer, AdminSubcommands = ["LIST", "KILL", "UNBLOCK", "NO-EVICT"],
     };
 
     /// <summary>Returns the error if a connection cannot have a name, or null. CLIENT LIST shows all names, each in one line.</summary>

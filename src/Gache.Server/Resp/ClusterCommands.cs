@@ -11,6 +11,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Store;
 using Gache.Store.Slots;
+using static Gache.Commands.CommandTraits;
 
 namespace Gache.Server.Resp;
 
@@ -23,7 +24,7 @@ internal static class ClusterCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("CLUSTER", "SLOTS \\| SHARDS \\| NODES \\| INFO \\| MYID \\| KEYSLOT key \\| COUNTKEYSINSLOT slot", -2, "describes the cluster") with { Needs = Rights.Observe, Later = AnswerAsync },
-        Of("READONLY", "", 1, "lets a follower answer reads, as `level=stale` does, while no key is watched") with
+        Of("READONLY", "", 1, "lets a follower answer reads, as `level=stale` does, while no key is watched", Fast) with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
@@ -31,7 +32,7 @@ internal static class ClusterCommands
                 reply.Ok();
             },
         },
-        Of("READWRITE", "", 1, "ends READONLY") with
+        Of("READWRITE", "", 1, "ends READONLY", Fast) with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
@@ -39,11 +40,12 @@ internal static class ClusterCommands
                 reply.Ok();
             },
         },
-        Of("ASKING", "", 1, "does nothing: a node forwards commands for other nodes by itself") with { Answer = Nothing },
-        Of("ROLE", "", 1, "returns `master`, or `slave` at a follower that shows the cluster") with { Answer = Role },
+        Of("ASKING", "", 1, "does nothing: a node forwards commands for other nodes by itself", Fast) with { Answer = Nothing },
+        Of("ROLE", "", 1, "returns `master`, or `slave` at a follower that shows the cluster", Fast | Dangerous) with { Answer = Role },
     ];
 
-    private static RedisCommand Of(string name, string words, int arity, string does) => new(name, CommandGroup.Cluster, words, arity, does);
+    private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
+        new(name, CommandGroup.Cluster, syntax, arity, summary) { Traits = traits };
 
     private static void Role(RedisSession session, in RespArgs args, RespWriter reply)
     {

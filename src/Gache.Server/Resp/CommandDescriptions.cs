@@ -13,11 +13,11 @@ internal static class CommandDescriptions
         reply.Array(10);
         reply.Bulk(command.Name.ToLowerInvariant());
         reply.Number(command.Arity);
-        WriteFlags(reply, CommandTraits.FlagsOf(command));
+        WriteFlags(reply, CommandFlags.FlagsOf(command));
         reply.Number(keys.First);
         reply.Number(keys.Last);
         reply.Number(keys.Step);
-        WriteFlags(reply, [.. CommandTraits.CategoriesOf(command).Select(static name => $"@{name}")]);
+        WriteFlags(reply, [.. CommandFlags.CategoriesOf(command).Select(static name => $"@{name}")]);
         reply.Set(0);
         WriteKeySpecs(reply, command);
         RedisCommand[] subcommands = Subcommands.Of(command);
@@ -33,7 +33,7 @@ internal static class CommandDescriptions
         reply.Map(hasArguments ? 4 : 3);
         Pair(reply, "summary", command.Summary);
         Pair(reply, "since", CommandTable.RedisVersion);
-        Pair(reply, "group", CommandTraits.GroupOf(command));
+        Pair(reply, "group", CommandFlags.GroupOf(command));
         if (!hasArguments) return;
         reply.Bulk("arguments"); // one for all, because redis-cli only shows them
         reply.Array(1);
@@ -56,13 +56,13 @@ internal static class CommandDescriptions
         reply.Array(keys.First == 0 ? 0 : command.AccessByPlace is null ? 1 : 2);
         if (command.AccessByPlace is (KeyAccess first, KeyAccess others))
         {
-            WriteKeySpec(reply, new(keys.First, keys.First, 1), CommandTraits.FlagsOfKey(command, first, isFirst: true));
+            WriteKeySpec(reply, new(keys.First, keys.First, 1), CommandFlags.FlagsOfKey(command, first, isFirst: true));
             KeyPositions rest = keys with { First = keys.CountAt > 0 ? keys.CountAt + 1 : keys.First + keys.Step };
-            WriteKeySpec(reply, rest, CommandTraits.FlagsOfKey(command, others, isFirst: false));
+            WriteKeySpec(reply, rest, CommandFlags.FlagsOfKey(command, others, isFirst: false));
         }
         else if (keys.First > 0)
         {
-            WriteKeySpec(reply, keys, CommandTraits.FlagsOfKey(command, most, isFirst: true));
+            WriteKeySpec(reply, keys, CommandFlags.FlagsOfKey(command, most, isFirst: true));
         }
     }
 

@@ -60,7 +60,7 @@ internal static class CommandList
         Func<RedisCommand, bool>? isWanted = args.Count == 2 ? static _ => true
             : args.Count != 5 || !args.Is(2, "FILTERBY"u8) ? null
             : args.Is(3, "MODULE"u8) ? static _ => false
-            : args.Is(3, "ACLCAT"u8) ? one => CommandTraits.CategoriesOf(one).Exists(name => Ascii.EqualsIgnoreCase(args.Span(4), name))
+            : args.Is(3, "ACLCAT"u8) ? one => CommandFlags.CategoriesOf(one).Exists(name => Ascii.EqualsIgnoreCase(args.Span(4), name))
             : args.Is(3, "PATTERN"u8) ? one => Glob.IsMatch(args.Span(4), Encoding.ASCII.GetBytes(one.Name), ignoresCase: true)
             : null;
         if (isWanted is null) return CommandErrors.Syntax;
@@ -86,7 +86,7 @@ internal static class CommandList
             if (withFlags) reply.Array(2);
             reply.Bulk(call.Span(at));
             if (!withFlags) continue;
-            CommandDescriptions.WriteFlags(reply, CommandTraits.FlagsOfKey(command, command.AccessToKey(call, at), at == keys.First));
+            CommandDescriptions.WriteFlags(reply, CommandFlags.FlagsOfKey(command, command.AccessToKey(call, at), at == keys.First));
         }
 
         return null;

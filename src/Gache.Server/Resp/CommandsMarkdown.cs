@@ -18,7 +18,7 @@ internal static class CommandsMarkdown
         {
             string words = command.Syntax.Length == 0 ? "" : " " + command.Syntax;
             text.Append("| **").Append(command.Name).Append("**").Append(words)
-                .Append(" | ").Append(command.Summary).Append(" | ").Append(NeedsOf(command)).Append(" |\n");
+                .Append(" | ").Append(command.Summary).Append(" | ").Append(command.NeedsInManual ?? NeedsOf(command)).Append(" |\n");
         }
 
         return text.Append(End).ToString();
@@ -26,9 +26,6 @@ internal static class CommandsMarkdown
 
     private static string NeedsOf(RedisCommand command)
     {
-        if (command.Name is "SCAN" or "KEYS" or "RANDOMKEY") return "`--read`";
-        if (command.Name is "DBSIZE") return "`--observe` or `--read ''`";
-        if (command.Name is "FLUSHDB" or "FLUSHALL") return "`--write ''`";
         if (command.Needs == Rights.None) return command.IsForAll ? "nothing" : "a login";
         return string.Join(", ", Enum.GetValues<Rights>().Where(right => right != Rights.None && command.Needs.HasFlag(right)).Select(right => $"`--{right.ToString().ToLowerInvariant()}`"));
     }

@@ -1,6 +1,7 @@
 using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
+using static Gache.Commands.CommandTraits;
 
 namespace Gache.Server.Resp;
 
@@ -10,13 +11,13 @@ internal static class ConnectionCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("HELLO", "[2 \\| 3] [AUTH name token] [SETNAME name]", -1, "chooses the version of the protocol, and logs in") with
+        Of("HELLO", "[2 \\| 3] [AUTH name token] [SETNAME name]", -1, "chooses the version of the protocol, and logs in", Fast) with
         {
             IsForAll = true, Answer = Hello,
         },
-        Of("AUTH", "[name] token", -2, "logs in with a user's [token](security.md)") with { IsForAll = true, Answer = LogIn },
+        Of("AUTH", "[name] token", -2, "logs in with a user's [token](security.md)", Fast) with { IsForAll = true, Answer = LogIn },
         ClientCommand.Row,
-        Of("SELECT", "database", 2, "chooses one of the databases 0 to 15") with
+        Of("SELECT", "database", 2, "chooses one of the databases 0 to 15", Fast | SelectsDatabase) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
             {
@@ -30,7 +31,7 @@ internal static class ConnectionCommands
                 reply.Ok();
             },
         },
-        Of("PING", "[text]", -1, "answers PONG, or the text; `LOADING` until the node can serve") with
+        Of("PING", "[text]", -1, "answers PONG, or the text; `LOADING` until the node can serve", Fast | ForSubscribers | HealthCheck) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
             {
@@ -41,11 +42,11 @@ internal static class ConnectionCommands
                 else reply.Status("PONG"u8);
             },
         },
-        Of("ECHO", "text", 2, "returns the text") with
+        Of("ECHO", "text", 2, "returns the text", Fast) with
         {
             Answer = static (RedisSession _, in RespArgs args, RespWriter reply) => reply.Bulk(args.Span(1)),
         },
-        Of("QUIT", "", -1, "ends the connection") with
+        Of("QUIT", "", -1, "ends the connection", Fast | ForSubscribers | EndsConnection) with
         {
             IsForAll = true, IsNeverQueued = true,
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
@@ -54,7 +55,7 @@ internal static class ConnectionCommands
                 reply.Ok();
             },
         },
-        Of("RESET", "", 1, "resets the connection: no login, no transaction, protocol version 2") with
+        Of("RESET", "", 1, "resets the connection: no login, no transaction, protocol version 2", Fast | ForSubscribers) with
         {
             IsForAll = true, IsNeverQueued = true,
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
@@ -66,8 +67,8 @@ internal static class ConnectionCommands
         },
     ];
 
-    private static RedisCommand Of(string name, string words, int arity, string does) =>
-        new(name, CommandGroup.Connection, words, arity, does);
+    private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
+        new(name, CommandGroup.Connection, syntax, arity, summary) { Traits = traits };
 
     private static void Hello(RedisSession session, in RespArgs args, RespWriter reply)
     {

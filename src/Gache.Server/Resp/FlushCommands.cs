@@ -32,8 +32,11 @@ internal static class FlushCommands
         },
     ];
 
-    private static RedisCommand Of(string name, string summary) =>
-        new(name, CommandGroup.Keys, "[ASYNC \\| SYNC]", -1, summary) { Access = KeyAccess.Write, Needs = Rights.Write };
+    private static RedisCommand Of(string name, string summary) => new(name, CommandGroup.Keys, "[ASYNC \\| SYNC]", -1, summary)
+    {
+        Access = KeyAccess.Write, Needs = Rights.Write, NeedsInManual = "`--write ''`",
+        Traits = CommandTraits.Removes | CommandTraits.Dangerous,
+    };
 
     private static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply, int first, int last)
     {

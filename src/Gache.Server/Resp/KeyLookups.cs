@@ -46,8 +46,7 @@ internal sealed class KeyLookups
         Interlocked.Add(ref misses, args.Count - 1 - found);
     }
 
-    private static bool IsLookup(CommandRow command) =>
-        command.IsOnValues && (!command.IsWrite || command.Name.StartsWith("GET", StringComparison.Ordinal));
+    private static bool IsLookup(CommandRow command) => command.IsOnValues && (!command.IsWrite || command.Has(CommandTraits.Lookup));
 
     private static bool IsMiss(ReadOnlySpan<byte> reply)
     {

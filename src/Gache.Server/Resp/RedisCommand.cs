@@ -25,11 +25,11 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>The right that the command needs for each of its keys, or a role.</summary>
     public Rights Needs { get; init; }
 
-    /// <summary>True if a client may send the command before it has logged in.</summary>
-    public bool IsForAll { get; init; }
+    /// <summary>The rights as the manual names them, if the command checks them itself.</summary>
+    public string? NeedsInManual { get; init; }
 
-    /// <summary>True if the command takes effect at once within a transaction, too.</summary>
-    public bool IsNeverQueued { get; init; }
+    /// <summary>The subcommands that are for operators, if not all are.</summary>
+    public string[] AdminSubcommands { get; init; } = [];
 
     /// <summary>Answers the command at once.</summary>
     public AnswerAtOnce? Answer { get; init; }
@@ -40,8 +40,8 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>True if the command goes to the shard of its keys, and its function's reply is for the client.</summary>
     public bool IsOnKeys => Run is not null && Later is null;
 
-    /// <summary>True if a node answers the command before it can serve keys. Health checks take PONG to mean that it can.</summary>
-    public bool IsAnsweredAtStart => Answer is not null && Name != "PING";
+    /// <summary>True if a node answers the command before it can serve keys.</summary>
+    public bool IsAnsweredAtStart => Answer is not null && !Has(CommandTraits.HealthCheck);
 
     /// <summary>The place of the command in the table, for its counters.</summary>
     public int Index { get; init; }

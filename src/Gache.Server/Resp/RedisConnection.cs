@@ -461,7 +461,8 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private bool MayLaterCommandsChange()
     {
         for (int i = 1; i < calls.Count; i++)
-            if (RedisCommands.Find(calls[i].Span(0)) is { IsWrite: true } or { Name: "EXEC" } && !pipeline.IsRefused(i)) return true;
+            if (RedisCommands.Find(calls[i].Span(0)) is { } row && (row.IsWrite || row.Has(CommandTraits.RunsTransaction))
+                && !pipeline.IsRefused(i)) return true;
 
         return mayMoreFollow;
     }
@@ -499,7 +500,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private async ValueTask AnswerAsync(RespArgs args)
     {
         RedisCommand command = RedisCommands.Find(args.Span(0))!; // unknown commands were refused when they were planned
-        if (session.AwaitsRights && command is { IsAnsweredAtStart: true, Name: not "QUIT" })
+        if (session.AwaitsRights && command.IsAnsweredAtStart && !command.Has(CommandTraits.EndsConnection))
         {
             await AwaitRightsAsync().ConfigureAwait(false);
             if (session.IsEnding) return; // the client connects again, and repeats the command
@@ -512,7 +513,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         Invocation invocation = session.InvocationOf(command, args);
         if (error is null || command.IsForAll) permit = RedisSession.Judge(grant, invocation, out error);
         if (!session.IsStandalone) error ??= server.MovedTo(invocation);
-        bool isWatch = command.Name == "WATCH" && session.Queue is null && error?.StartsWith("MOVED", StringComparison.Ordinal) != true; // a client that is sent elsewhere watches there
+        bool isWatch = command.Has(CommandTraits.Watches) && session.Queue is null && error?.StartsWith("MOVED", StringComparison.Ordinal) != true; // a client that is sent elsewhere watches there
         ReadOnlyMemory<byte>[] added =
             isWatch ? [.. Enumerable.Range(1, args.Count - 1).Select(invocation.KeyAt).Where(key => !session.Watch.Contains(key))] : [];
         if (error is null && session.Queue is not null && !command.IsNeverQueued) error = Queue(invocation);
@@ -522,7 +523,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         if (error is not null)
         {
             session.IsQueueBroken |= session.Queue is not null;
-            if (command.Name is "EXEC" or "DISCARD") session.EndTransaction(); // the client may log in again only outside a transaction
+            if (command.Has(CommandTraits.EndsTransaction)) session.EndTransaction(); // the client may log in again only outside a transaction
             reply.Error(error);
         }
 
@@ -537,8 +538,8 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     {
         var written = new ByteWriter();
         var apart = new RespWriter(written) { IsVersion3 = reply.IsVersion3 };
-        Rights needs = command.Name == "EXEC" ? session.QueueNeeds : command.NeedsWith(args);
-        late.Add(command, args, mayChange: command.IsWrite || command.Name == "EXEC");
+        Rights needs = command.Has(CommandTraits.RunsTransaction) ? session.QueueNeeds : command.NeedsWith(args);
+        late.Add(command, args, mayChange: command.IsWrite || command.Has(CommandTraits.RunsTransaction));
         late.Begin();
         server.Watch();
         await command.Later!(session, args, apart).ConfigureAwait(false);
@@ -566,7 +567,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         }
 
         // A transaction that has changed keys cannot be refused any more.
-        if ((command.Name == "EXEC" || isSubscription) && written.Length > server.FlushAt) answers.Become(written.Length);
+        if ((command.Has(CommandTraits.RunsTransaction) || isSubscription) && written.Length > server.FlushAt) answers.Become(written.Length);
         if (TakeRoom(written.Length) is { } error)
         {
             reply.Error(error);

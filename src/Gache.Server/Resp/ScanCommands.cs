@@ -7,6 +7,7 @@ using Gache.Node.Scans;
 using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
+using static Gache.Commands.CommandTraits;
 
 namespace Gache.Server.Resp;
 
@@ -28,13 +29,14 @@ internal static class ScanCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("SCAN", "cursor [MATCH pattern] [COUNT keys] [TYPE type]", -2, "lists keys, page by page", ScanAsync),
-        Of("KEYS", "pattern", 2, "lists keys, at most 100,000", ListAsync),
+        Of("KEYS", "pattern", 2, "lists keys, at most 100,000", ListAsync, Dangerous),
         Of("RANDOMKEY", "", 1, "returns some key", ChooseAsync),
-        Of("DBSIZE", "", 1, "counts the keys", CountAsync),
+        Of("DBSIZE", "", 1, "counts the keys", CountAsync, Fast) with { NeedsInManual = "`--observe` or `--read ''`" },
     ];
 
-    private static RedisCommand Of(string name, string syntax, int arity, string summary, AnswerLater answer) =>
-        new(name, CommandGroup.Keys, syntax, arity, summary) { Later = answer };
+    private static RedisCommand Of(
+        string name, string syntax, int arity, string summary, AnswerLater answer, CommandTraits traits = default) =>
+        new(name, CommandGroup.Keys, syntax, arity, summary) { Later = answer, Traits = traits, NeedsInManual = "`--read`" };
 
     private static async Task ScanAsync(RedisSession session, RespArgs args, RespWriter reply)
     {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.Commands;
 using Gache.Node.Access;
+using static Gache.Commands.CommandTraits;
 
 namespace Gache.Server.Resp;
 
@@ -15,16 +16,16 @@ internal static class ServerCommands
     [
         Of("COMMAND", CommandSyntax, -1, "describes commands; without a subcommand, all of them") with { Answer = CommandList.Answer },
         Of("CONFIG", "GET pattern… \\| SET notify-keyspace-events letters", -2,
-            "returns the settings that clients and tools ask for; SET needs `--admin`") with { Answer = ConfigCommand.Answer },
-        Of("INFO", "[section…]", -1, "describes the node; counters, memory, CPU and keys need `--observe`") with
+            "returns the settings that clients and tools ask for; SET needs `--admin`", Admin) with { Answer = ConfigCommand.Answer },
+        Of("INFO", "[section…]", -1, "describes the node; counters, memory, CPU and keys need `--observe`", Dangerous) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) => reply.Bulk(InfoText.Write(session, args)),
         },
-        Of("SLOWLOG", "GET [count] \\| LEN \\| RESET", -2, "shows the node's last slow commands; RESET also needs `--operate`") with
+        Of("SLOWLOG", "GET [count] \\| LEN \\| RESET", -2, "shows the node's last slow commands; RESET also needs `--operate`", Admin) with
         {
             Needs = Rights.Observe, Answer = SlowLog.Answer,
         },
-        Of("LATENCY", "LATEST \\| HISTOGRAM [name…]", -2, "returns nothing, as Redis does with its latency monitor off") with
+        Of("LATENCY", "LATEST \\| HISTOGRAM [name…]", -2, "returns nothing, as Redis does with its latency monitor off", Admin) with
         {
             Needs = Rights.Observe,
             Answer = static (RedisSession _, in RespArgs args, RespWriter reply) =>
@@ -34,7 +35,7 @@ internal static class ServerCommands
                 else reply.Error(RedisCommands.UnknownSubcommand(args));
             },
         },
-        Of("TIME", "", 1, "returns the node's time: seconds since 1970, and microseconds") with
+        Of("TIME", "", 1, "returns the node's time: seconds since 1970, and microseconds", Fast) with
         {
             Answer = static (RedisSession _, in RespArgs _, RespWriter reply) =>
             {
@@ -56,6 +57,6 @@ internal static class ServerCommands
         },
     ];
 
-    private static RedisCommand Of(string name, string words, int arity, string does) =>
-        new(name, CommandGroup.Connection, words, arity, does);
+    private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
+        new(name, CommandGroup.Connection, syntax, arity, summary) { Traits = traits };
 }

@@ -50,7 +50,8 @@ internal static class Subcommands
         string syntax = parts is [_, var rest] ? rest : "";
         int least = 2 + SplitOutsideBrackets(syntax, " ").Count(static argument => argument is [not '[', ..]);
         bool isOpen = syntax.AsSpan().ContainsAny('[', '…');
-        return command with { Name = $"{command.Name}|{parts[0]}", Syntax = syntax, Arity = isOpen ? -least : least };
+        CommandTraits traits = command.AdminSubcommands.Contains(parts[0]) ? command.Traits | CommandTraits.Admin : command.Traits;
+        return command with { Name = $"{command.Name}|{parts[0]}", Syntax = syntax, Arity = isOpen ? -least : least, Traits = traits };
     }
 
     private static List<string> SplitOutsideBrackets(string text, string separator)

@@ -19,7 +19,7 @@ internal static class SubscribeCommands
 
     /// <summary>Returns the error for a command of a client that <see cref="RedisSession.OnlyReceives"/>; null if it is allowed.</summary>
     public static string? ErrorWhileReceiving(RedisCommand command) =>
-        command is { Group: CommandGroup.Channels, Later: not null } or { Name: "PING" or "QUIT" or "RESET" }
+        command.Has(CommandTraits.ForSubscribers)
             ? null
             : $"ERR Can't execute '{command.Name.ToLowerInvariant()}': "
                 + "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context";
@@ -36,11 +36,12 @@ internal static class SubscribeCommands
     [
         new($"{letter}SUBSCRIBE", CommandGroup.Channels, $"{argument}…", -2, $"receives the messages of {what}")
         {
-            Needs = Rights.Read, Later = (session, args, reply) => SubscribeAsync(session, args, kind, reply),
+            Needs = Rights.Read, Traits = CommandTraits.ForSubscribers,
+            Later = (session, args, reply) => SubscribeAsync(session, args, kind, reply),
         },
         new($"{letter}UNSUBSCRIBE", CommandGroup.Channels, $"[{argument}…]", -1, "ends these subscriptions, or all of this kind")
         {
-            Later = (session, args, reply) => UnsubscribeAsync(session, args, kind, reply),
+            Traits = CommandTraits.ForSubscribers, Later = (session, args, reply) => UnsubscribeAsync(session, args, kind, reply),
         },
     ];
 

@@ -8,6 +8,7 @@ using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Store;
 using Gache.Store.Transactions;
+using static Gache.Commands.CommandTraits;
 
 namespace Gache.Server.Resp;
 
@@ -20,7 +21,7 @@ internal static class TransactionCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("MULTI", "", 1, "begins a transaction: the next commands wait for EXEC") with
+        Of("MULTI", "", 1, "begins a transaction: the next commands wait for EXEC", Fast) with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
@@ -34,11 +35,11 @@ internal static class TransactionCommands
                 reply.Ok();
             },
         },
-        Of("EXEC", "", 1, "runs the transaction, unless a watched key has changed") with
+        Of("EXEC", "", 1, "runs the transaction, unless a watched key has changed", RunsTransaction | EndsTransaction) with
         {
             Later = ExecuteAsync, HasCondition = static _ => true,
         },
-        Of("DISCARD", "", 1, "drops the transaction") with
+        Of("DISCARD", "", 1, "drops the transaction", Fast | EndsTransaction) with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
@@ -53,8 +54,9 @@ internal static class TransactionCommands
             },
         },
         new RedisCommand(WatchCommand.Row) { IsNeverQueued = true, Later = WatchAsync },
-        Of("UNWATCH", "", 1, "forgets the watched keys") with
+        Of("UNWATCH", "", 1, "forgets the watched keys", Fast) with
         {
+            IsNeverQueued = false,
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
                 session.Watch.Clear();
@@ -63,8 +65,8 @@ internal static class TransactionCommands
         },
     ];
 
-    private static RedisCommand Of(string name, string words, int arity, string does) =>
-        new(name, CommandGroup.Transactions, words, arity, does) { IsNeverQueued = name != "UNWATCH" };
+    private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
+        new(name, CommandGroup.Transactions, syntax, arity, summary) { Traits = traits, IsNeverQueued = true };
 
     private static async Task WatchAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
@@ -212,7 +214,7 @@ internal sealed class CommandQueue(ByteBudget budget, int database) : IDisposabl
             return "TRYAGAIN too many large transactions wait for their EXEC at this node";
 
         calls.Add(invocation with { Args = args.Keep() });
-        if (command.Name == "SELECT" && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;
+        if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;
         Needs |= command.NeedsWith(args);
         return null;
     }

@@ -9,9 +9,19 @@ namespace Gache.Server.Tests.Redis;
 public sealed class CommandListTests
 {
     [Fact]
-    public void Every_name_with_a_trait_is_a_command() =>
-        Assert.Empty(CommandTraits.Names.Except(MissingCommands.Names).Except(
-            RedisCommands.All.SelectMany(static command => Subcommands.Of(command).Prepend(command)).Select(static one => one.Name)));
+    public void Every_subcommand_for_operators_exists() => Assert.All(RedisCommands.All, static command => Assert.Empty(
+        command.AdminSubcommands.Except(Subcommands.Of(command).Select(static one => one.Name.Split('|')[1]))));
+
+    [Fact]
+    public void A_name_of_any_length_is_found_in_either_case_and_a_similar_one_is_not()
+    {
+        var row = new CommandRow("GEORADIUSBYMEMBER_RO", CommandGroup.SortedSets, "", 1, "");
+        var index = new CommandIndex<CommandRow>([row, row with { Name = "GEORADIUSBYMEMBER" }]);
+        Assert.Same(row, index.Find("GeoRadiusByMember_ro"u8));
+        Assert.Null(index.Find("GEORADIUSBYMEMBER\u007fRO"u8)); // has the same hash
+        Assert.Null(index.Find("GEORADIUSBYMEMBER\0"u8));
+        Assert.Null(index.Find([]));
+    }
 
     [Fact]
     public async Task A_command_is_described_with_its_flags_categories_and_keys()

@@ -1,3 +1,4 @@
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 
 namespace Gache.Commands.Types.Hashes;
@@ -8,26 +9,29 @@ internal static class HashCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("HSET", "key field value…", -4, "sets fields and returns how many are new", ReadWrite, Set),
-        Row("HMSET", "key field value…", -4, "sets fields", ReadWrite, Set),
-        Row("HSETNX", "key field value", 4, "sets a field if it does not exist", ReadWrite, Set) with { HasCondition = static _ => true },
-        Row("HDEL", "key field…", -3, "removes fields", ReadWrite, Remove),
-        Row("HGET", "key field", 3, "returns the value of a field", Read, Get),
-        Row("HMGET", "key field…", -3, "returns the values of fields", Read, GetSeveral),
+        Row("HSET", "key field value…", -4, "sets fields and returns how many are new", ReadWrite, Set, Fast),
+        Row("HMSET", "key field value…", -4, "sets fields", ReadWrite, Set, Fast),
+        Row("HSETNX", "key field value", 4, "sets a field if it does not exist", ReadWrite, Set, Fast)
+            with { HasCondition = static _ => true },
+        Row("HDEL", "key field…", -3, "removes fields", ReadWrite, Remove, Fast | Removes),
+        Row("HGET", "key field", 3, "returns the value of a field", Read, Get, Fast),
+        Row("HMGET", "key field…", -3, "returns the values of fields", Read, GetSeveral, Fast),
         Row("HGETALL", "key", 2, "returns all fields with their values", Read, GetAll(HashParts.Both)),
-        Row("HEXISTS", "key field", 3, "returns 1 if there is such a field", Read, Exists),
-        Row("HLEN", "key", 2, "counts the fields", Read, Count),
+        Row("HEXISTS", "key field", 3, "returns 1 if there is such a field", Read, Exists, Fast),
+        Row("HLEN", "key", 2, "counts the fields", Read, Count, Fast),
         Row("HKEYS", "key", 2, "returns all fields", Read, GetAll(HashParts.Fields)),
         Row("HVALS", "key", 2, "returns all values", Read, GetAll(HashParts.Values)),
-        Row("HSTRLEN", "key field", 3, "returns the length of a field's value", Read, Length),
-        Row("HINCRBY", "key field number", 4, "adds to the integer in a field", ReadWrite, HashCounters.Add),
-        Row("HINCRBYFLOAT", "key field number", 4, "adds to a field's number, which may have a fraction", ReadWrite, HashCounters.AddFloat),
+        Row("HSTRLEN", "key field", 3, "returns the length of a field's value", Read, Length, Fast),
+        Row("HINCRBY", "key field number", 4, "adds to the integer in a field", ReadWrite, HashCounters.Add, Fast),
+        Row("HINCRBYFLOAT", "key field number", 4, "adds to a field's number, which may have a fraction",
+            ReadWrite, HashCounters.AddFloat, Fast),
         Row("HRANDFIELD", "key [count [WITHVALUES]]", -2, "returns random fields; a negative count allows repeats", Read, GetRandom),
         Row("HSCAN", ItemScan.Syntax, -3, "returns fields with their values, page by page", Read, Scan),
     ];
 
-    private static CommandRow Row(string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run) =>
-        new(name, CommandGroup.Hashes, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run };
+    private static CommandRow Row(
+        string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
+        new(name, CommandGroup.Hashes, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
     private static void Set(CommandContext context, in RespArgs args)
     {

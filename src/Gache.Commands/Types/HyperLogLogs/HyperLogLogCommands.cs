@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Store.Effects;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 
 namespace Gache.Commands.Types.HyperLogLogs;
@@ -17,14 +18,14 @@ internal static class HyperLogLogCommands
     [
         Row("PFADD", "key [element…]", "adds elements to a HyperLogLog; returns 1 if it has changed", ReadWrite, Add) with
         {
-            Keys = KeyPositions.One,
+            Keys = KeyPositions.One, Traits = Fast | Cardinality,
         },
         Row("PFCOUNT", "key…", "estimates the number of different elements in all keys", Read, Count),
         Row("PFMERGE", "target [source…]", "adds the elements of other keys", ReadWrite, Merge) with { AccessByPlace = (ReadWrite, Read) },
     ];
 
     private static CommandRow Row(string name, string syntax, string summary, KeyAccess access, CommandFunction run) =>
-        new(name, CommandGroup.Strings, syntax, -2, summary) { Keys = KeyPositions.All, Access = access, Run = run };
+        new(name, CommandGroup.Strings, syntax, -2, summary) { Keys = KeyPositions.All, Access = access, Run = run, Traits = Cardinality };
 
     private static void Add(CommandContext context, in RespArgs args)
     {

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.Lists.ListEnd;
 
@@ -19,27 +20,28 @@ internal static class ListCommands
         Pushing("RPUSH", "adds elements at the right end and returns the length", Right, creates: true),
         Pushing("LPUSHX", "adds elements at the left end of a list that exists", Left, creates: false),
         Pushing("RPUSHX", "adds elements at the right end of a list that exists", Right, creates: false),
-        Row("LLEN", "key", 2, "counts the elements", Read, Count),
+        Row("LLEN", "key", 2, "counts the elements", Read, Count, Fast),
         Row("LRANGE", "key first last", 4, "returns elements by their indexes", Read, GetRange),
         Row("LINDEX", "key index", 3, "returns one element", Read, Get),
         Row("LPOS", "key element [RANK n] [COUNT n] [MAXLEN n]", -3, "returns the indexes of an element", Read, Locate),
         Row("LSET", "key index element", 4, "replaces one element", Write, Set),
         Row("LINSERT", "key BEFORE \\| AFTER pivot element", 5, "adds an element beside another one", ReadWrite, Insert),
-        Row("LREM", "key count element", 4, "removes equal elements", ReadWrite, RemoveEqual),
-        Row("LTRIM", "key first last", 4, "keeps only a range of elements", Write, Trim),
+        Row("LREM", "key count element", 4, "removes equal elements", ReadWrite, RemoveEqual, Removes),
+        Row("LTRIM", "key first last", 4, "keeps only a range of elements", Write, Trim, Removes),
         .. PopCommands.All,
     ];
 
     /// <summary>Returns the row of a command on one list.</summary>
-    public static CommandRow Row(string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run) =>
-        new(name, CommandGroup.Lists, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run };
+    public static CommandRow Row(
+        string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
+        new(name, CommandGroup.Lists, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
     /// <summary>Reads a number with a lower bound. If it is wrong, writes the error and returns false.</summary>
     public static bool TryRead(CommandContext context, ReadOnlySpan<byte> text, long least, string error, out long number) =>
         (Numbers.TryParse(text, out number) && number >= least) || context.Fail(error);
 
     private static CommandRow Pushing(string name, string summary, ListEnd end, bool creates) =>
-        Row(name, "key element…", -3, summary, ReadWrite, (context, in args) => Push(context, args, end, creates));
+        Row(name, "key element…", -3, summary, ReadWrite, (context, in args) => Push(context, args, end, creates), Fast);
 
     private static bool TryRead(CommandContext context, ReadOnlySpan<byte> text, out long number) =>
         TryRead(context, text, long.MinValue, CommandErrors.NotANumber, out number);

@@ -1,4 +1,5 @@
 using Gache.Store;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.Lists.ListCommands;
 using static Gache.Commands.Types.Lists.ListEnd;
@@ -27,10 +28,10 @@ internal static class PopCommands
     ];
 
     private static CommandRow Popping(string name, string summary, ListEnd end) =>
-        Row(name, "key [count]", -2, summary, ReadWrite, (context, in args) => Pop(context, args, name, end));
+        Row(name, "key [count]", -2, summary, ReadWrite, (context, in args) => Pop(context, args, name, end), Fast | Removes);
 
     private static CommandRow Waiting(string name, string summary, ListEnd end) =>
-        Row(name, "key… seconds", -3, summary, ReadWrite, (context, in args) => PopFirst(context, args, end)) with
+        Row(name, "key… seconds", -3, summary, ReadWrite, (context, in args) => PopFirst(context, args, end), Removes) with
         {
             Keys = new(1, -2, 1),
             Blocking = Blocking.Popping(ValueKind.List, timeoutAt: -1),
@@ -38,7 +39,7 @@ internal static class PopCommands
 
     /// <summary>Returns a row. If the number of keys is not the first argument, the timeout is.</summary>
     private static CommandRow PoppingMany(string name, string syntax, string summary, int countAt) =>
-        Row(name, syntax, -(countAt + 3), summary, ReadWrite, (context, in args) => PopMany(context, args, countAt)) with
+        Row(name, syntax, -(countAt + 3), summary, ReadWrite, (context, in args) => PopMany(context, args, countAt), Removes) with
         {
             Keys = KeyPositions.Counted(countAt),
             Blocking = countAt > 1 ? Blocking.Popping(ValueKind.List, timeoutAt: 1) : null,

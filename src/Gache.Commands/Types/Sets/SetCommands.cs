@@ -1,5 +1,6 @@
 using Gache.Store;
 using Gache.Store.Items;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 
 namespace Gache.Commands.Types.Sets;
@@ -10,16 +11,16 @@ internal static class SetCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("SADD", "key member…", -3, "adds members and returns how many are new", ReadWrite, Add),
-        Row("SREM", "key member…", -3, "removes members", ReadWrite, Remove),
-        Row("SISMEMBER", "key member", 3, "returns 1 if there is such a member", Read, Test),
-        Row("SMISMEMBER", "key member…", -3, "returns 1 or 0 for each member", Read, Test),
-        Row("SCARD", "key", 2, "counts the members", Read, Count),
+        Row("SADD", "key member…", -3, "adds members and returns how many are new", ReadWrite, Add, Fast),
+        Row("SREM", "key member…", -3, "removes members", ReadWrite, Remove, Fast | Removes),
+        Row("SISMEMBER", "key member", 3, "returns 1 if there is such a member", Read, Test, Fast),
+        Row("SMISMEMBER", "key member…", -3, "returns 1 or 0 for each member", Read, Test, Fast),
+        Row("SCARD", "key", 2, "counts the members", Read, Count, Fast),
         Row("SMEMBERS", "key", 2, "returns all members", Read, GetAll),
         Row("SSCAN", ItemScan.Syntax, -3, "returns members, page by page", Read, Scan),
         Row("SRANDMEMBER", "key [count]", -2, "returns random members; a negative count allows repeats", Read, GetRandom),
-        Row("SPOP", "key [count]", -2, "removes and returns random members", ReadWrite, Pop),
-        Row("SMOVE", "source target member", 4, "moves a member to another set", ReadWrite, Move) with
+        Row("SPOP", "key [count]", -2, "removes and returns random members", ReadWrite, Pop, Fast | Removes),
+        Row("SMOVE", "source target member", 4, "moves a member to another set", ReadWrite, Move, Fast | Removes) with
         {
             Keys = KeyPositions.Two, AccessByPlace = (ReadWrite, Write),
         },
@@ -27,8 +28,9 @@ internal static class SetCommands
     ];
 
     /// <summary>Returns the row of a command on one set.</summary>
-    public static CommandRow Row(string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run) =>
-        new(name, CommandGroup.Sets, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run };
+    public static CommandRow Row(
+        string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
+        new(name, CommandGroup.Sets, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
     private static void Add(CommandContext context, in RespArgs args)
     {

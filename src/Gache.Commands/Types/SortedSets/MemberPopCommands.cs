@@ -1,4 +1,5 @@
 using Gache.Store;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.SortedSets.SortedSetCommands;
 
@@ -12,12 +13,13 @@ internal static class MemberPopCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("ZPOPMIN", "key [count]", -2, "removes and returns the members with the lowest scores", ReadWrite, Pop),
-        Row("ZPOPMAX", "key [count]", -2, "removes and returns the members with the highest scores", ReadWrite, Pop),
-        Row("ZMPOP", Several, -4, "pops from the first key with members", ReadWrite, PopSeveral) with { Keys = KeyPositions.Counted(1) },
+        Row("ZPOPMIN", "key [count]", -2, "removes and returns the members with the lowest scores", ReadWrite, Pop, Fast | Removes),
+        Row("ZPOPMAX", "key [count]", -2, "removes and returns the members with the highest scores", ReadWrite, Pop, Fast | Removes),
+        Row("ZMPOP", Several, -4, "pops from the first key with members", ReadWrite, PopSeveral, Removes)
+            with { Keys = KeyPositions.Counted(1) },
         Waiting("BZPOPMIN", "pops the member with the lowest score, and waits if there is none"),
         Waiting("BZPOPMAX", "pops the member with the highest score, and waits if there is none"),
-        Row("BZMPOP", $"seconds {Several}", -5, "is `ZMPOP`, and waits if there is no member", ReadWrite, PopSeveral) with
+        Row("BZMPOP", $"seconds {Several}", -5, "is `ZMPOP`, and waits if there is no member", ReadWrite, PopSeveral, Removes) with
         {
             Keys = KeyPositions.Counted(2),
             Blocking = Blocking.Popping(ValueKind.SortedSet, timeoutAt: 1),
@@ -27,6 +29,7 @@ internal static class MemberPopCommands
     private static CommandRow Waiting(string name, string summary) => Row(name, "key… seconds", -3, summary, ReadWrite, TryPop) with
     {
         Keys = new KeyPositions(1, -2, 1),
+        Traits = Fast | Removes,
         Blocking = Blocking.Popping(ValueKind.SortedSet, timeoutAt: -1),
     };
 

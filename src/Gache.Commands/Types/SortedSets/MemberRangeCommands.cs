@@ -1,3 +1,4 @@
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.SortedSets.SortedSetCommands;
 
@@ -12,8 +13,8 @@ internal static class MemberRangeCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("ZCOUNT", "key min max", 4, "counts the members between two scores", Read, Counting(RangeKind.Scores)),
-        Row("ZLEXCOUNT", "key min max", 4, "counts the members between two names", Read, Counting(RangeKind.Names)),
+        Row("ZCOUNT", "key min max", 4, "counts the members between two scores", Read, Counting(RangeKind.Scores), Fast),
+        Row("ZLEXCOUNT", "key min max", 4, "counts the members between two names", Read, Counting(RangeKind.Names), Fast),
         Row("ZRANGE", $"key {Choice} [WITHSCORES]", -4, "returns the members between two ranks, scores or names", Read, Listing(default)),
         Row("ZRANGESTORE", $"target source {Choice}", -5, "stores such a range", ReadWrite, Store) with
         {
@@ -24,9 +25,9 @@ internal static class MemberRangeCommands
         Older("ZREVRANGEBYSCORE", $"key max min [WITHSCORES] {Limit}", RangeKind.Scores, isBackwards: true, "BYSCORE REV"),
         Older("ZRANGEBYLEX", $"key min max {Limit}", RangeKind.Names, isBackwards: false, "BYLEX"),
         Older("ZREVRANGEBYLEX", $"key max min {Limit}", RangeKind.Names, isBackwards: true, "BYLEX REV"),
-        Row("ZREMRANGEBYRANK", "key start stop", 4, "removes the members between two ranks", ReadWrite, Removing(RangeKind.Ranks)),
-        Row("ZREMRANGEBYSCORE", "key min max", 4, "removes the members between two scores", ReadWrite, Removing(RangeKind.Scores)),
-        Row("ZREMRANGEBYLEX", "key min max", 4, "removes the members between two names", ReadWrite, Removing(RangeKind.Names)),
+        Row("ZREMRANGEBYRANK", "key start stop", 4, "removes the members between two ranks", ReadWrite, Removing(RangeKind.Ranks), Removes),
+        Row("ZREMRANGEBYSCORE", "key min max", 4, "removes the members between two scores", ReadWrite, Removing(RangeKind.Scores), Removes),
+        Row("ZREMRANGEBYLEX", "key min max", 4, "removes the members between two names", ReadWrite, Removing(RangeKind.Names), Removes),
     ];
 
     private static CommandRow Older(string name, string syntax, RangeKind kind, bool isBackwards, string options) =>

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Gache.Store.Items;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 
 namespace Gache.Commands.Types.SortedSets;
@@ -24,23 +25,25 @@ internal static class SortedSetCommands
     [
         Row("ZADD", "key [NX \\| XX] [GT \\| LT] [CH] [INCR] score member…", -4, "adds members or sets their scores", ReadWrite, Add) with
         {
+            Traits = Fast,
             HasCondition = static args => args.HasFrom(2, "NX"u8),
         },
-        Row("ZINCRBY", "key number member", 4, "adds to the score of a member", ReadWrite, Add),
-        Row("ZREM", "key member…", -3, "removes members", ReadWrite, Remove),
-        Row("ZSCORE", "key member", 3, "returns the score of a member", Read, GetScores),
-        Row("ZMSCORE", "key member…", -3, "returns the scores of members", Read, GetScores),
-        Row("ZCARD", "key", 2, "counts the members", Read, Count),
-        Row("ZRANK", "key member [WITHSCORE]", -3, "counts the members before a member", Read, Rank),
-        Row("ZREVRANK", "key member [WITHSCORE]", -3, "counts the members after a member", Read, Rank),
+        Row("ZINCRBY", "key number member", 4, "adds to the score of a member", ReadWrite, Add, Fast),
+        Row("ZREM", "key member…", -3, "removes members", ReadWrite, Remove, Fast | Removes),
+        Row("ZSCORE", "key member", 3, "returns the score of a member", Read, GetScores, Fast),
+        Row("ZMSCORE", "key member…", -3, "returns the scores of members", Read, GetScores, Fast),
+        Row("ZCARD", "key", 2, "counts the members", Read, Count, Fast),
+        Row("ZRANK", "key member [WITHSCORE]", -3, "counts the members before a member", Read, Rank, Fast),
+        Row("ZREVRANK", "key member [WITHSCORE]", -3, "counts the members after a member", Read, Rank, Fast),
         Row("ZRANDMEMBER", "key [count [WITHSCORES]]", -2, "returns random members", Read, Choose),
         Row("ZSCAN", ItemScan.Syntax, -3, "lists members with their scores, page by page", Read, Scan),
         .. MemberRangeCommands.All, .. MemberPopCommands.All, .. CombineCommands.All,
     ];
 
     /// <summary>Returns the row of a command that has one key.</summary>
-    public static CommandRow Row(string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run) =>
-        new(name, CommandGroup.SortedSets, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run };
+    public static CommandRow Row(
+        string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
+        new(name, CommandGroup.SortedSets, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
     [SkipLocalsInit]
     private static void Add(CommandContext context, in RespArgs args)

@@ -4,6 +4,7 @@ using Gache.Commands.Types.Sets;
 using Gache.Commands.Types.SortedSets;
 using Gache.Store;
 using Gache.Store.Items;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 
 namespace Gache.Commands.Types.Sorting;
@@ -33,7 +34,7 @@ internal static class SortCommands
     ];
 
     private static CommandRow Row(string name, string syntax, string summary, bool mayStore) =>
-        KeyCommands.Row(name, syntax, -2, summary, Read, (context, in args) => Execute(context, args, mayStore)) with
+        KeyCommands.Row(name, syntax, -2, summary, Read, (context, in args) => Execute(context, args, mayStore), Dangerous) with
         {
             ReachOf = args => new SortOptions(args, mayStore).ReadsOtherKeys ? Reach.Shard : Reach.NamedKeys,
         };

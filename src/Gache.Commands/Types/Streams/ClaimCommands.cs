@@ -1,4 +1,5 @@
 using Gache.Store.Items;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.Types.Streams.StreamCommands;
 
 namespace Gache.Commands.Types.Streams;
@@ -17,10 +18,10 @@ internal static class ClaimCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("XCLAIM", $"{Common} id… {Options}", -6, "gives idle pending entries to a consumer", KeyAccess.ReadWrite, ClaimNamed),
+        Row("XCLAIM", $"{Common} id… {Options}", -6, "gives idle pending entries to a consumer", KeyAccess.ReadWrite, ClaimNamed, Fast),
         Row(
             "XAUTOCLAIM", $"{Common} start [COUNT count] [JUSTID]", -6, "finds idle pending entries, and gives them to a consumer",
-            KeyAccess.ReadWrite, ClaimFound),
+            KeyAccess.ReadWrite, ClaimFound, Fast),
     ];
 
     private static void ClaimNamed(CommandContext context, in RespArgs args)

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Gache.Store.Items;
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.Types.Streams.StreamCommands;
 
 namespace Gache.Commands.Types.Streams;
@@ -11,7 +12,7 @@ internal static class PendingCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("XACK", "key group id…", -4, "acknowledges pending entries", KeyAccess.Write, Acknowledge),
+        Row("XACK", "key group id…", -4, "acknowledges pending entries", KeyAccess.Write, Acknowledge, Fast | Removes),
         Row(
             "XPENDING", "key group [[IDLE milliseconds] start end count [consumer]]", -3, "counts or lists pending entries",
             KeyAccess.Read, Pending),

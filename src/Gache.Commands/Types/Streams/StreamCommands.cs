@@ -1,3 +1,4 @@
+using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 
 namespace Gache.Commands.Types.Streams;
@@ -10,19 +11,21 @@ internal static class StreamCommands
     /// <summary>The rows of all commands on streams.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("XADD", $"key [NOMKSTREAM] [{TrimSyntax}] id (field value)…", -5, "appends an entry; the id `*` takes the date", Write, Add),
-        Row("XLEN", "key", 2, "returns the number of entries", Read, Length),
+        Row("XADD", $"key [NOMKSTREAM] [{TrimSyntax}] id (field value)…", -5, "appends an entry; the id `*` takes the date",
+            Write, Add, Fast),
+        Row("XLEN", "key", 2, "returns the number of entries", Read, Length, Fast),
         Row("XRANGE", "key start end [COUNT count]", -4, "returns the entries between two ids", Read, Forwards),
         Row("XREVRANGE", "key end start [COUNT count]", -4, "returns the entries between two ids, newest first", Read, Backwards),
-        Row("XDEL", "key id…", -3, "removes entries", Write, Delete),
-        Row("XTRIM", $"key {TrimSyntax}", -4, "removes the oldest entries", Write, Trim),
-        Row("XSETID", "key id [ENTRIESADDED count] [MAXDELETEDID id]", -3, "sets the last id and the counters", Write, SetId),
+        Row("XDEL", "key id…", -3, "removes entries", Write, Delete, Fast | Removes),
+        Row("XTRIM", $"key {TrimSyntax}", -4, "removes the oldest entries", Write, Trim, Removes),
+        Row("XSETID", "key id [ENTRIESADDED count] [MAXDELETEDID id]", -3, "sets the last id and the counters", Write, SetId, Fast),
         .. ReadCommands.All, GroupCommand.Row, .. PendingCommands.All, .. ClaimCommands.All, DescribeCommand.Row,
     ];
 
     /// <summary>Returns the row of a command whose key follows its name.</summary>
-    public static CommandRow Row(string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run) =>
-        new(name, CommandGroup.Streams, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run };
+    public static CommandRow Row(
+        string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
+        new(name, CommandGroup.Streams, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
     private static void Add(CommandContext context, in RespArgs args)
     {

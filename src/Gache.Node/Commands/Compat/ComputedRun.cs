@@ -46,7 +46,8 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     /// </summary>
     public static bool IsQuicker(IShard own, List<CommandCall> calls) =>
         own.Status is { FeatureLevel: > 0 and < FeatureLevels.Third, HasCaughtUp: true } && calls.TrueForAll(static call =>
-            call is { IsTransaction: false, NeedsLeader: false, Watched.Count: 0, Commands: [var one] } && (one.Row.Name == "GET"
+            call is { IsTransaction: false, NeedsLeader: false, Watched.Count: 0, Commands: [var one] }
+            && (one.Row.Has(CommandTraits.PlainRead)
                 || one.Row.Plain?.Encode(one.Args, new PlainOptions(call.Options.MaxValueBytes)) is not null));
 
     /// <summary>Returns true for a call that is computed here if it is too long for the leader: a transaction on strings.</summary>
@@ -80,7 +81,8 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     public Task<StepEnd> RunLongAsync(IShard own, Step step, CancellationToken gone) =>
         ComputeAsync(own, step, RedisErrors.TooMuchWork, gone);
 
-    private static bool IsRemoval(CommandCall call) => !call.IsTransaction && call.Commands[0].Row.Name is "DEL" or "UNLINK";
+    private static bool IsRemoval(CommandCall call) =>
+        !call.IsTransaction && call.Commands[0].Row is { IsWrite: true, Merge: ReplyMerge.Sum };
 
     private static bool FitsOneTxn(CommandCall removal) =>
         removal.IsOnOneSlot && removal.Commands[0].Args.Count - 1 <= TxnCommand.MaxOperations;
