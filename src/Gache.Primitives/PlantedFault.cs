@@ -135,6 +135,18 @@ public enum PlantedFault
     /// A rehearsed change keeps the key's revision, so a transaction of the same rehearsal misses the change of a watched key.
     /// </summary>
     RehearsedRevisionKept,
+
+    /// <summary>A read at a follower is confirmed by a question that left before the read arrived (breaks P6).</summary>
+    ReadJoinsSentQuestion,
+
+    /// <summary>A leader takes itself and a learner for a quorum, and tells a read index without a round (breaks P6).</summary>
+    LearnerConfirmsRead,
+
+    /// <summary>A follower commits up to a read index, although the leader has not matched its entries.</summary>
+    ReadIndexCommitsUnmatched,
+
+    /// <summary>A read says that a key whose time is over is gone, although no entry has ended the key (breaks P6).</summary>
+    OverdueKeyHidden,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -22,12 +22,15 @@ public sealed partial class RaftCore
         else TakeAppend(message);
     }
 
+    /// <summary>Commits up to an index, as far as this leader has matched the log. Other entries may have been replaced.</summary>
+    private void CommitMatched(ulong index)
+    {
+        if (matchedTerm == term) Commit(Math.Min(index, Math.Min(matchedIndex, log.LastIndex)));
+    }
+
     private void TakeHeartbeat(Message message)
     {
-        // The leader sends a commit index that this node reported. If this node has lost data (its folder is an old copy), it may have an entry at that
-        // index that was replaced long ago. So only entries that this leader has matched count.
-        if (matchedTerm == term) Commit(Math.Min(message.Commit, Math.Min(matchedIndex, log.LastIndex)));
-
+        CommitMatched(message.Commit); // this node had reported that index, but its folder may be an old copy by now
         HearRoundTrip(message.RoundTripTicks);
         restTicks = Math.Clamp(message.RestTicks, 0, options.RestTicks);
         electionTicks = silentTicks = -restTicks;
@@ -119,7 +122,7 @@ public sealed partial class RaftCore
         }
 
         ulong lastNew = message.LogIndex + (ulong)entries.Length;
-        Commit(Math.Min(message.Commit, lastNew));
+        Commit(Math.Min(Math.Max(message.Commit, toldCommit), lastNew));
         AcceptUpTo(message, lastNew);
     }
 

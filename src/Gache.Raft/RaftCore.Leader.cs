@@ -81,11 +81,11 @@ public sealed partial class RaftCore
     /// <summary>If true, no read round starts. Registered reads are collected for the next one.</summary>
     public bool GathersReads { get; set; }
 
-    /// <summary>The number of the read round that this leader started last.</summary>
-    public ulong ReadRound => reads.Current;
+    /// <summary>The number of the read round that this leader started last, or of this follower's last question.</summary>
+    public ulong ReadRound => (role == Role.Leader ? reads : questions)?.Current ?? 0;
 
-    /// <summary>True while a read round is not confirmed. Reads registered now wait for the next round.</summary>
-    public bool IsReadRoundUnderWay => role == Role.Leader && reads.IsUnderWay;
+    /// <summary>True while a read round or a question is not confirmed. Reads registered now wait for the next one.</summary>
+    public bool IsReadRoundUnderWay => (role == Role.Leader ? reads : questions) is { IsUnderWay: true };
 
     /// <summary>Hands leadership to a voter: the given one, or the one with the highest match index among those heard recently (thesis §3.10).</summary>
     /// <returns>False if this node does not lead, is already handing over, or has no suitable voter.</returns>
@@ -380,6 +380,7 @@ public sealed partial class RaftCore
         if (verdict != VoteResult.Won) return;
         reads.End();
         confirmedReads.Add(new ConfirmedReads(reads.Current, reads.Index));
+        AnswerQuestions();
     }
 
     private void SendHeartbeats()

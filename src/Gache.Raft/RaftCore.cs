@@ -216,6 +216,7 @@ public sealed partial class RaftCore
 
         electionTicks = AfterHardState == 0 ? electionTicks + 1 : Math.Max(electionTicks - 1, -options.MaxVoteDelayTicks); // see DESIGN.md, "Elections"
         silentTicks++;
+        TickQuestion();
         if (abstainTicks > 0) abstainTicks--;
         else if (electionTicks >= electionTimeoutTicks && MayStand) StartPreVote();
     }
@@ -253,6 +254,8 @@ public sealed partial class RaftCore
             case MessageKind.Append or MessageKind.Heartbeat: StepFollower(message); break;
             case MessageKind.TransferNow: TakeTransfer(message); break;
             case MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer when role == Role.Leader: StepLeader(message); break;
+            case MessageKind.ReadIndex: TakeQuestion(message); break;
+            case MessageKind.ReadIndexAnswer: TakeReadIndex(message); break;
         }
     }
 
@@ -281,6 +284,7 @@ public sealed partial class RaftCore
     {
         outputs.Clear();
         if (role == Role.Leader) SendToFollowers(outputs);
+        else BeginQuestion();
         if (HasSomethingToPersist)
         {
             lastWrite++;
@@ -346,7 +350,7 @@ public sealed partial class RaftCore
     {
         Invariant.Holds(newTerm >= term, $"term would go back from {term} to {newTerm}");
         if (newTerm == term) return;
-        (term, vote) = (newTerm, default);
+        (term, vote, toldCommit) = (newTerm, default, 0);
         isHardStateDirty = true;
     }
 

@@ -67,6 +67,7 @@ public sealed class Replica : ITransportEvents
     private readonly Receipts receipts;
     private readonly TimeEntries expiry;
     private readonly ReadQueue reads;
+    private readonly FollowerReads followerReads;
     private readonly ConditionWaits waits;
     private readonly Applier applier;
     private readonly StateComparison comparison;
@@ -108,16 +109,19 @@ public sealed class Replica : ITransportEvents
         store.Observe(History);
 
         Stages = new StageTimes(parts.Time);
-        outgoing = new OutgoingMessages(parts.Transport, Counters);
+        outgoing = new OutgoingMessages(parts.Transport, Counters, state.Clock);
         limits = new RequestLimits(parts.Options);
         answers = new Answers(limits, Counters, Stages);
         writes = new WriteQueue(Stages, limits.OfWrites);
         waits = new ConditionWaits(state, limits, answers, writes, ServeAgain);
         ItemWaits = new ItemWaits(state, answers);
-        reads = new ReadQueue(state, limits, answers, waits, parts.Time);
-        expiry = new TimeEntries(state, reads.Overdue);
 
         members = new MemberKeeper(core, parts.Transport, parts.Identity, parts.Logger, Post, () => state.IsLoading ? new SlotSet() : store.ServedSlots(), () => levels!.OfLog());
+        loan = new StoreLoan(parts.HandOver, () => guard.Signal());
+        var freshness = new Freshness();
+        followerReads = new FollowerReads(state, members, freshness, loan);
+        reads = new ReadQueue(state, limits, answers, waits, followerReads, freshness, parts.Time);
+        expiry = new TimeEntries(state, reads.Overdue);
         levels = new LevelSwitch(state, members);
         transfer = new LeadershipTransfer(state, writes, answers, waits);
         stall = new Stall(state, reads.Freshness);
@@ -141,14 +145,14 @@ public sealed class Replica : ITransportEvents
         installer = new SnapshotInstaller(state, parts.Snapshots, new SnapshotIntake(parts.Snapshots, parts.Background, parts.FreeDiskBytes, Post), taker, snapshots, comparison, History, parts.Transport);
 
         proposer = new WriteProposer(state, writes, answers, waits, space, levels, parts.Pacer);
-        loan = new StoreLoan(parts.HandOver, () => guard.Signal());
         overdueLoan = new OverdueLoan(state, loan);
         rehearser = new Rehearser(state, answers, reads, space, levels, loan);
         receipts = new Receipts(parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, answers.AfterStep);
         applier = new Applier(
             state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, parts.RememberAdopted);
         quiet = new QuietTime(state, expiry);
-        status = new StatusSource(state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan);
+        status = new StatusSource(
+            state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads);
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);
@@ -250,11 +254,10 @@ public sealed class Replica : ITransportEvents
         ArgumentNullException.ThrowIfNull(request);
         RequestOperation operation = request.Operation;
         ValueTask answer = operation.Begin();
-        (bool isWrite, int count) = (operation.IsWrite, operation.Count);
-        bool isLinearizable = operation.Level == ReadLevel.Linearizable;
+        (bool isWrite, int count, ReadLevel level) = (operation.IsWrite, operation.Count, operation.Level);
         if (!Enqueue(operation)) return answer;
         if (isWrite) SignalWrites(count);
-        else if (!(holdsReads && isLinearizable && !reads.AreGathered(default))) guard.Signal();
+        else SignalRead(level);
         return answer;
     }
 
@@ -289,7 +292,7 @@ public sealed class Replica : ITransportEvents
     {
         ReadOperation operation = ReadOperation.Rent(key, level);
         ValueTask<ReadAnswer> answer = operation.AsValueTask();
-        if (Enqueue(operation) && !(holdsReads && level == ReadLevel.Linearizable && !reads.AreGathered(default))) guard.Signal();
+        if (Enqueue(operation)) SignalRead(level);
         return answer;
     }
 
@@ -301,7 +304,7 @@ public sealed class Replica : ITransportEvents
     {
         ArgumentNullException.ThrowIfNull(reads);
         ValueTask answer = reads.Operation.Begin(level);
-        if (Enqueue(reads.Operation) && !(holdsReads && level == ReadLevel.Linearizable && !this.reads.AreGathered(default))) guard.Signal();
+        if (Enqueue(reads.Operation)) SignalRead(level);
         return answer;
     }
 
@@ -554,6 +557,12 @@ public sealed class Replica : ITransportEvents
         if (!holdsWrites && !parts.Pacer.TryLeaveToCaller()) guard.Signal();
     }
 
+    /// <summary>Starts a step for a read that was queued, unless it must wait for the next round anyway.</summary>
+    private void SignalRead(ReadLevel level)
+    {
+        if (!holdsReads || level == ReadLevel.Stale || reads.AreGathered(default)) guard.Signal();
+    }
+
     private Task<T> Signal<T>(Task<T> answer)
     {
         guard.Signal();
@@ -616,6 +625,7 @@ public sealed class Replica : ITransportEvents
                 if (state.IsLeader) state.Clock.Lead(core.Term);
                 requests.TakeAll();
                 transfer.Continue();
+                CheckFollowerReads();
                 TakeRequests();
                 bool awaitsApply = !Propose(out mayLend);
                 DrainCore();
@@ -649,6 +659,7 @@ public sealed class Replica : ITransportEvents
         PassTicks();
         TakeMessages(isLent: true);
         TakeDurableWrites();
+        CheckFollowerReads();
         bool isOverdue = overdueLoan.Tick(state.Since(before));
         if (state.HasEnded) return;
         if (state.IsLeader) state.Clock.Lead(core.Term);
@@ -767,6 +778,7 @@ public sealed class Replica : ITransportEvents
         }
 
         core.Step(message);
+        if (message.Kind == MessageKind.ReadIndexAnswer) followerReads.Confirm(arrived);
         if (core.Conflict is { } conflict && members.Own.StandApart(conflict.Leader, conflict.Index)) state.WriteInBackground(() => parts.RememberConflict(conflict.Leader, conflict.Index));
         if (arrived.ShardCommitIndex != 0 && core.Leader == from && message.Term == core.Term) reads.Freshness.Hear(arrived.ShardCommitIndex);
     }
@@ -810,6 +822,15 @@ public sealed class Replica : ITransportEvents
         outgoing.Release(core.DurableWrite, core.Term);
     }
 
+    /// <summary>Sends the reads of a follower to the leader, if they cannot be answered here soon.</summary>
+    private void CheckFollowerReads()
+    {
+        bool canServe = followerReads.CanServe;
+        if (canServe != Status.AnswersReadsAsFollower) Status = Status with { AnswersReadsAsFollower = canServe };
+        while (!canServe && followerReads.Pending.TakeAny() is { } read)
+            if (state.IsLeader || !TryDispatch(read)) Park(read);
+    }
+
     private void TakeRequests()
     {
         // The role may have changed in this step. Requests of earlier steps still come before those that arrive now: a caller may have sent several writes of one key.
@@ -840,6 +861,8 @@ public sealed class Replica : ITransportEvents
         else if (state.NoWrites is { } stopped && operation.IsWrite) answers.Refuse(operation, stopped);
         else if (operation is RoundOperation { Level: ReadLevel.Stale } stale) reads.ServeStale(stale);
         else if (state.IsLeader) StartAtLeader(operation);
+        else if (operation is RoundOperation { Level: ReadLevel.LinearizableAtAnyMember, Waiting: null } read && followerReads.CanServe)
+            reads.StartAtFollower(read);
         else if (core.IsLeaderHeard && state.LeaderApi is not null) answers.Refuse(operation, Refusals.NotLeading(state));
         else return false;
         return true;
@@ -897,7 +920,7 @@ public sealed class Replica : ITransportEvents
 
     private void DrainCore()
     {
-        core.GathersReads = state.IsLeader && !core.IsReadRoundUnderWay && reads.Gathering.Holds();
+        core.GathersReads = !core.IsReadRoundUnderWay && reads.Gathering.Holds();
         if (core.GathersReads) Hurry();
         ulong round = core.ReadRound;
         core.Drain(outputs);

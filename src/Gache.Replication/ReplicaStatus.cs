@@ -131,6 +131,9 @@ public sealed record ReplicaStatus
     /// <summary>True once this process has applied everything that its shard had committed when the process first heard of it.</summary>
     public required bool HasCaughtUp { get; init; }
 
+    /// <summary>True if this follower or learner would answer a read at <see cref="Reads.ReadLevel.LinearizableAtAnyMember"/>.</summary>
+    public bool AnswersReadsAsFollower { get; init; }
+
     /// <summary>True while a snapshot from the leader is replacing the store.</summary>
     public required bool IsLoading { get; init; }
 

@@ -19,7 +19,8 @@ namespace Gache.Replication;
 /// <summary>Describes a replica for others. Owned by the step.</summary>
 internal sealed class StatusSource(
     StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space,
-    StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow, StoreLoan loan, OverdueLoan overdueLoan)
+    StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow, StoreLoan loan, OverdueLoan overdueLoan,
+    FollowerReads followerReads)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
 
@@ -79,6 +80,7 @@ internal sealed class StatusSource(
             ShardCommitIndex = Math.Max(core.CommitIndex, reads.Freshness.ShardCommit),
             ShardCommitIndexSecondAgo = reads.Freshness.ShardCommitSecondAgo,
             HasCaughtUp = reads.HasCaughtUp(),
+            AnswersReadsAsFollower = followerReads.CanServe,
             IsLoading = state.IsLoading,
             SnapshotIndex = core.SnapshotIndex,
             Revision = figures.Revision,

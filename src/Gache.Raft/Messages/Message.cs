@@ -32,6 +32,12 @@ public enum MessageKind : byte
 
     /// <summary>Asks a voter to start an election now, because the leader hands over (thesis §3.10, TimeoutNow).</summary>
     TransferNow = 9,
+
+    /// <summary>Asks the leader which index a follower must apply before it answers its reads (thesis §6.4).</summary>
+    ReadIndex = 10,
+
+    /// <summary>The answer to <see cref="ReadIndex"/>.</summary>
+    ReadIndexAnswer = 11,
 }
 
 /// <summary>A message of the consensus core. <see cref="Kind"/> says which fields are used.</summary>
@@ -57,7 +63,7 @@ public sealed record Message
     public ulong LogTerm { get; init; }
 
     /// <summary>Append and heartbeat: the leader's commit index; in a heartbeat, never above the follower's match index. Heartbeat answer: the
-    /// follower's commit index.</summary>
+    /// follower's commit index. Read index answer: the read index.</summary>
     public ulong Commit { get; init; }
 
     /// <summary>Append: consecutive entries from <see cref="LogIndex"/> + 1.</summary>
@@ -72,7 +78,8 @@ public sealed record Message
     /// <summary>Rejected append answer: the term at <see cref="HintIndex"/> in the follower's log.</summary>
     public ulong HintTerm { get; init; }
 
-    /// <summary>Heartbeat: the current read round. Heartbeat answer: the round of the heartbeat that it answers.</summary>
+    /// <summary>Heartbeat: the current read round. Heartbeat answer: the round of the heartbeat that it answers.
+    /// Read index and its answer: the number of the question.</summary>
     public ulong Round { get; init; }
 
     /// <summary>Heartbeat: how many ticks later than usual the next one may come. Answer: how many the follower would wait at most. 0 from an older version.</summary>

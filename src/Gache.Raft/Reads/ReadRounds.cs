@@ -5,12 +5,13 @@ namespace Gache.Raft.Reads;
 /// <summary>Confirms leadership for all waiting reads in rounds (thesis §6.4). One round runs at a time.</summary>
 /// <remarks>A read is confirmed by the first round that <em>begins</em> after it was registered. An answer to an earlier message proves nothing:
 /// another leader may have been elected since, and have committed a write before the read.</remarks>
-internal sealed class ReadRounds
+/// <param name="after">The number before that of the first round.</param>
+internal sealed class ReadRounds(ulong after = 0)
 {
     private bool isWaiting;
 
     /// <summary>The number of the round that began last.</summary>
-    public ulong Current { get; private set; }
+    public ulong Current { get; private set; } = after;
 
     /// <summary>True while the current round is not confirmed.</summary>
     public bool IsUnderWay { get; private set; }

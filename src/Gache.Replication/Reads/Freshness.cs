@@ -11,6 +11,7 @@ internal sealed class Freshness
     private ulong? first;
     private bool hasCaughtUp;
     private long nextSampleTick;
+    private (ulong BeforeLast, ulong Last) sampled;
 
     /// <summary>The highest index that the shard is known to have committed.</summary>
     public ulong ShardCommit { get; private set; }
@@ -30,6 +31,9 @@ internal sealed class Freshness
     /// </summary>
     public bool HasCaughtUp(ulong applied) => hasCaughtUp |= applied >= first;
 
+    /// <summary>Returns true if the store has not caught up yet, or lacks what was known to be committed 100 to 200 ms ago.</summary>
+    public bool Lags(ulong applied) => !HasCaughtUp(applied) || applied < sampled.BeforeLast;
+
     /// <summary>Takes the samples that are due. There may be several, and then nothing was heard in between.</summary>
     public void Tick(long tick)
     {
@@ -39,6 +43,7 @@ internal sealed class Freshness
         {
             if (samples.Count == Samples) samples.Dequeue();
             samples.Enqueue(ShardCommit);
+            sampled = (sampled.Last, ShardCommit);
         }
     }
 }

@@ -56,4 +56,7 @@ internal sealed class PendingReads
 
     /// <summary>Takes the earliest read that is not confirmed, or returns null. Confirmed reads stay valid, because their index is committed.</summary>
     public RoundOperation? TakeUnconfirmed() => registered.TryDequeue(out RoundOperation? first) ? first : null;
+
+    /// <summary>Takes the earliest read, or returns null.</summary>
+    public RoundOperation? TakeAny() => TakeExpired(long.MaxValue);
 }

@@ -11,6 +11,9 @@ public enum ReadLevel
 
     /// <summary>Sees some earlier state, never one that did not exist. Any replica answers at once.</summary>
     Stale,
+
+    /// <summary>The promise of <see cref="Linearizable"/>. A follower answers too, or names the leader if that is quicker.</summary>
+    LinearizableAtAnyMember,
 }
 
 /// <summary>The answer to a read. Dispose it when the value has been sent.</summary>

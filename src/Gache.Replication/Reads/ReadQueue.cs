@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Gache.Raft;
 using Gache.Replication.Requests;
 using Gache.Replication.Waiting;
@@ -10,12 +11,15 @@ using Gache.Store.Time;
 namespace Gache.Replication.Reads;
 
 /// <summary>The reads of a replica, until the state answers them. Owned by the step, except where it says otherwise.</summary>
-internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers answers, ConditionWaits waits, TimeProvider time)
+internal sealed class ReadQueue(
+    StepState state, RequestLimits limits, Answers answers, ConditionWaits waits, FollowerReads follower, Freshness freshness,
+    TimeProvider time)
 {
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly PendingReads pending = new();
-    private readonly Func<Moment> now = () => state.Now;
+    private readonly Func<Moment> ownTime = () => state.Now;
+    private readonly Func<Moment> leadersTime = () => follower.LeadersTime;
     private readonly AppliedKeys keys = new(state.Store);
     private readonly ReadOnlyMemory<byte>[] expected = new ReadOnlyMemory<byte>[KeyValueStore.MaxExpected];
     private readonly bool startsEmpty = state.AppliedIndex == 0; // this process has just joined, or no snapshot was taken yet
@@ -23,7 +27,7 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     private RequestOperation? running; // stays set if it throws
 
     /// <summary>The number of linearizable reads that are not answered.</summary>
-    public int Count => pending.Count + Overdue.Count;
+    public int Count => pending.Count + follower.Pending.Count + Overdue.Count;
 
     /// <summary>The reads that wait for a time entry.</summary>
     public OverdueReads Overdue { get; } = new();
@@ -32,10 +36,10 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     public ReadGathering Gathering { get; } = new(time);
 
     /// <summary>How far this replica is behind its shard.</summary>
-    public Freshness Freshness { get; } = new();
+    public Freshness Freshness => freshness;
 
     /// <summary>True if a new read need not wake the step: a round is under way, or waits for more reads.</summary>
-    public bool AreHeld => core.IsReadRoundUnderWay || Gathering.Enough != 0;
+    public bool AreHeld => (core.IsReadRoundUnderWay && Count > 0) || Gathering.Enough != 0;
 
     /// <summary>
     /// Returns true once the store has reached the index that the shard had committed when this process first heard of it.
@@ -59,6 +63,14 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
         Gathering.Register();
     }
 
+    /// <summary>Starts a linearizable read at a follower: the answer to the next question confirms it.</summary>
+    public void StartAtFollower(RoundOperation read)
+    {
+        read.Round = core.RequestReadIndex(state.Identity.Nonce);
+        follower.Pending.Register(read);
+        Gathering.Register();
+    }
+
     /// <summary>Records that a round has confirmed its reads.</summary>
     public void Confirm(ConfirmedReads confirmed)
     {
@@ -70,20 +82,10 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     /// <returns>True if the next step must follow: requests have used up the work of this one (P10), or need a time entry.</returns>
     public bool ServeConfirmed()
     {
-        hasBegunKeys = false;
         bool neededEntry = Overdue.NeedEntry;
-        long lastPacking = store.PackingWork + KeyValueStore.MaxPackingWork;
-        long lastScan = store.ScanWork + (ScanQuery.MaxBlocksOfPage / 2); // one search of all slots is enough for a step
-        for (int left = 0; !(hasBegunKeys && keys.IsFull) && store.PackingWork < lastPacking && store.ScanWork < lastScan; left--)
-        {
-            if (left <= 0 && !state.IsLoading) left = ExpectNext();
-            RoundOperation? repeated = Overdue.TakeServable(state.AppliedIndex);
-            if ((repeated ?? pending.TakeServable(state.AppliedIndex)) is not { } read) return Overdue.NeedEntry && !neededEntry;
-            if (state.IsLoading) answers.Refuse(read, Refusals.Loading);
-            else Serve(read, checksExpiry: repeated is null && read.Level == ReadLevel.Linearizable);
-        }
-
-        return true;
+        bool isLeft = ServeConfirmed(pending, ownTime);
+        if (follower.Pending.Count > 0) isLeft |= ServeConfirmed(follower.Pending, leadersTime);
+        return isLeft || (Overdue.NeedEntry && !neededEntry);
     }
 
     /// <summary>Serves a read from the state that is here.</summary>
@@ -92,13 +94,14 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
         if (state.IsLoading) answers.Refuse(read, Refusals.Loading);
         else if (startsEmpty && !HasCaughtUp()) answers.Refuse(read, Refusals.CatchingUp); // an empty store would say of every key that it does not exist
         else if (read is RequestOperation or ReadOperation { MaxPackedBytes: > 0 }) pending.AddStale(read);
-        else Serve(read, checksExpiry: false);
+        else Serve(read, ownTime, checksExpiry: false);
     }
 
     /// <summary>Refuses the reads whose deadline has passed.</summary>
     public void Expire()
     {
-        while ((pending.TakeExpired(state.NowTick) ?? Overdue.TakeExpired(state.NowTick)) is { } read)
+        long tick = state.NowTick;
+        while ((pending.TakeExpired(tick) ?? Overdue.TakeExpired(tick) ?? follower.Pending.TakeExpired(tick)) is { } read)
             answers.Refuse(read, Refusals.NoQuorum);
     }
 
@@ -110,30 +113,48 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     {
         if (running is not null) answers.Refuse(running, why);
         running = null;
-        while ((Overdue.TakeAny() ?? pending.TakeServable(ulong.MaxValue) ?? pending.TakeUnconfirmed()) is { } read)
-            answers.Refuse(read, why);
+        while ((Overdue.TakeAny() ?? pending.TakeAny() ?? follower.Pending.TakeAny()) is { } read) answers.Refuse(read, why);
+    }
+
+    /// <summary>Serves reads at a time. Returns true if they have used up the work of this step.</summary>
+    private bool ServeConfirmed(PendingReads reads, Func<Moment> now)
+    {
+        hasBegunKeys = false;
+        long lastPacking = store.PackingWork + KeyValueStore.MaxPackingWork;
+        long lastScan = store.ScanWork + (ScanQuery.MaxBlocksOfPage / 2); // one search of all slots is enough for a step
+        for (int left = 0; !(hasBegunKeys && keys.IsFull) && store.PackingWork < lastPacking && store.ScanWork < lastScan; left--)
+        {
+            if (left <= 0 && !state.IsLoading) left = ExpectNext(reads);
+            RoundOperation? repeated = Overdue.TakeServable(state.AppliedIndex);
+            if ((repeated ?? reads.TakeServable(state.AppliedIndex)) is not { } read) return false;
+            if (state.IsLoading) answers.Refuse(read, Refusals.Loading);
+            else Serve(read, now, checksExpiry: repeated is null && read.Level != ReadLevel.Stale);
+        }
+
+        return true;
     }
 
     /// <summary>Tells the store which keys are read next, so that it waits for memory once for all of them.</summary>
     /// <returns>The number of those reads.</returns>
-    private int ExpectNext()
+    private int ExpectNext(PendingReads reads)
     {
-        int count = pending.PeekServable(state.AppliedIndex, expected);
+        int count = reads.PeekServable(state.AppliedIndex, expected);
         if (count > 1) store.Expect(expected.AsSpan(0, count));
         return count;
     }
 
     /// <summary>Answers a read, or lets it wait.</summary>
     /// <param name="read">The read.</param>
+    /// <param name="now">Returns the present.</param>
     /// <param name="checksExpiry">False for a stale read, and after a time entry that was proposed later than the read arrived.</param>
-    private void Serve(RoundOperation read, bool checksExpiry)
+    private void Serve(RoundOperation read, Func<Moment> now, bool checksExpiry)
     {
         store.BeginRead();
         int served = read.Count;
         switch (read)
         {
             case ReadOperation ofKey:
-                if (!TryServe(ofKey)) return;
+                if (!TryServe(ofKey, now)) return;
                 break;
             case KeyReadsOperation ofKeys:
                 served = ofKeys.Reads.Serve(store, now);
@@ -142,7 +163,7 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
                 answers.Add(read);
                 return;
             case RequestOperation ofCommands:
-                if (!hasBegunKeys) keys.Begin(state.Now);
+                if (!hasBegunKeys) keys.Begin(now());
                 hasBegunKeys = true;
                 running = ofCommands;
                 ofCommands.Run(keys, noSpace: null);
@@ -156,7 +177,9 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
         if (checksExpiry && store.HasFoundOverdue(now))
         {
             read.DropAnswer();
-            Overdue.Add(read);
+            if (Planted.Is(PlantedFault.OverdueKeyHidden) && read is KeyReadsOperation { Count: 1 }) answers.Add(read);
+            else if (state.IsLeader || !core.IsLeaderHeard) Overdue.Add(read);
+            else answers.Refuse(read, Refusals.NotLeading(state)); // only the leader can end the key
             return;
         }
 
@@ -167,7 +190,7 @@ internal sealed class ReadQueue(StepState state, RequestLimits limits, Answers a
     }
 
     /// <summary>Reads a key. Returns false if the read is refused, or waits for a change.</summary>
-    private bool TryServe(ReadOperation read)
+    private bool TryServe(ReadOperation read, Func<Moment> now)
     {
         // Only the state at the read's index decides whether the slot is served. This node's view of the cluster does not count (P9).
         int slot = Slot.Of(read.Key.Span);

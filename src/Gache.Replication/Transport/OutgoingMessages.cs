@@ -4,7 +4,7 @@ using Gache.Replication.Health;
 namespace Gache.Replication.Transport;
 
 /// <summary>The outgoing messages of the core. Messages that imply something durable wait here for the log (P2).</summary>
-internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters counters)
+internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters counters, StoreClock clock)
 {
     /// <summary>The most messages that may wait while the disk hangs (P10). A leader keeps asking, and Raft repairs what is not answered.</summary>
     internal const int MaxWaiting = 4_096;
@@ -60,11 +60,12 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
     {
         counters.MessagesSent++;
         bool isAnswer = message.Kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;
-        bool isFromLeader = message.Kind is MessageKind.Append or MessageKind.Heartbeat;
+        bool isFromLeader = message.Kind is MessageKind.Append or MessageKind.Heartbeat or MessageKind.ReadIndexAnswer;
         transport.Send(new CoreMessage
         {
             To = message.To, Message = message,
             StoreTimeMilliseconds = isFromLeader ? StoreTimeMilliseconds : 0,
+            Date = message.Kind == MessageKind.ReadIndexAnswer ? clock.Date : 0,
             ShardCommitIndex = isFromLeader ? ShardCommitIndex : 0,
             Condition = message.Kind == MessageKind.Heartbeat ? Condition : default,
             Report = isAnswer ? Report : default,

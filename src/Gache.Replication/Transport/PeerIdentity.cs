@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Raft.Messages;
 using Gache.Store.Commands;
 
 namespace Gache.Replication.Transport;
@@ -20,6 +21,17 @@ public sealed record PeerIdentity(NodeId Node, ShardId Shard, ClusterId Cluster,
 
     /// <summary>False for a node of an earlier version. It would close the connection at a <see cref="SpeedTestMessage"/>.</summary>
     public bool KnowsSpeedTests { get; init; } = true;
+
+    /// <summary>False for a node of an earlier version. It would close the connection at a question for a read index.</summary>
+    public bool KnowsReadIndex { get; init; } = true;
+
+    /// <summary>Returns true if the node can read a message.</summary>
+    public bool Knows(PeerMessage message) => message switch
+    {
+        CoreMessage { Message.Kind: MessageKind.ReadIndex or MessageKind.ReadIndexAnswer } => KnowsReadIndex,
+        SpeedTestMessage => KnowsSpeedTests,
+        _ => true,
+    };
 
     /// <summary>Returns why these two nodes must not talk, in words that name both; null if nothing prevents it.</summary>
     /// <param name="other">The node at the other end.</param>

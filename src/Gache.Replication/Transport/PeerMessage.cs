@@ -24,6 +24,9 @@ public sealed record CoreMessage : PeerMessage
     /// <summary>The leader's store time in milliseconds; 0 from others.</summary>
     public ulong StoreTimeMilliseconds { get; init; }
 
+    /// <summary>The leader's date in milliseconds since 1970; set when it tells a read index.</summary>
+    public ulong Date { get; init; }
+
     /// <summary>
     /// The leader's commit index, even if the receiver lacks entries, so that the receiver knows how far it is behind. 0 from others, and from a
     /// leader that does not know it yet.

@@ -130,6 +130,12 @@ internal sealed class Group
         return round;
     }
 
+    /// <summary>The number of reads that a read index has confirmed.</summary>
+    public int ReadsServedByFollowers { get; private set; }
+
+    public void ReadAsFollower(GroupNode node, ulong nonce) =>
+        Do(node, core => node.ReadsAsFollower.Add((core.RequestReadIndex(nonce), properties.HighestCommit)));
+
     /// <summary>Takes a snapshot of the applied state, and keeps some entries before it.</summary>
     public void TakeSnapshot(GroupNode node, int keep)
     {
@@ -211,16 +217,22 @@ internal sealed class Group
         foreach (ConfirmedReads round in confirmed)
         {
             Noticed?.Invoke(node, $"confirms round {round.Round} at {round.Index}");
-            foreach ((_, ulong floor) in node.Reads.Where(read => read.Round == round.Round))
-            {
-                if (round.Index < floor)
-                    throw new InvariantBrokenException($"stale read: {node.Number} confirms {round.Index}, and {floor} was committed when it was asked");
-            }
-
-            node.Reads.RemoveAll(read => read.Round == round.Round);
+            Confirm(node, node.Reads, round);
         }
 
+        ReadsServedByFollowers += Confirm(node, node.ReadsAsFollower, node.Up.ReadIndex);
         if (node.Up.Role != Role.Leader) node.Reads.Clear(); // they are answered "leadership lost"
+    }
+
+    private static int Confirm(GroupNode node, List<(ulong Round, ulong Floor)> reads, ConfirmedReads round)
+    {
+        foreach ((ulong number, ulong floor) in reads)
+        {
+            if (number == round.Round && round.Index < floor)
+                throw new InvariantBrokenException($"stale read: {node.Number} confirms {round.Index}, and {floor} was committed before");
+        }
+
+        return reads.RemoveAll(read => read.Round == round.Round);
     }
 
     private void Apply(GroupNode node)

@@ -31,6 +31,9 @@ internal sealed class GroupNode(NodeId id, RaftOptions options, Random random)
     /// <summary>The waiting reads: the round, and the highest commit index of any node when the read was registered.</summary>
     public List<(ulong Round, ulong Floor)> Reads { get; } = [];
 
+    /// <summary>The same for reads that wait for a read index.</summary>
+    public List<(ulong Round, ulong Floor)> ReadsAsFollower { get; } = [];
+
     /// <summary>At the next snapshot, the log keeps its entries from this index on.</summary>
     public ulong KeepFrom { get; set; } = 1;
 
@@ -61,5 +64,6 @@ internal sealed class GroupNode(NodeId id, RaftOptions options, Random random)
         Held.Clear();
         Fetches.Clear();
         Reads.Clear();
+        ReadsAsFollower.Clear();
     }
 }

@@ -28,7 +28,7 @@ internal sealed class Schedule
     private readonly int deliveries;
     private int proposals;
 
-    public Schedule(int seed)
+    public Schedule(int seed, bool followersRead)
     {
         random = new Random(seed);
         voters = random.Next(2) == 0 ? 3 : 5;
@@ -43,6 +43,7 @@ internal sealed class Schedule
             (500, DeliverSome), (Some(200), CompleteSome), (Some(200), TickOne), (Some(100), Propose), (Swing(30), Read),
             (Swing(20), DropOne), (Swing(20), DoubleOne), (Swing(churn), Crash), (4 * churn, Restart), (Swing(churn), Topple), (Swing(8), ChangeConfiguration),
             (Swing(4), Transfer), (Swing(10), TakeSnapshot), (Swing(6), CloseConnection), (60, AnswerFetch), (Swing(5), Cut), (12, Mend),
+            (followersRead ? 150 : 0, ReadAsFollower), (followersRead ? 4 : 0, DesertLeader),
         ];
         totalWeight = actions.Sum(action => action.Weight);
     }
@@ -135,6 +136,11 @@ internal sealed class Schedule
         if (PickLeader() is { } node) group.Read(node);
     }
 
+    private void ReadAsFollower()
+    {
+        if (Pick(Up.FindAll(node => node.Up.Role == Role.Follower)) is { } node) group.ReadAsFollower(node, (ulong)random.NextInt64());
+    }
+
     private void Crash()
     {
         // At most a minority is down for long, as Restart is more frequent.
@@ -203,6 +209,25 @@ internal sealed class Schedule
         if (PickLeader() is not { } leader) return;
         foreach (GroupNode node in Up.Where(node => node != leader && random.Next(4) > 0)) group.Do(node, core => core.PeerDisconnected(leader.Id));
         TickOne();
+    }
+
+    /// <summary>Leaves a leader alone with its learners. The other voters elect the next one.</summary>
+    private void DesertLeader()
+    {
+        if (PickLeader() is not { Up.Configuration: { Learners.IsEmpty: false } present } leader) return;
+        List<GroupNode> voters = Up.FindAll(node => node != leader && present.IsVoter(node.Id));
+        foreach (GroupNode voter in voters)
+        {
+            foreach (NodeId left in present.Learners.Add(leader.Id)) cut.UnionWith([(voter.Id, left), (left, voter.Id)]);
+            group.Do(voter, core => core.PeerDisconnected(leader.Id));
+        }
+
+        for (int tick = 0; tick < Options.MinElectionTicks; tick++)
+        {
+            voters.ForEach(voter => group.Do(voter, core => core.Tick()));
+            for (int i = 0; i < 50; i++) DeliverOne();
+            foreach (GroupNode voter in voters.Where(voter => voter.Disk.Pending > 0)) group.CompleteWrites(voter, voter.Disk.Pending);
+        }
     }
 
     private void AnswerFetch()

@@ -13,18 +13,20 @@ public sealed class ScheduleTests(ITestOutputHelper output)
 {
     private const int StepsPerSeed = 5000;
 
-    [Fact]
-    public void Random_schedules_keep_every_property_of_figure_3_and_recover()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Random_schedules_keep_every_property_of_figure_3_and_recover(bool followersRead)
     {
         int only = Setting("GACHE_RAFT_SEED", 0);
         int seeds = only == 0 ? Setting("GACHE_RAFT_SEEDS", 100) : 1;
         var watch = Stopwatch.StartNew();
         long steps = 0;
-        int leaders = 0;
+        int leaders = 0, readsAtFollowers = 0;
         ulong committed = 0;
         for (int seed = only == 0 ? 1 : only; seeds > 0; seeds--, seed++)
         {
-            var schedule = new Schedule(seed);
+            var schedule = new Schedule(seed, followersRead);
             try
             {
                 schedule.Run(StepsPerSeed);
@@ -36,11 +38,13 @@ public sealed class ScheduleTests(ITestOutputHelper output)
 
             steps += StepsPerSeed;
             leaders += schedule.Group.Properties.Leaders;
+            readsAtFollowers += schedule.Group.ReadsServedByFollowers;
             committed += schedule.Group.Properties.HighestCommit;
             if (only != 0) output.WriteLine(schedule.Summary);
         }
 
         output.WriteLine($"{steps} steps, {leaders} leaders, {committed} commits in {watch.Elapsed.TotalSeconds:0.0} s");
+        Assert.Equal(followersRead, readsAtFollowers > steps / 100);
         Assert.True(leaders > steps / StepsPerSeed && committed > (ulong)steps / 100, $"only {leaders} leaders and {committed} commits in {steps} steps");
     }
 
@@ -50,10 +54,14 @@ public sealed class ScheduleTests(ITestOutputHelper output)
     [InlineData(PlantedFault.OldTermCommittedByCounting)]
     [InlineData(PlantedFault.LateDurableCounted)]
     [InlineData(PlantedFault.ReadConfirmedByEarlierRound)]
+    [InlineData(PlantedFault.ReadJoinsSentQuestion)]
+    [InlineData(PlantedFault.LearnerConfirmsRead)]
+    [InlineData(PlantedFault.ReadIndexCommitsUnmatched)]
     public void Random_schedules_find_a_planted_fault(PlantedFault fault)
     {
 #if DEBUG
         const int MaxSeeds = 1_000;
+        bool followersRead = fault >= PlantedFault.ReadJoinsSentQuestion;
         Planted.Active = fault;
         try
         {
@@ -63,7 +71,7 @@ public sealed class ScheduleTests(ITestOutputHelper output)
             {
                 try
                 {
-                    new Schedule(seed).Run(StepsPerSeed);
+                    new Schedule(seed, followersRead).Run(StepsPerSeed);
                 }
                 catch (InvariantBrokenException e) when (!e.Message.StartsWith("liveness", StringComparison.Ordinal))
                 {

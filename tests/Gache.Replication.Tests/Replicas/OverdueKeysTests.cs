@@ -35,6 +35,21 @@ public sealed class OverdueKeysTests
         Assert.Equal((null, false), (answer.Refusal, answer.Existed));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_follower_goes_by_the_leaders_time_and_leaves_an_overdue_key_to_the_leader(bool isDated)
+    {
+        using Room room = WithOverdueKey(isDated);
+        room.Seats.ForEach(static seat => seat.HoldsLog = true);
+        Replica follower = room.Seats[1].Replica;
+        Task<ReadAnswer> overdue = follower.ReadAsync(Key, ReadLevel.LinearizableAtAnyMember).AsTask();
+        Task<ReadAnswer> other = follower.ReadAsync(Other, ReadLevel.LinearizableAtAnyMember).AsTask();
+        room.Settle();
+        Assert.Equal(RefusalCode.NotLeader, room.Answered(overdue, withinTicks: 0).Refusal?.Code);
+        Assert.InRange(room.Answered(other, withinTicks: 0).ExpiresInMilliseconds ?? 0, 28_900ul, 29_000ul);
+    }
+
     [Fact]
     public void Only_the_read_that_met_the_key_waits_for_the_log()
     {

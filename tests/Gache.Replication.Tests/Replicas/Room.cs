@@ -76,7 +76,7 @@ internal sealed class Room : IDisposable
         seat.StartAs(answer);
     }
 
-    public ulong NextNonce() => ++nonces;
+    public ulong NextNonce() => ++nonces << 32; // far apart, as random ones are
 
     /// <summary>Advances the time tick by tick, with all that follows from it.</summary>
     public void Tick(int ticks = 1)

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Gache.Primitives;
+using Gache.Raft.Messages;
 using Gache.Replication.Transport;
 using Gache.Tests;
 using Xunit;
@@ -33,6 +34,24 @@ public sealed class ConnectionTests
             return b.Replica.Arrived.Count(arrived => arrived.Message is CoreMessage) >= 2;
         }, "two heartbeats arrive, with the request between them if it is sent");
         Assert.Equal(knows, b.Replica.Arrived.Any(arrived => arrived.Message is SpeedTestMessage));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_read_index_and_its_date_go_only_to_a_peer_whose_version_knows_them(bool knows)
+    {
+        using Peer a = new(1), b = new(2);
+        b.Transport.SetIdentity(b.Identity with { KnowsReadIndex = knows });
+        a.Transport.SetPeers([b.Address]);
+        var index = new Message { Kind = MessageKind.ReadIndexAnswer, From = a.Id, To = b.Id, Term = 1, Round = 2, Commit = 3 };
+        Peer.Until(() =>
+        {
+            a.Transport.Send(new CoreMessage { To = b.Id, Message = index, Date = 4 });
+            a.Transport.Send(a.Heartbeat(b.Id));
+            return b.Replica.Arrived.Count(arrived => arrived.Message is CoreMessage { Message.Kind: MessageKind.Heartbeat }) >= 2;
+        }, "two heartbeats arrive, with the read index between them if it is sent");
+        Assert.Equal(knows, b.Replica.Arrived.Any(arrived => arrived.Message is CoreMessage { Date: 4, Message.Commit: 3 }));
     }
 
     [Fact]

@@ -56,7 +56,7 @@ internal sealed class PeerLink
     public void Send(PeerMessage message)
     {
         FrameSender? present = sender;
-        if (message is SpeedTestMessage && present is { Connection.Peer.KnowsSpeedTests: false }) return;
+        if (present?.Connection.Peer.Knows(message) is false) return;
         if (present?.TrySend(message) is not true) environment.Counters.Dropped(1);
     }
 

@@ -35,7 +35,7 @@ internal static class CoreMessageBody
         writer.WriteUInt64(message.Kind == MessageKind.Heartbeat ? (ulong)message.RoundTripTicks : message.LogIndex);
         writer.WriteUInt64(IsHeartbeat(message.Kind) ? ((ulong)message.SentTick << 8) | (byte)core.Condition : message.LogTerm);
         writer.WriteUInt64(message.Commit);
-        writer.WriteUInt64(message.HintIndex);
+        writer.WriteUInt64(message.Kind == MessageKind.ReadIndexAnswer ? core.Date : message.HintIndex);
         writer.WriteUInt64(IsHeartbeat(message.Kind) ? (ulong)message.RestTicks : message.HintTerm);
         writer.WriteUInt64(message.Round);
         writer.WriteUInt64(core.StoreTimeMilliseconds);
@@ -53,13 +53,14 @@ internal static class CoreMessageBody
         core = null;
         byte kind = reader.ReadByte();
         var bits = (Bits)reader.ReadByte();
-        if (kind is < (byte)MessageKind.PreVote or > (byte)MessageKind.TransferNow || (bits & ~Bits.All) != 0) return false;
+        if (kind is < (byte)MessageKind.PreVote or > (byte)MessageKind.ReadIndexAnswer || (bits & ~Bits.All) != 0) return false;
         ulong term = reader.ReadUInt64();
         ulong logIndex = reader.ReadUInt64();
         ulong logTerm = reader.ReadUInt64();
         bool isLeadersBeat = (MessageKind)kind == MessageKind.Heartbeat;
         ulong commit = reader.ReadUInt64();
         ulong hintIndex = reader.ReadUInt64();
+        bool hasDate = (MessageKind)kind == MessageKind.ReadIndexAnswer;
         ulong hintTerm = reader.ReadUInt64();
         bool isHeartbeat = IsHeartbeat((MessageKind)kind);
         ulong round = reader.ReadUInt64();
@@ -85,7 +86,7 @@ internal static class CoreMessageBody
                 Commit = commit,
                 Entries = entries,
                 IsRejected = (bits & Bits.Rejected) != 0,
-                HintIndex = hintIndex,
+                HintIndex = hasDate ? 0 : hintIndex,
                 HintTerm = isHeartbeat ? 0 : hintTerm,
                 Round = round,
                 RestTicks = isHeartbeat ? (int)Math.Min(hintTerm, int.MaxValue) : 0,
@@ -94,6 +95,7 @@ internal static class CoreMessageBody
                 IsTransfer = (bits & Bits.Transfer) != 0,
             },
             StoreTimeMilliseconds = storeTime,
+            Date = hasDate ? hintIndex : 0,
             ShardCommitIndex = shardCommit,
             Condition = isLeadersBeat ? (LeaderCondition)(byte)logTerm : LeaderCondition.Serves,
             Report = report,

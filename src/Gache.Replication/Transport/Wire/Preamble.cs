@@ -77,7 +77,8 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         writer.WriteUInt64(identity.Nonce);
         writer.WriteText(identity.RaftAddress);
         writer.WriteText(identity.ApiAddress);
-        if (identity.KnowsSpeedTests) writer.WriteBoolean(true); // earlier versions end before this byte, and ignore it
+        writer.WriteBoolean(identity.KnowsSpeedTests); // earlier versions end before one of these bytes, and ignore the rest
+        writer.WriteBoolean(identity.KnowsReadIndex);
     }
 
     internal static PeerIdentity? ReadIdentity(ref ByteReader reader, ushort maxVersion)
@@ -89,11 +90,13 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         ReadOnlySpan<byte> raftAddress = reader.ReadBlob();
         ReadOnlySpan<byte> apiAddress = reader.ReadBlob();
         bool knowsSpeedTests = reader.Remaining > 0 && reader.ReadBoolean();
+        bool knowsReadIndex = reader.Remaining > 0 && reader.ReadBoolean();
         if (!reader.IsValid || node.IsNone || raftAddress.Length > MaxAddressBytes || apiAddress.Length > MaxAddressBytes) return null;
         return new PeerIdentity(node, shard, cluster, nonce, Encoding.UTF8.GetString(raftAddress), Encoding.UTF8.GetString(apiAddress))
         {
             FeatureLevel = maxVersion,
             KnowsSpeedTests = knowsSpeedTests,
+            KnowsReadIndex = knowsReadIndex,
         };
     }
 }

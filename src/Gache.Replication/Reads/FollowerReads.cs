@@ -1,0 +1,35 @@
+using Gache.Raft;
+using Gache.Replication.Membership;
+using Gache.Replication.Proposals;
+using Gache.Replication.Transport;
+using Gache.Store.Time;
+
+namespace Gache.Replication.Reads;
+
+/// <summary>The linearizable reads that a follower answers from its own store (P6). Owned by the step.</summary>
+/// <remarks>See DESIGN.md, "Reads at a follower".</remarks>
+internal sealed class FollowerReads(StepState state, MemberKeeper members, Freshness freshness, StoreLoan loan)
+{
+    private readonly RaftCore core = state.Core;
+
+    /// <summary>The reads that wait for a read index, or for the store to reach it.</summary>
+    public PendingReads Pending { get; } = new();
+
+    /// <summary>The leader's time and date in its last answer. All confirmed reads had arrived before.</summary>
+    public Moment LeadersTime { get; private set; }
+
+    /// <summary>True if a read would be answered here soon. Otherwise the leader is quicker. No promise depends on this.</summary>
+    public bool CanServe =>
+        core is { Role: Role.Follower, IsLeaderHeard: true, IsReadIndexOverdue: false }
+        && !(state.IsLoading || loan.IsOut || freshness.Lags(state.AppliedIndex))
+        && members.Own.NotServing is null
+        && members.Peers.Find(core.Leader) is { KnowsReadIndex: true };
+
+    /// <summary>Confirms the reads of an answer, if the core has just accepted it.</summary>
+    public void Confirm(CoreMessage answer)
+    {
+        if (answer.Message.Round != core.ReadIndex.Round) return;
+        LeadersTime = new Moment(answer.StoreTimeMilliseconds, answer.Date);
+        Pending.Confirm(core.ReadIndex);
+    }
+}
