@@ -18,6 +18,7 @@ public class PlantedFaultsTests
     /// </summary>
     public static TheoryData<PlantedFault> Faults =>
         [.. Enum.GetValues<PlantedFault>().Except([PlantedFault.ReadsBesideWrites, PlantedFault.KeysOfSlotReadApart])
+            .Except([PlantedFault.LearnerConfirmsRead, PlantedFault.ReadIndexCommitsUnmatched]) // the core's schedules find these
             .Where(f => f is not (PlantedFault.None or PlantedFault.VotersChangedBeforeOwnEntry) && (SeedVariables.Fault ?? f) == f)];
 
     // A read fails only if it arrives during another one's round, which takes half a millisecond. This needs many readers.
@@ -43,6 +44,8 @@ public class PlantedFaultsTests
             : fault == PlantedFault.WaitMissesEarlierPush ? RedisSeedsTests.OfQueues with { Planted = fault }
             : fault is >= PlantedFault.RehearsedBeforeApplied and <= PlantedFault.RehearsedRevisionKept
             ? RedisSeedsTests.Options with { Planted = fault }
+            : fault is >= PlantedFault.ReadJoinsSentQuestion and <= PlantedFault.OverdueKeyHidden
+            ? FollowerReadSeedsTests.Options with { Planted = fault }
             : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
             : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
         if (SeedVariables.One is ulong one)
@@ -90,6 +93,7 @@ public class PlantedFaultsTests
         PlantedFault.RehearsedBeforeApplied => 4,
         PlantedFault.RequestRunInLaterTerm => 6,
         PlantedFault.ExpiredEarly => 2,
+        PlantedFault.ReadJoinsSentQuestion => 3,
         PlantedFault.RevisionNotAwaited => 3,
         _ => 1,
     };

@@ -100,6 +100,12 @@ public sealed class World
     /// <summary>The number of files created for histories of changes.</summary>
     internal int HistoryFiles { get; set; }
 
+    /// <inheritdoc cref="WorldOptions.FollowersRead"/>
+    internal bool FollowersRead => options.FollowersRead;
+
+    /// <inheritdoc cref="WorldReport.ReadsAtFollowers"/>
+    internal int ReadsAtFollowers { get; set; }
+
     /// <summary>The states in which nodes have loaded the data of a member.</summary>
     internal HashSet<NodeState> LoadedIn { get; } = [];
 
@@ -147,7 +153,7 @@ public sealed class World
             Recoveries = (disasters?.Recoveries ?? 0, disasters?.Losses ?? 0),
             Transfers = ledgers.Sum(ledger => ledger.Transfers), TransfersAcrossSlots = ledgers.LastOrDefault()?.Transfers ?? 0,
             Scans = scanners.Sum(scanner => scanner.Scans),
-            LoadedIn = LoadedIn,
+            LoadedIn = LoadedIn, ReadsAtFollowers = ReadsAtFollowers,
             Judged = ServerPart?.Judged ?? 0,
         };
     }

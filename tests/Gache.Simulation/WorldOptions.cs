@@ -45,6 +45,9 @@ public sealed record WorldOptions
     /// <summary>True if many keys repeatedly expire at the same time.</summary>
     public bool HasExpiryBursts { get; init; } = true;
 
+    /// <summary>True if followers answer the linearizable reads of <see cref="Workload"/>. Otherwise they redirect them.</summary>
+    public bool FollowersRead { get; init; }
+
     /// <summary>The longest time for a cluster to form, and to serve again after all faults are healed.</summary>
     public TimeSpan MostHealing { get; init; } = TimeSpan.FromSeconds(60);
 

@@ -55,6 +55,9 @@ public sealed record WorldReport(
     /// <summary>The part of <see cref="Transfers"/> whose keys are in several slots.</summary>
     public int TransfersAcrossSlots { get; init; }
 
+    /// <summary>The number of linearizable reads that followers and learners answered.</summary>
+    public int ReadsAtFollowers { get; init; }
+
     /// <summary>The number of scans that reached their end.</summary>
     public int Scans { get; init; }
 
@@ -75,5 +78,6 @@ public sealed record WorldReport(
             : "")
         + (Recoveries.All > 0 ? $", {Recoveries.All} shards recovered, {Recoveries.WithLoss} with a loss" : "")
         + (Transfers > 0 ? $", {Transfers} transfers, {Scans} scans" : "")
+        + (ReadsAtFollowers > 0 ? $", {ReadsAtFollowers} reads at followers" : "")
         + (Judged > 0 ? $", {Judged} requests judged" : "");
 }

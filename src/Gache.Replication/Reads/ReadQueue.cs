@@ -177,7 +177,7 @@ internal sealed class ReadQueue(
         if (checksExpiry && store.HasFoundOverdue(now))
         {
             read.DropAnswer();
-            if (Planted.Is(PlantedFault.OverdueKeyHidden) && read is KeyReadsOperation { Count: 1 }) answers.Add(read);
+            if (Planted.Is(PlantedFault.OverdueKeyHidden) && read is KeyReadsOperation) answers.Add(read);
             else if (state.IsLeader || !core.IsLeaderHeard) Overdue.Add(read);
             else answers.Refuse(read, Refusals.NotLeading(state)); // only the leader can end the key
             return;

@@ -315,19 +315,31 @@ internal sealed class Machine : IEndpoint
         ulong committedBefore = Shard.LastCommitted;
         byte[] keyBytes = Encoding.UTF8.GetBytes(key);
         if (Elsewhere(Slot.Of(keyBytes), isTried: false, level == ReadLevel.Stale) is { } away) return new ReadAnswer(away);
+        if (level == ReadLevel.Linearizable && world.FollowersRead && Run.Cluster is null or { HasCompared: true })
+            level = ReadLevel.LinearizableAtAnyMember;
+
+        ulong storedBefore = StoredRevisionOf(keyBytes);
         ReadAnswer answer = terms is not null ? await replica.ReadAsync(keyBytes, terms, gone).ConfigureAwait(false)
             : ++reads % 2 == 0 ? await replica.ReadAsync(keyBytes, level).ConfigureAwait(false)
             : await ReadTwiceAsync(replica, keyBytes, level).ConfigureAwait(false);
         if (answer.Refusal?.Code == RefusalCode.NotServed)
             return new ReadAnswer(Elsewhere(Slot.Of(keyBytes), isTried: true) ?? answer.Refusal);
 
+        if (level == ReadLevel.Stale || answer.Refusal is not null) return answer;
+        if (level == ReadLevel.LinearizableAtAnyMember && replica.Status.Role != ReplicaRole.Leader) world.ReadsAtFollowers++;
+        if (!answer.IsFound && storedBefore != 0 && StoredRevisionOf(keyBytes) == storedBefore)
+            world.Fail(new("a key was hidden", $"{Name} did not find {key}, which no entry has ended since revision {storedBefore}"));
+
         // The read must see everything that was committed anywhere when it was requested, even if no client could tell.
-        if (level == ReadLevel.Linearizable && answer.Refusal is null && replica.AppliedIndex < committedBefore)
+        if (replica.AppliedIndex < committedBefore)
             world.Fail(new(
                 "a stale linearizable read",
                 $"{Name} read {key} at {replica.AppliedIndex}, and {committedBefore} was committed before it was asked"));
         return answer;
     }
+
+    private ulong StoredRevisionOf(byte[] key) =>
+        Run is { Replica.IsLoading: false, Store: { } store } && store.TryGet(key, out var value) ? value.Revision : 0;
 
     /// <summary>
     /// Reads a key twice in one request, as pipelines and batches read several keys. Both answers must come from one state.

@@ -33,7 +33,12 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
     private Task AnswerHere(HttpContext context, in KeyRead read)
     {
         if (read.Terms is { } terms) return AnswerWaitingAsync(context, read, terms);
-        ValueTask<ReadAnswer> answer = read.Shard.ReadAsync(read.Permit, read.Key, read.Level);
+
+        // Redirects stay, because clients learn the leader from them. Another node may ask for the rights, which only the leader tells.
+        bool savesForwarding = read.Level == ReadLevel.Linearizable && router.Leaders.ReadsAsFollower(read.Shard)
+            && router.MustPassOn(context) && ForwardedHop.CountOf(context) == 0;
+        ValueTask<ReadAnswer> answer =
+            read.Shard.ReadAsync(read.Permit, read.Key, savesForwarding ? ReadLevel.LinearizableAtAnyMember : read.Level);
         return answer.IsCompletedSuccessfully ? Send(context, read, answer.Result) : AwaitAsync(context, read, answer);
     }
 
