@@ -33,12 +33,8 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     /// <summary>The last error; null if there was none.</summary>
     public string? LastError { get; private set; }
 
-    /// <summary>Adds the errors of replies that were written to a separate buffer.</summary>
-    public void NoteErrors(RespWriter apart)
-    {
-        Errors += apart.Errors;
-        LastError = apart.LastError ?? LastError;
-    }
+    /// <summary>True if the last error says that its command may have had an effect.</summary>
+    public bool IsOutcomeUnknown { get; private set; }
 
     /// <summary>Records that commands have arrived. The next reply may be the first one of a pipeline.</summary>
     public void BeginPipeline() => isBeforeFirst = true;
@@ -75,11 +71,11 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     public void Status(ReadOnlySpan<byte> text) => Line((byte)'+', text);
 
     /// <summary>Writes an error. Its first word is the code that clients look at.</summary>
-    public void Error(string text)
+    public void Error(string text, bool isOutcomeUnknown = false)
     {
         Errors++;
         if (text.Length > MostErrorChars) text = text[..MostErrorChars]; // it may quote an argument of any length
-        LastError = text;
+        (LastError, IsOutcomeUnknown) = (text, isOutcomeUnknown);
 
         // Some clients send a whole pipeline again if its first reply tells them to repeat.
         if (isBeforeFirst && Unflushed == 0 && CommandErrors.IsTemporary(text) && MayLaterCommandsChange?.Invoke() is true)

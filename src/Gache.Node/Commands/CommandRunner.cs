@@ -1,4 +1,5 @@
 using Gache.Cluster.Calls;
+using Gache.Cluster.Routing;
 using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Commands.Scripts;
@@ -55,6 +56,32 @@ internal sealed class CommandRunner
             if (!step.IsDone) step.MakeCall();
 
         return batch.RunAsync(own, steps, mayGoOn, waitsForLeaders: true, gone);
+    }
+
+    /// <summary>Gives open steps straight to this node's replica, if its shard has all their slots. It uses no other thread.</summary>
+    /// <remarks>If a step stays open, all later ones do (P14). They need <see cref="RunAsync"/>.</remarks>
+    /// <returns>A task that completes on a thread that must not block.</returns>
+    public async ValueTask TryOwnReplicaAsync(IShard own, List<CommandStep> steps, ReadLevel level)
+    {
+        var calls = new CommandCall[steps.Count];
+        for (int i = 0; i < calls.Length; i++)
+        {
+            if (router.RouteOf(steps[i].Slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return;
+            steps[i].MakeCall();
+            calls[i] = steps[i].Call!;
+        }
+
+        using var share = new BudgetShare(Replies);
+        ShardRequest request = RequestOf(calls, share, level, isLong: false, default);
+        await request.RunAsync(own, steps[0].Permit).ConfigureAwait(false);
+        StepEnd[] ends = request.End();
+        for (int i = 0; i < ends.Length; i++)
+        {
+            // A request goes on after a call only if that call has ended for good. So the first one that has not is the last to look at.
+            bool needsRunner = ends[i].IsHandedBack || ends[i].Answer.Refusal is { Code: RefusalCode.MemberTooOld };
+            if (needsRunner || (ends[i].MayGoElsewhere && !ends.Skip(i).Any(static end => end.IsUnknown))) return;
+            steps[i].End(ends[i]);
+        }
     }
 
     /// <summary>Makes a request for this node's own replica.</summary>

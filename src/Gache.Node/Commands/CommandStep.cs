@@ -1,5 +1,7 @@
 using Gache.Commands;
+using Gache.Commands.Types;
 using Gache.Node.Access;
+using Gache.Node.Problems;
 using Gache.Node.Steps;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -9,7 +11,7 @@ using Gache.Store;
 namespace Gache.Node.Commands;
 
 /// <summary>One command or transaction of a Redis client, from its arrival to its reply. Its owner can use it again.</summary>
-/// <remarks>A single command needs no <see cref="CommandCall"/> while it may still take a shortcut (<see cref="LocalRun"/>).</remarks>
+/// <remarks>A single command needs no <see cref="CommandCall"/> while it may still take the shortcut for plain commands.</remarks>
 internal sealed class CommandStep : BatchStep
 {
     private ReadAnswer held;
@@ -104,12 +106,18 @@ internal sealed class CommandStep : BatchStep
     /// <summary>Writes the reply of a step that has no <see cref="Error"/>.</summary>
     public void WriteReply(RespWriter reply)
     {
-        WriteAnswer answer = Result.Answer;
         if (Result.Kind == StepEndKind.Replied) reply.Raw(Result.Value.Span);
         else if (Result.Collection is not null) reply.Error(CommandErrors.WrongType);
-        else if (Result.Kind == StepEndKind.Read) Gache.Commands.Types.StringCommands.ReplyToGet(reply, answer.Existed, Result.Value.Span);
-        else Command.Row.Plain!.Reply(reply, new ApplyResult(answer.Status, answer.Revision, answer.Existed, answer.Number));
+        else if (Result.Kind == StepEndKind.Read) StringCommands.ReplyToGet(reply, Result.Answer.Existed, Result.Value.Span);
+        else ReplyToWrite(Command.Row, Result.Answer, reply);
     }
+
+    /// <summary>Writes the reply to a plain write.</summary>
+    public static void ReplyToWrite(CommandRow command, in WriteAnswer answer, RespWriter reply) =>
+        command.Plain!.Reply(reply, new ApplyResult(answer.Status, answer.Revision, answer.Existed, answer.Number));
+
+    /// <summary>Refuses an open step whose time is over.</summary>
+    public void FailAsLate() => Fail(WaitsBecause?.Problem ?? ProblemTable.QueueTimeout, WaitsBecause?.Detail ?? RedisErrors.LateDetail);
 
     /// <summary>Releases the value or the reply, because it was sent to the client.</summary>
     public void Release()

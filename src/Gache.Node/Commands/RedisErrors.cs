@@ -25,12 +25,6 @@ internal static class RedisErrors
     /// </summary>
     public const string Unknown = "ERR outcome unknown: read the key before you repeat";
 
-    /// <summary>
-    /// Stands before <see cref="Unknown"/> for a command with a condition. phpredis returns false both for <c>ERR</c> and for a condition
-    /// that does not hold, but it throws for this word.
-    /// </summary>
-    public const string BeforeUnknownCondition = "UNKNOWN ";
-
     public const string EndedLeader = "ERR the shard's leader failed while it ran this command, so the command was not repeated. "
         + "It has changed nothing";
 
@@ -50,12 +44,10 @@ internal static class RedisErrors
     public static string TooManyChanges(int maxBytes) =>
         $"ERR a command or a transaction stores at most {maxBytes >> 20} MiB; nothing was done";
 
-    /// <summary>Returns true if an error says that the command may have been carried out.</summary>
-    public static bool IsUnknown(string error) => error.StartsWith(Unknown, StringComparison.Ordinal);
-
-    /// <summary>Returns an error as the client of this command gets it.</summary>
-    public static string For(CommandRow? command, in RespArgs args, string error) =>
-        IsUnknown(error) && command?.HasCondition?.Invoke(args) is true ? BeforeUnknownCondition + error : error;
+    /// <summary>Returns the error of an unknown outcome as the client of this command gets it.</summary>
+    /// <remarks>phpredis returns false both for <c>ERR</c> and for a condition that does not hold. It throws for other codes.</remarks>
+    public static string OfUnknown(CommandRow command, in RespArgs args, string error) =>
+        command.HasCondition?.Invoke(args) is true ? $"UNKNOWN {error}" : error;
 
     /// <summary>Returns the error for a command that was refused.</summary>
     public static string Of(Declined refused) => Of(refused.Problem, refused.Detail);

@@ -44,13 +44,14 @@ internal static class SplitCall
         await runner.RunAsync(own, steps, () => (stopped = Reserve(steps, share, call.Options, gone)) is null, gone).ConfigureAwait(false);
 
         // If there are several errors, the client must get the one that says that the command may have had an effect.
-        string[] errors = [.. steps.Select(step => step.IsDone ? step.Error : stopped ?? RedisErrors.Late).OfType<string>()];
-        string? error = Array.Find(errors, RedisErrors.IsUnknown) ?? errors.FirstOrDefault() ?? (call.IsReadOnly ? stopped : null);
+        string? error = steps.Select(step => step.IsDone ? step.Error : stopped ?? RedisErrors.Late).OfType<string>().FirstOrDefault()
+            ?? (call.IsReadOnly ? stopped : null);
         bool hasChanged = Array.Exists(steps, static step => step.Result.HasChanged);
-        if (error is not null && !RedisErrors.IsUnknown(error) && hasChanged)
-            error = $"{RedisErrors.Unknown} (it was carried out for some of the keys; for others: {error})";
-
-        return (error is null ? new StepEnd(StepEndKind.Replied, Value: Merge(call, parts, steps)) : StepEnd.Error(error)) with
+        StepEnd end = error is null ? new StepEnd(StepEndKind.Replied, Value: Merge(call, parts, steps))
+            : Array.Find(steps, static step => step.IsUnknown) is { } unknown ? StepEnd.Unknown(unknown.Failure!.Detail)
+            : hasChanged ? StepEnd.Unknown($"it was carried out for some of the keys; for others: {error}")
+            : StepEnd.Error(error);
+        return end with
         {
             HasChanged = hasChanged,
             HasWatchedChanged = Array.Exists(steps, static step => step.Result.HasWatchedChanged),

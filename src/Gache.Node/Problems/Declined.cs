@@ -10,6 +10,9 @@ namespace Gache.Node.Problems;
 /// <param name="RetryAfter">When the client may try again, or null if that is not known.</param>
 internal sealed record Declined(Problem Problem, string Detail, TimeSpan? RetryAfter = null)
 {
+    /// <summary>True if the request may have had an effect.</summary>
+    public bool IsUnknown => Problem.Outcome == Outcomes.Unknown;
+
     /// <summary>Returns the reason of a replica's refusal.</summary>
     public static Declined Of(Refusal refusal) => new(ProblemTable.Of(refusal.Code), refusal.Detail, refusal.RetryAfter);
 

@@ -99,11 +99,9 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
     private async Task RunAsync(IShard own, CommandStep step, ReadLevel level, CancellationToken ended)
     {
         List<CommandStep> steps = [step];
-        LocalRun? local = level == ReadLevel.Stale ? new(router, runner) : null;
-        if (local?.LevelOf(own, steps, mayBeStale: true) is not null)
+        if (level == ReadLevel.Stale)
         {
-            using var copies = new BudgetShare(replies);
-            await local.RunAsync(own, steps, level, copies, maxHeldBytes: 0).ConfigureAwait(false);
+            await runner.TryOwnReplicaAsync(own, steps, level).ConfigureAwait(false);
             await router.Yield(); // this thread has run the replica's step
         }
 

@@ -41,6 +41,9 @@ internal abstract class BatchStep
     public Declined? Failure =>
         Problem is not null ? new Declined(Problem, Detail) : Result.Answer.Refusal is { } why ? Declined.Of(why) : null;
 
+    /// <summary>True if the step has failed, but may have had an effect.</summary>
+    public bool IsUnknown => Failure is { IsUnknown: true };
+
     /// <summary>Why no leader took the step before its caller stopped it; null if it did not wait for one.</summary>
     public Declined? WaitsBecause { get; set; }
 

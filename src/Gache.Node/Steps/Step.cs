@@ -97,6 +97,9 @@ internal readonly record struct StepEnd(StepEndKind Kind, WriteAnswer Answer = d
     /// <summary>Returns the result of a call that is refused for good.</summary>
     public static StepEnd Error(string text) => new(StepEndKind.Replied, Value: Replies.Error(text));
 
+    /// <summary>Returns the result of a call that may have had an effect.</summary>
+    public static StepEnd Unknown(string detail) => Refused(new Refusal(RefusalCode.Timeout, detail));
+
     /// <summary>Returns the result of a command.</summary>
     public static StepEnd Of(WriteAnswer answer) => new(answer.Refusal is null ? StepEndKind.Written : StepEndKind.Refused, answer);
 

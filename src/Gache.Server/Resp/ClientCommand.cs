@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 
@@ -35,7 +36,7 @@ internal static class ClientCommand
         else if (args.Is(1, "GETNAME"u8) && args.Count == 2) GetName(session, reply);
         else if (args.Is(1, "SETINFO"u8) && args.Count == 4) OkOr(SetInfo(session, args), reply);
         else if (args.Is(1, "ID"u8) && args.Count == 2) reply.Number(session.Id);
-        else if (args.Is(1, "INFO"u8) && args.Count == 2) reply.Bulk(session.Describe() + "\n");
+        else if (args.Is(1, "INFO"u8) && args.Count == 2) reply.Bulk(session.Details.Describe() + "\n");
         else if (args.Is(1, "LIST"u8)) List(session, args, reply);
         else if (args.Is(1, "KILL"u8) && args.Count > 2) Kill(session, args, reply);
         else if (args.Is(1, "UNBLOCK"u8) && args.Count is 3 or 4) Unblock(session, args, reply);
@@ -65,13 +66,13 @@ internal static class ClientCommand
     private static string? SetName(RedisSession session, in RespArgs args)
     {
         if (ErrorOfName(args.Span(2)) is { } wrong) return wrong;
-        session.Name = args.Text(2);
+        session.Details.Name = args.Text(2);
         return null;
     }
 
     private static void GetName(RedisSession session, RespWriter reply)
     {
-        if (session.Name.Length > 0) reply.Bulk(session.Name);
+        if (session.Details.Name.Length > 0) reply.Bulk(session.Details.Name);
         else reply.Null();
     }
 
@@ -82,22 +83,22 @@ internal static class ClientCommand
         if (args.Span(3).Length > LongestLibrary || !IsPrintable(args.Span(3)))
             return $"ERR {args.Text(2).ToLowerInvariant()} {NotPrintable}";
 
-        if (isName) session.Library = args.Text(3);
-        else session.LibraryVersion = args.Text(3);
+        if (isName) session.Details.Library = args.Text(3);
+        else session.Details.LibraryVersion = args.Text(3);
         return null;
     }
 
     private static void List(RedisSession session, in RespArgs args, RespWriter reply)
     {
         var filter = new ClientFilter(session);
-        if ((session.ErrorOfRole(Rights.Observe) ?? filter.ReadList(args)) is { } error)
+        if ((session.Login.ErrorOfRole(Rights.Observe) ?? filter.ReadList(args)) is { } error)
         {
             reply.Error(error);
             return;
         }
 
         var text = new StringBuilder();
-        foreach (RedisSession one in filter.Find()) text.Append(one.Describe()).Append('\n');
+        foreach (RedisSession one in filter.Find()) text.Append(one.Details.Describe()).Append('\n');
         reply.Bulk(text.ToString());
     }
 
@@ -105,7 +106,7 @@ internal static class ClientCommand
     {
         bool withError = args.Is(3, "ERROR"u8), isKnown = args.Count == 3 || withError || args.Is(3, "TIMEOUT"u8);
         bool isNumber = Numbers.TryParse(args.Span(2), out long id);
-        string? error = session.ErrorOfRole(Rights.Operate)
+        string? error = session.Login.ErrorOfRole(Rights.Operate)
             ?? (!isKnown ? "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR" : !isNumber ? CommandErrors.NotANumber : null);
         if (error is not null)
         {
@@ -120,7 +121,7 @@ internal static class ClientCommand
     private static void Kill(RedisSession session, in RespArgs args, RespWriter reply)
     {
         var filter = new ClientFilter(session);
-        if ((session.ErrorOfRole(Rights.Operate) ?? filter.ReadKill(args)) is { } error)
+        if ((session.Login.ErrorOfRole(Rights.Operate) ?? filter.ReadKill(args)) is { } error)
         {
             reply.Error(error);
             return;
@@ -131,7 +132,7 @@ internal static class ClientCommand
         foreach (RedisSession one in found)
         {
             if (one == session) one.IsEnding = true; // it still gets this reply
-            else one.Connection!.Abort();
+            else one.Client.Abort();
         }
 
         if (args.Count > 3) reply.Number(found.Length);

@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 
@@ -51,14 +52,14 @@ internal sealed class ClientFilter(RedisSession caller)
     public RedisSession[] Find() => [.. caller.Server.Sessions.Values.Where(Matches).OrderBy(static one => one.Id)];
 
     private bool Matches(RedisSession one) =>
-        (!one.IsEnding || one.Connection!.WaitsForClient)
+        (!one.IsEnding || one.Client.WaitsForClient)
         && !(skipsCaller && one == caller)
         && (ids is null || ids.Contains(one.Id))
-        && (type is null || type == one.Type)
-        && (address is null || address == one.Address)
-        && (localAddress is null || localAddress == one.LocalAddress)
-        && (user is null || user == one.User)
-        && one.AgeSeconds >= leastAgeSeconds;
+        && (type is null || type == one.Details.Type)
+        && (address is null || address == one.Details.Address)
+        && (localAddress is null || localAddress == one.Details.LocalAddress)
+        && (user is null || user == one.Login.User)
+        && one.Details.AgeSeconds >= leastAgeSeconds;
 
     private string? ReadCondition(in RespArgs args, int at)
     {

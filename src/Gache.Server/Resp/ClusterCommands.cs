@@ -6,6 +6,7 @@ using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Operate;
 using Gache.Node.Problems;
+using Gache.Node.Sessions;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -49,7 +50,7 @@ internal static class ClusterCommands
 
     private static void Role(RedisSession session, in RespArgs args, RespWriter reply)
     {
-        session.Identify(out Grant grant);
+        session.Login.Identify(out Grant grant);
         if (!session.SeenAs(grant).IsReplica)
         {
             reply.Array(3);
@@ -95,7 +96,7 @@ internal static class ClusterCommands
     /// <summary>Counts keys in the state that is applied at this node.</summary>
     public static async Task CountAsync(RedisSession session, Func<KeyValueStore, long> count, RespWriter reply)
     {
-        string? wrong = session.Identify(out Grant grant);
+        string? wrong = session.Login.Identify(out Grant grant);
         Permit? permit = wrong is null ? grant.For(Rights.Observe) : null;
         if (wrong is null && permit is null) wrong = RedisErrors.Of(Refused.OfRole(grant, Rights.Observe));
         if (session.Server.FindShard(out string none) is not { } own || permit is null)

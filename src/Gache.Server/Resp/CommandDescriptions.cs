@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Commands;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 

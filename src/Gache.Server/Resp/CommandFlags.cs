@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Commands;
 using Gache.Commands.Scripts;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 

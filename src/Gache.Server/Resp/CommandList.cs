@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Commands;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 
@@ -35,7 +36,7 @@ internal static class CommandList
         RedisCommand?[] named = args.Count <= 2 ? [.. RedisCommands.All] : [.. Enumerable.Range(2, args.Count - 2).Select(Find)];
         RedisCommand[] known = [.. named.OfType<RedisCommand>()];
         long rows = args.Count <= 2 ? 0 : known.Sum(static one => 1 + Subcommands.Of(one).Length); // the whole table is small
-        if (session.Connection!.TakeRoom(rows * MostBytesOfRow) is { } full) return full;
+        if (session.ReserveReply(rows * MostBytesOfRow) is { } full) return full;
         if (args.Is(1, "DOCS"u8))
         {
             reply.Map(known.Length);
@@ -77,7 +78,7 @@ internal static class CommandList
         RespArgs call = args.From(2);
         if (!command.Takes(call.Count)) return "ERR Invalid number of arguments specified for command";
         KeyIndexes keys = command.Keys.In(call);
-        if (session.Connection!.TakeRoom(args.Length + ((long)keys.Count * MostBytesOfKey)) is { } full) return full;
+        if (session.ReserveReply(args.Length + ((long)keys.Count * MostBytesOfKey)) is { } full) return full;
 
         bool withFlags = args.Is(1, "GETKEYSANDFLAGS"u8);
         reply.Array(keys.Count);

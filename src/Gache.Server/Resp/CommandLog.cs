@@ -1,4 +1,7 @@
+using Gache.Commands;
+using Gache.Node.Access;
 using Gache.Node.Clients;
+using Gache.Node.Sessions;
 using Gache.Server.Hosting.Clients;
 
 namespace Gache.Server.Resp;
@@ -9,25 +12,24 @@ internal sealed partial class CommandLog(NodeParts node)
     private readonly RequestTimer timer = node.Timer;
     private readonly ILogger log = node.Log;
 
-    /// <summary>Returns the start time of a command.</summary>
-    public long Begin() => timer.Now;
+    /// <summary>Logs a command that took so many microseconds, if the options say so or if its client lacked a right.</summary>
+    public void Ended(RedisSession session, RedisCommand? command, in RespArgs args, string? error, long took)
+    {
+        (AccessLog? access, string name) = (node.AccessLog, command?.Name ?? "other");
+        session.Login.Identify(out Grant grant);
+        if (grant.IsAnonymous) access?.CountAnonymous();
+        if (timer.LogsAll || timer.IsSlow(took))
+            Write(name, KeyOf(command, args), error, took, user: access is null ? null : AccessLog.NameOf(grant));
 
-    /// <summary>Returns the microseconds since a start time.</summary>
-    public long Since(long began) => timer.Now - began;
+        if (error?.Split(' ', 2)[0] is not (("NOAUTH" or "WRONGPASS" or "NOPERM") and var code)) return;
+        int status = code == "NOPERM" ? StatusCodes.Status403Forbidden : StatusCodes.Status401Unauthorized;
+        access?.Refused(grant, session.Details.Address, name, KeyOf(command, args), status);
+    }
 
-    /// <summary>Returns true if a command that took so many microseconds is slow.</summary>
-    public bool IsSlow(long took) => timer.IsSlow(took);
+    private static ReadOnlySpan<byte> KeyOf(RedisCommand? command, in RespArgs args) =>
+        command is not null && command.Takes(args.Count) && command.Keys.In(args) is { Count: > 0 } keys ? args.Span(keys.First) : [];
 
-    /// <summary>Returns true if a command that took so many microseconds must be logged, because all are, or because it was slow.</summary>
-    public bool IsDue(long took) => timer.LogsAll || IsSlow(took);
-
-    /// <summary>Logs a command. Call it if <see cref="IsDue"/> says so.</summary>
-    /// <param name="command">The name of the command.</param>
-    /// <param name="key">Its first key; empty if it has none.</param>
-    /// <param name="error">The error that was the reply; null if it was none.</param>
-    /// <param name="took">How long it took, in microseconds.</param>
-    /// <param name="user">The user who sent it; null on a node without the cluster's key.</param>
-    public void CommandEnded(string command, ReadOnlySpan<byte> key, string? error, long took, string? user)
+    private void Write(string command, ReadOnlySpan<byte> key, string? error, long took, string? user)
     {
         string name = key.IsEmpty ? "-" : KeyNames.Of(key, timer.Keys);
         string result = error is null ? "ok" : error.Split(' ', 2)[0];

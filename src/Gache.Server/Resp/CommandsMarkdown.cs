@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Node.Access;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 

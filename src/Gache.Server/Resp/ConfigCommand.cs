@@ -4,6 +4,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Channels;
 using Gache.Node.Commands;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 
@@ -26,7 +27,7 @@ internal static class ConfigCommand
     /// <summary>Libraries turn keyspace notifications on by themselves. The setting holds for this node, until it stops.</summary>
     private static void SetEvents(RedisSession session, string letters, RespWriter reply)
     {
-        session.Identify(out Grant grant);
+        session.Login.Identify(out Grant grant);
         if (grant.For(Rights.Admin) is null) reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Admin)));
         else if (KeyspaceEvents.Parse(letters) is not { } events) reply.Error("ERR Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
         else
@@ -53,7 +54,7 @@ internal static class ConfigCommand
     {
         RedisServer server = session.Server;
         TimeSpan slow = server.Settings.SlowRequest;
-        session.Identify(out Grant grant);
+        session.Login.Identify(out Grant grant);
         yield return ("databases", Text(Store.Databases.Count));
         yield return ("replica-read-only", "yes");
         yield return ("slave-read-only", "yes");

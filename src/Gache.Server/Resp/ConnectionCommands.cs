@@ -1,6 +1,7 @@
 using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
+using Gache.Node.Sessions;
 using static Gache.Commands.CommandTraits;
 
 namespace Gache.Server.Resp;
@@ -61,7 +62,7 @@ internal static class ConnectionCommands
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
                 session.Reset();
-                reply.IsVersion3 = false;
+                session.Details.Name = "";
                 reply.Status("RESET"u8);
             },
         },
@@ -95,7 +96,7 @@ internal static class ConnectionCommands
         {
             if (args.Is(i, "AUTH"u8) && i + 2 < args.Count)
             {
-                if (session.LogIn(args.Text(i + 1), args.Text(i + 2)) is { } refused)
+                if (session.Login.LogIn(args.Text(i + 1), args.Text(i + 2)) is { } refused)
                 {
                     reply.Error(refused);
                     return;
@@ -120,16 +121,15 @@ internal static class ConnectionCommands
             }
         }
 
-        string? unknown = session.Identify(out Grant grant);
-        if (unknown is not null || !RedisSession.IsKnown(grant))
+        string? unknown = session.Login.Identify(out Grant grant);
+        if (unknown is not null || !ClientLogin.IsKnown(grant))
         {
             reply.Error(unknown ?? $"{RedisErrors.NoLogin}, or with HELLO 3 AUTH NAME TOKEN");
             return;
         }
 
-        if (name is not null) session.Name = name;
+        if (name is not null) session.Details.Name = name;
         reply.IsVersion3 = isVersion3;
-        session.Version = isVersion3 ? 3 : 2;
         (bool isCluster, bool isReplica) = session.SeenAs(grant);
         reply.Map(7);
         Pair("server", "gache");
@@ -154,8 +154,8 @@ internal static class ConnectionCommands
     {
         string? error = args.Count switch
         {
-            2 => session.LogIn(null, args.Text(1)),
-            3 => session.LogIn(args.Text(1), args.Text(2)),
+            2 => session.Login.LogIn(null, args.Text(1)),
+            3 => session.Login.LogIn(args.Text(1), args.Text(2)),
             _ => CommandErrors.Syntax,
         };
         if (error is null) reply.Ok();

@@ -3,15 +3,17 @@ using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Node.Scans;
+using Gache.Node.Sessions;
 using Gache.Replication;
 using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Slots;
+using static Gache.Node.Sessions.CommandOutcome;
 
 namespace Gache.Server.Resp;
 
 /// <summary>Commands that empty databases. They delete in slices and answer at the end, so they are not atomic.</summary>
-/// <remarks>A flush goes on if its client leaves, as in Redis. <see cref="RedisSession.FindKeys"/> says which shards it covers.</remarks>
+/// <remarks>A flush goes on if its client leaves, as in Redis. <see cref="ServerSession.FindKeys"/> says which shards it covers.</remarks>
 internal static class FlushCommands
 {
     private const string NotAllowed = "ERR refused: database 0 also holds the keys of HTTP clients. Start the node with --redis-flush "
@@ -41,30 +43,30 @@ internal static class FlushCommands
     private static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply, int first, int last)
     {
         bool isValid = args.Count == 1 || (args.Count == 2 && (args.Is(1, "ASYNC"u8) || args.Is(1, "SYNC"u8)));
-        string? error = isValid ? await FlushAsync(session, first, last).ConfigureAwait(false) : CommandErrors.Syntax;
-        if (error is null) reply.Ok();
-        else reply.Error(error);
+        CommandOutcome outcome = isValid ? await FlushAsync(session, first, last).ConfigureAwait(false) : OfError(CommandErrors.Syntax);
+        if (outcome.Error is null) reply.Ok();
+        else reply.Error(outcome.Error, outcome.Kind == CommandOutcomeKind.Unknown);
     }
 
-    /// <summary>Empties the databases from the first to the last one. Returns the error, or null.</summary>
-    private static async Task<string?> FlushAsync(RedisSession session, int first, int last)
+    /// <summary>Empties the databases from the first to the last one.</summary>
+    private static async Task<CommandOutcome> FlushAsync(RedisSession session, int first, int last)
     {
         RedisServer server = session.Server;
-        session.Identify(out Grant grant);
-        if (grant.For(Rights.Write, []) is not { } permit) return RedisErrors.Of(Refused.OfKeys(grant, Rights.Write));
-        if (first == 0 && !server.Settings.AllowsRedisFlush) return NotAllowed;
-        if (session.FindKeys(grant, out bool isOfAllShards, out string none) is not { } own) return none;
+        session.Login.Identify(out Grant grant);
+        if (grant.For(Rights.Write, []) is not { } permit) return OfError(RedisErrors.Of(Refused.OfKeys(grant, Rights.Write)));
+        if (first == 0 && !server.Settings.AllowsRedisFlush) return OfError(NotAllowed);
+        if (session.FindKeys(grant, out bool isOfAllShards, out string none) is not { } own) return OfError(none);
 
         Inspected<SlotSet> slots = isOfAllShards || server.Router.Cluster is null
             ? new Inspected<SlotSet>(SlotSet.All, null)
             : await own.InspectOwnAsync(permit, static (store, _) => store.ServedSlots()).ConfigureAwait(false);
-        if (slots.Refusal is { } refusal) return RedisErrors.Of(Declined.Of(refusal));
-        if (!await server.Flushes.WaitAsync(server.Settings.RedisPatience * 13 / 16).ConfigureAwait(false))
-            return "TRYAGAIN too many flushes are running at this node; nothing was changed";
+        if (slots.Refusal is { } refusal) return OfError(RedisErrors.Of(Declined.Of(refusal)));
+        if (!await server.Flushes.WaitAsync(session.Deadline.LeftToStart).ConfigureAwait(false))
+            return OfError("TRYAGAIN too many flushes are running at this node; nothing was changed");
 
         try
         {
-            session.Connection!.NoteProgress(); // the time of the first slice begins here
+            session.Deadline.Start(); // the time of the first slice begins here
             await server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
             IEnumerable<PrefixDeletion> deletions =
                 from database in Enumerable.Range(first, last - first + 1)
@@ -80,7 +82,7 @@ internal static class FlushCommands
         }
     }
 
-    private static async Task<string?> RunAsync(RedisSession session, IEnumerable<PrefixDeletion> deletions)
+    private static async Task<CommandOutcome> RunAsync(RedisSession session, IEnumerable<PrefixDeletion> deletions)
     {
         bool hasDeleted = false;
         foreach (PrefixDeletion deletion in deletions)
@@ -88,16 +90,16 @@ internal static class FlushCommands
             while (!deletion.IsComplete)
             {
                 // Soon after this time the client gets an error, and may write new keys. No slice may begin then.
-                using var late = new CancellationTokenSource(session.Server.Settings.RedisPatience * 15 / 16);
+                using CancellationTokenSource late = session.Deadline.LimitCalls();
                 WalkStop? stop = await deletion.ContinueAsync(late.Token).ConfigureAwait(false);
                 hasDeleted |= deletion.Deleted > 0 || deletion.HasLostSlice;
                 if (late.IsCancellationRequested && !deletion.IsComplete) stop ??= TooLate;
-                if (stop is not null) return ErrorOf(stop, hasDeleted);
-                session.Connection!.NoteProgress();
+                if (stop is not null) return OfError(ErrorOf(stop, hasDeleted), hasDeleted || stop.Declined.IsUnknown);
+                session.Deadline.Start();
             }
         }
 
-        return null;
+        return new CommandOutcome(CommandOutcomeKind.Done);
     }
 
     /// <summary>Returns the error of a flush that stopped. Other errors than "outcome unknown" promise that nothing was changed.</summary>

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Sessions;
 using Gache.Replication;
 
 namespace Gache.Server.Resp;
@@ -35,7 +36,7 @@ internal sealed class InfoText
     private InfoText(RedisSession session)
     {
         (server, status) = (session.Server, session.Server.Shard?.Status);
-        session.Identify(out grant);
+        session.Login.Identify(out grant);
         (isCluster, isReplica) = session.SeenAs(grant);
     }
 

@@ -4,6 +4,7 @@ using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
+using Gache.Node.Sessions;
 using Gache.Node.Steps;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -85,7 +86,7 @@ internal sealed class KeyListing
     private async Task<(Page Page, string? Error)> PageAsync(ScanPosition from, int count, bool needsTypes)
     {
         var empty = new Page([], ScanPosition.End, IsOfPeer: false);
-        if (session.Identify(out Grant grant) is { } unknown) return (empty, unknown);
+        if (session.Login.Identify(out Grant grant) is { } unknown) return (empty, unknown);
         if (prefix.Length > StoreLimits.MaxKeyBytes) return (empty, null); // no key is that long
         if (grant.ForAll(Rights.Read, prefix.AsSpan(hiddenBytes)) is not { } permit)
             return (empty, RedisErrors.Of(Refused.OfKeys(grant, Rights.Read)));

@@ -1,5 +1,4 @@
 using Gache.Commands;
-using Gache.Node.Steps;
 
 namespace Gache.Server.Resp;
 
@@ -20,13 +19,6 @@ internal sealed class KeyLookups
 
     /// <summary>Counts one key.</summary>
     public void Count(bool isFound) => Interlocked.Increment(ref isFound ? ref hits : ref misses);
-
-    /// <summary>Counts a command that has ended without an error.</summary>
-    public void Count(CommandRow command, in RespArgs args, in StepEnd end)
-    {
-        if (end.Kind == StepEndKind.Read) Count(end.Answer.Existed);
-        else if (end.Kind == StepEndKind.Replied) Count(command, args, end.Value.Span);
-    }
 
     /// <summary>Counts a command by its reply. A reply that does not tell whether the key exists, such as 0, does not count.</summary>
     public void Count(CommandRow command, in RespArgs args, ReadOnlySpan<byte> reply)

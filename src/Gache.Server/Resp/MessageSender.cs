@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Access;
 using Gache.Node.Channels;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 
@@ -21,7 +22,7 @@ internal sealed class MessageSender(RedisSession session, RespWriter reply, Func
         {
             Task woken = subscriber.NextWake();
             bool hasMore = await SendWaitingAsync(subscriber).ConfigureAwait(false);
-            if (session.IsEnding) session.Connection!.Abort();
+            if (session.IsEnding) session.Client.Abort();
             if (reading.IsCompleted || session.IsEnding) return await reading.ConfigureAwait(false);
             if (!hasMore) await woken.ConfigureAwait(false);
         }
@@ -50,7 +51,7 @@ internal sealed class MessageSender(RedisSession session, RespWriter reply, Func
     /// <summary>Checks the client's present rights (P13). A client that has lost its login or a channel is disconnected.</summary>
     private bool MayReceive(in Delivery delivery)
     {
-        bool hasLogin = session.Identify(out Grant grant) is null;
+        bool hasLogin = session.Login.Identify(out Grant grant) is null;
         bool mayRead = hasLogin && grant.For(Rights.Read, Topics.NameOf(delivery.Message.Topic)) is not null;
         session.IsEnding |= !hasLogin || (!mayRead && Topics.KindOf(delivery.Subscription.Topic) != TopicKind.Pattern);
         return mayRead && (delivery.Message.Key is not { } key || grant.For(Rights.Read, key) is not null);
@@ -69,7 +70,7 @@ internal sealed class MessageSender(RedisSession session, RespWriter reply, Func
     private async ValueTask SendInPiecesAsync(byte[] payload)
     {
         reply.BeginBulk(payload.Length);
-        await session.Connection!.SendAsync(payload).ConfigureAwait(false);
+        await session.SendAsync(payload).ConfigureAwait(false);
         reply.Raw("\r\n"u8);
     }
 }

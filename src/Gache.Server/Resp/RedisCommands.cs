@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 
@@ -16,7 +17,8 @@ internal static class RedisCommands
             .Select(static (command, i) => Subcommands.WithHelp(command) with { Index = i }),
     ];
 
-    private static readonly CommandIndex<RedisCommand> ByName = new(All); // after All, which it needs
+    /// <summary>Finds the commands by their names.</summary>
+    public static CommandIndex<RedisCommand> ByName { get; } = new(All); // after All, which it needs
 
     /// <summary>Finds a command by its name, in upper or lower case.</summary>
     public static RedisCommand? Find(ReadOnlySpan<byte> name) => ByName.Find(name);

@@ -1,14 +1,14 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
+using Gache.Node.Sessions;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Replication.Node;
 using Gache.Server.Hosting;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Hosting.Sockets;
@@ -18,18 +18,11 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Reads commands from a connection, carries them out, and writes their replies in order.</summary>
-/// <remarks>
-/// Commands that arrived together run together if that keeps their order (P14). A command that is not on keys waits for all
-/// commands before it.
-/// </remarks>
-internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
+/// <summary>Finds the commands in the bytes of a connection, gives them to its session, and sends the replies.</summary>
+internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeFeature, IDisposable
 {
     /// <summary>The most words of a command on one key. So it can add 100,000 fields with their values.</summary>
     public const int MaxWordsForOneKey = 1 << 18;
-
-    /// <summary>The most words of any other command. Its keys and the watched ones must fit into one call of joined reads.</summary>
-    public const int MaxWords = ManyLimits.MaxJoinedReads - Store.Transactions.TxnCommand.MaxOperations;
 
     /// <summary>An incomplete command that is larger than this takes its memory from the node's budget.</summary>
     private const int SmallBytes = 16 * 1024;
@@ -37,14 +30,11 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     /// <summary>Commands with more bytes than this may be only the first packet of their pipeline.</summary>
     private const int PacketBytes = 1_024;
 
-    /// <summary>The memory that a running command needs for each of its first <see cref="MaxWords"/>, beside their bytes.</summary>
+    /// <summary>The memory that a running command needs for each of its first arguments, beside their bytes.</summary>
     private const int WordBytes = 256;
 
     /// <summary>Commands that run together need no budget for this many words.</summary>
     private const int FewWords = SmallBytes / WordBytes;
-
-    /// <summary>How long a login waits for a starting node to learn the rights.</summary>
-    private static readonly TimeSpan LongestLogin = TimeSpan.FromMinutes(1);
 
     [ThreadStatic]
     private static int begun;
@@ -58,11 +48,8 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private readonly Socket? socket;
     private readonly RespReader reader;
     private readonly RespWriter reply;
-    private readonly LateReplies late;
-    private readonly List<RespArgs> calls = [];
-    private readonly Pipeline pipeline;
+    private readonly List<RespArgs> calls;
     private readonly BudgetShare share;
-    private readonly BudgetShare answers; // for a large reply, until the client has read it
     private readonly BudgetShare running;
     private ReadOnlyMemory<byte> bytes; // from BeginBytes to EndBytes
     private int at; // the first of these bytes that is not read yet
@@ -73,38 +60,48 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private bool isSkipping;
     private string? errorAfterSkip;
     private bool mayMoreFollow; // the pipeline may have more commands than those in `calls`
-    private int next; // the first of the calls that has not begun
     private MessageSender? messages; // once the client has subscribed
     private bool isReading; // a read of the pipe is under way while messages are sent
     private long flushingSince; // 0 while no reply waits for the client
     private ArrayBufferWriter<byte>? dropped; // takes the replies once the client has gone
 
     /// <summary>Creates the connection.</summary>
-    public RedisConnection(ConnectionContext connection, RedisSession session)
+    public RedisConnection(ConnectionContext connection, RedisServer server)
     {
-        (this.connection, this.session, server) = (connection, session, session.Server);
+        (this.connection, this.server) = (connection, server);
         (input, output) = (connection.Transport.Input, connection.Transport.Output);
         socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
         received = new CommandInput(input, server.Unread, server.Settings.BufferBytes);
         reply = new RespWriter(output) { MayLaterCommandsChange = MayLaterCommandsChange };
         reader = new RespReader(server.Settings.MaxRequestBytes, MaxWordsForOneKey);
-        late = new LateReplies(reply, output, WaitAsync);
-        pipeline = new Pipeline(session, reply, late, FlushAsync);
         share = new BudgetShare(server.Arriving);
-        answers = new BudgetShare(server.Answers);
         running = new BudgetShare(server.Running);
+        ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
+        bool isLocal = connection.LocalEndPoint is IPEndPoint local && IPAddress.IsLoopback(local.Address);
+        bool lacksTls = !trust.IsEncrypted && !isLocal && server.Settings.Access is not { AllowsClearText: true };
+        session = new RedisSession(server, this, reply, new ClientLogin(server.Access, trust.HasClusterKey, lacksTls));
+        (calls, Details) = (session.Arrived, new ClientDetails(session, connection.RemoteEndPoint, connection.LocalEndPoint));
     }
+
+    /// <summary>Executes the commands.</summary>
+    public RedisSession Session => session;
+
+    /// <inheritdoc cref="ClientDetails"/>
+    public ClientDetails Details { get; }
+
+    /// <inheritdoc/>
+    public bool DropsReplies => dropped is not null;
 
     /// <summary>The bytes of the command that is arriving, and the free bytes of its buffer.</summary>
     public (int Used, int Free) Arriving => (keptBytes, Math.Max(0, kept.Length - keptBytes));
 
-    /// <summary>How often the connection has waited for the client to read replies.</summary>
+    /// <inheritdoc/>
     public int Waits { get; private set; }
 
     /// <summary>True while replies wait for the client to read earlier ones. Any thread may read it.</summary>
     public bool WaitsForClient => Volatile.Read(ref flushingSince) != 0;
 
-    /// <summary>True if no reply can reach the client any more. The commands that have arrived still run.</summary>
+    /// <inheritdoc/>
     /// <remarks>TLS hides a failed send from its writer, so this also asks the socket.</remarks>
     public bool IsGone => dropped is not null || socket is { Connected: false };
 
@@ -115,7 +112,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         set => throw new NotSupportedException();
     }
 
-    /// <summary>Cancelled when the node stops.</summary>
+    /// <inheritdoc/>
     public CancellationToken Stopping { get; private set; }
 
     /// <summary>Disconnects the client. No further command of it begins. Any thread may call it.</summary>
@@ -126,7 +123,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         connection.Abort();
     }
 
-    /// <summary>Returns true while the client's machine does not answer.</summary>
+    /// <inheritdoc/>
     public bool IsAway() => socket is not null && Keepalive.IsUnanswered(socket);
 
     /// <summary>Answers commands until the client leaves, or until the node stops.</summary>
@@ -154,12 +151,11 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
                         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // other clients need this thread
                     }
 
-                    for (next = 0; next < calls.Count && !session.IsEnding;)
+                    for (session.Next = 0; session.Next < calls.Count && !session.IsEnding;)
                     {
                         if (server.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
-                        await RunNextAsync().ConfigureAwait(false);
+                        await session.RunNextAsync().ConfigureAwait(false);
                         if (reply.Unflushed >= server.FlushAt) await FlushAsync().ConfigureAwait(false);
-                        if (answers.Bytes > 0) answers.Become(0);
                     }
                 }
 
@@ -187,26 +183,22 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
+        session.Dispose();
         sender?.Dispose();
         received.Dispose();
         share.Dispose();
-        answers.Dispose();
         running.Dispose();
-        pipeline.Dispose();
     }
 
-    /// <summary>Sends errors to a client whose commands take too long, and disconnects a client that reads nothing.</summary>
-    /// <param name="latest">Commands that began before this time are late.</param>
-    /// <param name="latestFlush">A client that has read nothing since this time is disconnected.</param>
-    /// <returns>True if something is still waiting.</returns>
-    public bool Look(long latest, long latestFlush)
+    /// <inheritdoc/>
+    public bool Poll(long lateIfStartedBy, long stalledIfWaitingSince)
     {
         long flushing = Volatile.Read(ref flushingSince);
-        if (flushing != 0 && flushing < latestFlush) Abort();
-        return late.Look(latest) | (flushing != 0);
+        if (flushing != 0 && flushing < stalledIfWaitingSince) Abort();
+        return session.Deadline.Poll(session, lateIfStartedBy) | (flushing != 0);
     }
 
-    /// <summary>Waits for a blocking command, and goes on receiving. Unread commands would hide that the client has gone.</summary>
+    /// <inheritdoc/>
     public async Task ReceiveUntilAsync(Task blocked)
     {
         try
@@ -219,31 +211,6 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         finally
         {
             await blocked.ConfigureAwait(false);
-        }
-    }
-
-    /// <inheritdoc cref="LateReplies.Renew"/>
-    public void NoteProgress() => late.Renew();
-
-    /// <summary>Reserves memory for a reply that is in memory as a whole, until the client has read it (P10).</summary>
-    /// <param name="bytes">The size of the reply.</param>
-    /// <returns>The error if the budget is full; else null.</returns>
-    public string? TakeRoom(long bytes)
-    {
-        if (bytes <= server.FlushAt || bytes <= answers.Bytes || answers.TryGrow((int)bytes - answers.Bytes)) return null;
-        server.Clients.MakeRoom(server.Answers);
-        return "TRYAGAIN this node is sending too many large replies at once; nothing was changed";
-    }
-
-    /// <summary>Sends a reply, or a part of one, in pieces. So a client that reads a large one slowly is not taken for one that reads nothing.</summary>
-    public async ValueTask SendAsync(ReadOnlyMemory<byte> written)
-    {
-        for (ReadOnlyMemory<byte> rest = written; !rest.IsEmpty && !session.IsEnding && dropped is null;)
-        {
-            int count = Math.Min(rest.Length, server.FlushAt);
-            reply.Raw(rest.Span[..count]);
-            rest = rest[count..];
-            if (reply.Unflushed >= server.FlushAt) await FlushAsync().ConfigureAwait(false);
         }
     }
 
@@ -288,8 +255,8 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
         // The client has sent a whole command and waits for its reply, so it is not slow. The memory stays reserved.
         if (sender?.TryEnd() is false) session.IsEnding = true;
         sender = null;
-        session.LastAt = Environment.TickCount64;
-        if (last.Count <= FewWords || running.Bytes >= (long)Math.Min(last.Count, MaxWords) * WordBytes) return found;
+        Details.LastAt = Environment.TickCount64;
+        if (last.Count <= FewWords || running.Bytes >= (long)Math.Min(last.Count, ClientLogin.MaxArguments) * WordBytes) return found;
         refusedBytes = last.Length;
         calls.RemoveAt(calls.Count - 1);
         return found;
@@ -325,7 +292,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private void RefuseUnread(string error)
     {
         reply.Error(error);
-        server.Refusals.Count(error, command: null);
+        server.Refusals.Count(CommandOutcome.OfError(error), command: null);
     }
 
     /// <summary>Reads the next commands, up to as many as run at once.</summary>
@@ -353,7 +320,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
             if (found != RespFound.Command) return found;
             at += args.Length;
             calls.Add(args);
-            words += Math.Min(args.Count, MaxWords);
+            words += Math.Min(args.Count, ClientLogin.MaxArguments);
             if (words > FewWords && !TryReserve(words)) return RespFound.Command;
             if (calls.Count == ManyLimits.LinesAtOnce || at - first >= ManyLimits.BytesAtOnce) return RespFound.Command;
         }
@@ -447,7 +414,7 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
 
     private void BreakTransaction(ReadOnlySpan<byte> beginning, string error)
     {
-        if (session.Queue is not null) session.IsQueueBroken = true;
+        if (session.Queue is not null) session.Queue.IsBroken = true;
         else if (RespReader.IsWatch(beginning)) session.Watch.Lose([], error);
     }
 
@@ -458,145 +425,21 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     }
 
     /// <summary>Returns true if a command after the first one may change keys, so that the client must not repeat all of them.</summary>
-    private bool MayLaterCommandsChange()
-    {
-        for (int i = 1; i < calls.Count; i++)
-            if (RedisCommands.Find(calls[i].Span(0)) is { } row && (row.IsWrite || row.Has(CommandTraits.RunsTransaction))
-                && !pipeline.IsRefused(i)) return true;
+    private bool MayLaterCommandsChange() => mayMoreFollow || Enumerable.Range(0, calls.Count).Skip(1).Any(session.MayChange);
 
-        return mayMoreFollow;
-    }
-
-    /// <summary>Begins the next commands that can run together, or else the next one alone.</summary>
-    private ValueTask RunNextAsync()
-    {
-        if (dropped is not null && IsOnlyForReply(calls[next]))
-        {
-            next++;
-            return default;
-        }
-
-        next += pipeline.Plan(calls, next);
-        if (pipeline.IsPlanned) return pipeline.RunAsync();
-        return RedisCommands.Find(calls[next].Span(0)) is { IsOnKeys: true } ofScript && session.Queue is null
-            ? pipeline.FindScriptAsync(ofScript, calls[next])
-            : AnswerAsync(calls[next++]);
-    }
-
-    /// <summary>Returns true for a read that changes nothing for the commands after it.</summary>
-    private bool IsOnlyForReply(in RespArgs args) => session is { Queue: null, Watch.Count: 0 }
-        && RedisCommands.Find(args.Span(0)) is { IsOnKeys: true, IsWrite: false, Blocking: null, Script: ScriptArgument.None };
-
-    /// <summary>Waits until a starting node knows the rights. Libraries give up if their login or their first commands fail.</summary>
-    private async Task AwaitRightsAsync()
-    {
-        if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
-        using var ends = CancellationTokenSource.CreateLinkedTokenSource(RequestAborted, Stopping);
-        await server.Access!.FirstRules.WaitAsync(LongestLogin, ends.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        session.IsEnding |= Stopping.IsCancellationRequested;
-    }
-
-    /// <summary>Answers a command that is not on keys.</summary>
-    private async ValueTask AnswerAsync(RespArgs args)
-    {
-        RedisCommand command = RedisCommands.Find(args.Span(0))!; // unknown commands were refused when they were planned
-        if (session.AwaitsRights && command.IsAnsweredAtStart && !command.Has(CommandTraits.EndsConnection))
-        {
-            await AwaitRightsAsync().ConfigureAwait(false);
-            if (session.IsEnding) return; // the client connects again, and repeats the command
-        }
-
-        long began = server.Requests.Begin();
-        int errors = reply.Errors;
-        string? error = session.Identify(out Grant grant);
-        Permit? permit = null;
-        Invocation invocation = session.InvocationOf(command, args);
-        if (error is null || command.IsForAll) permit = RedisSession.Judge(grant, invocation, out error);
-        if (!session.IsStandalone) error ??= server.MovedTo(invocation);
-        bool isWatch = command.Has(CommandTraits.Watches) && session.Queue is null && error?.StartsWith("MOVED", StringComparison.Ordinal) != true; // a client that is sent elsewhere watches there
-        ReadOnlyMemory<byte>[] added =
-            isWatch ? [.. Enumerable.Range(1, args.Count - 1).Select(invocation.KeyAt).Where(key => !session.Watch.Contains(key))] : [];
-        if (error is null && session.Queue is not null && !command.IsNeverQueued) error = Queue(invocation);
-        else if (error is null && command.Answer is { } answer) answer(session, args, reply);
-        else if (error is null) await AnswerLaterAsync(command, args, permit).ConfigureAwait(false);
-
-        if (error is not null)
-        {
-            session.IsQueueBroken |= session.Queue is not null;
-            if (command.Has(CommandTraits.EndsTransaction)) session.EndTransaction(); // the client may log in again only outside a transaction
-            reply.Error(error);
-        }
-
-        if (isWatch && reply.Errors > errors) session.Watch.Lose(added, reply.LastError!);
-        session.Ended(command, args, reply.Errors > errors ? reply.LastError : null, server.Requests.Since(began));
-    }
-
-    /// <summary>
-    /// Answers a command that needs other parts of the node. Its reply goes to a separate buffer, because the client may get a timeout error first.
-    /// </summary>
-    private async ValueTask AnswerLaterAsync(RedisCommand command, RespArgs args, Permit? permit)
-    {
-        var written = new ByteWriter();
-        var apart = new RespWriter(written) { IsVersion3 = reply.IsVersion3 };
-        Rights needs = command.Has(CommandTraits.RunsTransaction) ? session.QueueNeeds : command.NeedsWith(args);
-        late.Add(command, args, mayChange: command.IsWrite || command.Has(CommandTraits.RunsTransaction));
-        late.Begin();
-        server.Watch();
-        await command.Later!(session, args, apart).ConfigureAwait(false);
-        if (!await late.EndAsync().ConfigureAwait(false))
-        {
-            session.IsEnding |= command.Group == CommandGroup.Channels; // the client does not know its subscriptions
-            reply.NoteErrors(apart);
-            return;
-        }
-
-        if (written.Written is [(byte)'-', .. var failure, _, _])
-        {
-            reply.Error(RedisErrors.For(command, args, Encoding.UTF8.GetString(failure)));
-            return;
-        }
-
-        // The right may have ended since the values were read: the command has waited for its write, or the client has read earlier replies slowly (P13).
-        // If only writes were carried out, the client may hear of it. It may also have lost another right.
-        bool isSubscription = command.Group == CommandGroup.Channels; // each of its messages is checked
-        if (permit is not null && needs != Rights.Write && !isSubscription && !await permit.HoldsAsync().ConfigureAwait(false))
-        {
-            reply.Error((needs & Rights.Write) == 0 ? RedisErrors.Of(Refused.OfEnded(permit))
-                : RedisErrors.For(command, args, $"{RedisErrors.Unknown} (your rights changed before the reply was sent)"));
-            return;
-        }
-
-        // A transaction that has changed keys cannot be refused any more.
-        if ((command.Has(CommandTraits.RunsTransaction) || isSubscription) && written.Length > server.FlushAt) answers.Become(written.Length);
-        if (TakeRoom(written.Length) is { } error)
-        {
-            reply.Error(error);
-            return;
-        }
-
-        await SendAsync(written.WrittenMemory).ConfigureAwait(false);
-        reply.NoteErrors(apart);
-    }
-
-    /// <summary>Adds a command to the transaction. Returns the error, or null.</summary>
-    private string? Queue(in Invocation invocation)
-    {
-        var command = (RedisCommand)invocation.Row;
-        if (command.IsForAll || (command.Run is null && command.Answer is null))
-            return $"ERR {command.Name} can be no part of a transaction here";
-
-        if (session.Queue!.Add(invocation) is { } error) return error;
-        reply.Status("QUEUED"u8);
-        return null;
-    }
-
-    /// <summary>Sends the written replies, and waits while the client reads slowly.</summary>
-    private ValueTask FlushAsync()
+    /// <inheritdoc/>
+    public ValueTask<FlushResult> BeginFlushAsync()
     {
         server.Counters.CountOut(reply.Unflushed);
         reply.Flushed();
-        ValueTask<FlushResult> flush = output.FlushAsync();
-        if (!flush.IsCompletedSuccessfully) return WaitAsync(flush);
+        return output.FlushAsync();
+    }
+
+    /// <inheritdoc/>
+    public ValueTask FlushAsync()
+    {
+        ValueTask<FlushResult> flush = BeginFlushAsync();
+        if (!flush.IsCompletedSuccessfully) return EndFlushAsync(flush);
         if (flush.Result.IsCompleted || IsGone) DropReplies();
         return default;
     }
@@ -611,15 +454,16 @@ internal sealed class RedisConnection : IHttpRequestLifetimeFeature, IDisposable
     private void BeginWaitForClient()
     {
         Volatile.Write(ref flushingSince, Environment.TickCount64);
-        server.Watch();
+        server.StartPolling();
     }
 
-    private async ValueTask WaitAsync(ValueTask<FlushResult> flush)
+    /// <inheritdoc/>
+    public async ValueTask EndFlushAsync(ValueTask<FlushResult> flush)
     {
         Waits++;
         BeginWaitForClient();
         object? arriving = share.Bytes > 0 ? server.Arriving : running.Bytes > 0 ? server.Running : null;
-        object? held = pipeline.HoldsAnswers || answers.Bytes > 0 ? server.Answers : arriving;
+        object? held = session.ReplyMemory.Bytes > 0 ? server.Answers : arriving;
         Task<FlushResult> flushing = held is null ? flush.AsTask() : server.Clients.WaitAsync(this, flush.AsTask(), held, arriving);
         if (!flushing.IsCompleted && !isReading && !await received.ReceiveUntilAsync(flushing).ConfigureAwait(false)) Abort();
         FlushResult flushed = await flushing.ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 

@@ -1,5 +1,6 @@
 using Gache.Commands;
 using Gache.Node.Commands;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 
@@ -20,6 +21,9 @@ internal sealed record RefusalKind(string Label, string Remedy, params string[] 
 
     private static readonly RefusalKind Overloaded = new(
         "overloaded", "the node had no memory or no time for it. Send less at once, or give the nodes more memory and faster disks");
+
+    private static readonly RefusalKind Unknown = new(
+        "outcome-unknown", "it may or may not have taken effect. Let the client read before it repeats; look at /readyz");
 
     /// <summary>All kinds. The first one that matches counts.</summary>
     public static IReadOnlyList<RefusalKind> All { get; } =
@@ -58,16 +62,16 @@ internal sealed record RefusalKind(string Label, string Remedy, params string[] 
         Overloaded,
         new("unavailable", "no leader served it in time. Let the client repeat it; /readyz?scope=cluster says what is wrong",
             "CLUSTERDOWN ", "TRYAGAIN ", RedisErrors.EndedLeader),
-        new("outcome-unknown", "it may or may not have taken effect. Let the client read before it repeats; look at /readyz",
-            RedisErrors.Unknown, RedisErrors.BeforeUnknownCondition),
+        Unknown,
     ];
 
     /// <summary>Returns the kind of an error; null if Redis gives such an error, too.</summary>
-    /// <param name="error">The error.</param>
+    /// <param name="outcome">An outcome with an error.</param>
     /// <param name="missing">The name of a command of Redis that gache lacks, if the error is about one; else null.</param>
-    public static RefusalKind? Of(string error, out string? missing)
+    public static RefusalKind? Of(in CommandOutcome outcome, out string? missing)
     {
-        missing = null;
+        (string error, missing) = (outcome.Error!, null);
+        if (outcome.Kind == CommandOutcomeKind.Unknown) return Unknown;
         if (Begins("MOVED ") || Begins("WRONGTYPE ") || Begins("NO")) return null; // the frequent ones; NOPERM quotes a key
         if (Begins("ERR unknown command") || Begins("ERR Unknown Redis command"))
         {

@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Diagnostics.Metrics;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 
@@ -15,11 +16,11 @@ internal sealed partial class RefusalLog(ILogger log, Func<long> nowMicroseconds
         RefusalKind.All.ToFrozenDictionary(static kind => kind.Label, static _ => new KindCount());
 
     /// <summary>Counts an error if it has a <see cref="RefusalKind"/>.</summary>
-    /// <param name="error">The error. It is not logged, because it may quote a client.</param>
+    /// <param name="outcome">An outcome with an error. Its text is not logged, because it may quote a client.</param>
     /// <param name="command">The name of the command in gache's table; null if it is not known.</param>
-    public void Count(string error, string? command)
+    public void Count(in CommandOutcome outcome, string? command)
     {
-        if (RefusalKind.Of(error, out string? missing) is not { } kind) return;
+        if (RefusalKind.Of(outcome, out string? missing) is not { } kind) return;
         KindCount count = counts[kind.Label];
         long total = Interlocked.Increment(ref count.Total), now = nowMicroseconds(), due = Interlocked.Read(ref count.WarningDueAt);
         if (now >= due && Interlocked.CompareExchange(ref count.WarningDueAt, now + QuietMicroseconds, due) == due)

@@ -4,6 +4,7 @@ using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Scans;
+using Gache.Node.Sessions;
 using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
@@ -11,7 +12,7 @@ using static Gache.Commands.CommandTraits;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Commands that list or count the keys of a database. <see cref="RedisSession.FindKeys"/> says which shards they cover.</summary>
+/// <summary>Commands that list or count a database's keys. <see cref="ServerSession.FindKeys"/> says which shards they cover.</summary>
 internal static class ScanCommands
 {
     /// <summary>The most keys that KEYS returns.</summary>
@@ -48,7 +49,7 @@ internal static class ScanCommands
         }
 
         string? error = ReadOptions(args, out byte[] pattern, out long count, out ValueKind? kind);
-        if (kind is not null) error ??= session.Connection!.TakeRoom(BodyLimits.AnswerShareBytes); // an earlier version sends values
+        if (kind is not null) error ??= session.ReserveReply(BodyLimits.AnswerShareBytes); // an earlier version sends values
         var listing = new KeyListing(session, pattern) { Kind = kind };
         ScanPosition next = from;
         if (error is null && unknown != 0)
@@ -102,9 +103,7 @@ internal static class ScanCommands
         var listing = new KeyListing(session, args.Span(1).ToArray());
         List<ReadOnlyMemory<byte>> found = listing.Found;
         await session.Server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
-
-        // Soon after this time the client is told to repeat the command.
-        long latest = Environment.TickCount64 + (long)(session.Server.Settings.RedisPatience.TotalMilliseconds * 7 / 8);
+        using CancellationTokenSource late = session.Deadline.LimitCalls(); // soon afterwards the client is told to repeat
         long bytes = 0;
         int mostBytes = session.Server.Settings.MaxReplyBytes;
         for (ScanPosition at = ScanPosition.Start; !at.IsEnd;)
@@ -114,8 +113,8 @@ internal static class ScanCommands
             for (int i = before; i < found.Count; i++) bytes += found[i].Length;
             if (error is null && (found.Count > MostKeys || bytes > mostBytes))
                 error = $"ERR more than {MostKeys} keys match, or more than {mostBytes} bytes of keys: use SCAN";
-            if (!at.IsEnd && Environment.TickCount64 > latest) error ??= "ERR KEYS takes too long here: use SCAN";
-            error ??= session.Connection!.TakeRoom(bytes + ((long)found.Count * BytesOfListed));
+            if (!at.IsEnd && late.IsCancellationRequested) error ??= "ERR KEYS takes too long here: use SCAN";
+            error ??= session.ReserveReply(bytes + ((long)found.Count * BytesOfListed));
             if (error is null) continue;
             reply.Error(error);
             return;
@@ -144,7 +143,7 @@ internal static class ScanCommands
     {
         RedisServer server = session.Server;
         int database = session.Database;
-        session.Identify(out Grant grant);
+        session.Login.Identify(out Grant grant);
         if ((grant.For(Rights.Observe) ?? grant.ForAll(Rights.Read, [])) is not { } permit)
         {
             reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Observe)));

@@ -1,13 +1,14 @@
-using System.Text;
 using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
 using Gache.Node.Commands;
+using Gache.Node.Sessions;
+using static Gache.Node.Sessions.ScriptLookup;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Answers SCRIPT, and finds the scripts of commands: in this node's cache, or among those that SCRIPT LOAD has stored.</summary>
+/// <summary>Answers SCRIPT.</summary>
 internal static class ScriptCommand
 {
     /// <summary>The row of the table.</summary>
@@ -17,37 +18,6 @@ internal static class ScriptCommand
     {
         Later = AnswerAsync,
     };
-
-    /// <summary>Returns the script of a command if that takes no time; else null.</summary>
-    public static Script? FindQuickly(ScriptCache cache, in Invocation command)
-    {
-        ReadOnlySpan<byte> given = command.Args.Span(1);
-        if (command.Row.Script == ScriptArgument.Hash) return given.Length == Script.HashBytes ? cache.Find(given) : Script.Missing;
-        return given.Length <= ScriptCache.SmallBytes ? cache.Load(given) : null;
-    }
-
-    /// <summary>Returns the script of a command, or one that has the error.</summary>
-    public static async Task<Script> FindAsync(RedisSession session, Invocation command)
-    {
-        ScriptCache cache = session.Server.Scripts;
-        if (FindQuickly(cache, command) is { } known) return known;
-        if (command.Row.Script == ScriptArgument.Text) return await CompileAsync(session, command.Args[1]).ConfigureAwait(false);
-        byte[] hash = Lower(command.Args.Span(1));
-        CommandStep read = await RunAsync(session, StoredScripts.Reading(hash)).ConfigureAwait(false);
-        if (read.Error is { } error) return CommandErrors.IsTemporary(error) ? Script.Failed(error) : Script.Missing;
-        ReadOnlySpan<byte> rest = read.Result.Value.Span;
-        if (Replies.TakeHead(ref rest) < 0) return Script.Missing;
-
-        // Clients of a node without the cluster's key can write any text under that key.
-        Script stored = await CompileAsync(session, read.Result.Value[^rest.Length..^2]).ConfigureAwait(false);
-        return stored.Error == ScriptCache.Busy || stored.Hash.AsSpan().SequenceEqual(hash) ? stored : Script.Missing;
-    }
-
-    private static async Task<Script> CompileAsync(RedisSession session, ReadOnlyMemory<byte> text)
-    {
-        await session.Server.Router.Yield();
-        return session.Server.Scripts.Load(text.Span);
-    }
 
     private static Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
@@ -64,7 +34,7 @@ internal static class ScriptCommand
     /// <summary>Asks the leaders. A client that sees a cluster means only the shard of this node, as in Redis.</summary>
     private static async Task KillAsync(RedisSession session, RespWriter reply)
     {
-        session.Identify(out Grant grant);
+        session.Login.Identify(out Grant grant);
         RedisServer server = session.Server;
         bool isOfAllShards = !session.SeenAs(grant).IsCluster || server.OnlyForwards;
         IEnumerable<ClusterPeer> leaders = server.Router.OtherMembers()
@@ -85,7 +55,7 @@ internal static class ScriptCommand
         }
 
         // If it cannot be stored, other nodes answer NOSCRIPT. Clients know that from a Redis that has restarted.
-        session.Identify(out Grant grant);
+        session.Login.Identify(out Grant grant);
         if (grant.KeyRights.Write.Count > 0) await RunAsync(session, StoredScripts.Keeping(script)).ConfigureAwait(false);
         reply.Bulk(script.Hash);
     }
@@ -103,30 +73,16 @@ internal static class ScriptCommand
 
     private static async Task FlushAsync(RedisSession session, RespWriter reply)
     {
-        session.Identify(out Grant grant);
-        string? error = grant.For(Rights.Admin) is null
-            ? RedisErrors.Of(Refused.OfRole(grant, Rights.Admin))
-            : (await RunAsync(session, StoredScripts.Clearing()).ConfigureAwait(false)).Error;
-        if (error is not null)
+        session.Login.Identify(out Grant grant);
+        bool isAdmin = grant.For(Rights.Admin) is not null;
+        CommandStep? step = isAdmin ? await RunAsync(session, StoredScripts.Clearing()).ConfigureAwait(false) : null;
+        if (step is not { Error: null })
         {
-            reply.Error(error);
+            reply.Error(step?.Error ?? RedisErrors.Of(Refused.OfRole(grant, Rights.Admin)), step is { IsUnknown: true });
             return;
         }
 
         session.Server.Scripts.Clear();
         reply.Ok();
-    }
-
-    private static Task<CommandStep> RunAsync(RedisSession session, Invocation command)
-    {
-        var options = new CallOptions(IsVersion3: false, Script.MaxBytes, session.Server.Settings.MaxReplyBytes);
-        return session.Server.RunAsync(Grant.Open.Present, new CommandCall([command]) { Options = options });
-    }
-
-    private static byte[] Lower(ReadOnlySpan<byte> hash)
-    {
-        byte[] lower = hash[..Math.Min(hash.Length, Script.HashBytes + 1)].ToArray();
-        Ascii.ToLowerInPlace(lower, out _);
-        return lower;
     }
 }

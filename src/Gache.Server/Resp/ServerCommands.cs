@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Sessions;
 using static Gache.Commands.CommandTraits;
 
 namespace Gache.Server.Resp;

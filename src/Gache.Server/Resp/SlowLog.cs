@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 
@@ -48,7 +49,8 @@ internal sealed class SlowLog(TimeProvider time)
                 : [.. word[..MaxArgumentBytes], .. Encoding.ASCII.GetBytes($"... ({word.Length - MaxArgumentBytes} more bytes)")];
         }
 
-        var entry = new Entry(time.GetUtcNow().ToUnixTimeSeconds(), microseconds, words, args.Count, session.Address, session.Name);
+        ClientDetails client = session.Details;
+        var entry = new Entry(time.GetUtcNow().ToUnixTimeSeconds(), microseconds, words, args.Count, client.Address, client.Name);
         lock (entries)
         {
             if (entries.Count == MaxEntries) entries.Dequeue();
@@ -59,13 +61,13 @@ internal sealed class SlowLog(TimeProvider time)
 
     private static void Write(RedisSession session, Entry[] newest, RespWriter reply)
     {
-        if (session.Connection!.TakeRoom(newest.Length * MaxEntryBytes) is { } full)
+        if (session.ReserveReply(newest.Length * MaxEntryBytes) is { } full)
         {
             reply.Error(full);
             return;
         }
 
-        bool showsArguments = session.Identify(out Grant grant) is null && grant.ForAll(Rights.Read, []) is not null;
+        bool showsArguments = session.Login.Identify(out Grant grant) is null && grant.ForAll(Rights.Read, []) is not null;
         reply.Array(newest.Length);
         foreach (Entry entry in newest)
         {
@@ -89,7 +91,7 @@ internal sealed class SlowLog(TimeProvider time)
 
     private void Reset(RedisSession session, RespWriter reply)
     {
-        if (session.ErrorOfRole(Rights.Operate) is { } refused)
+        if (session.Login.ErrorOfRole(Rights.Operate) is { } refused)
         {
             reply.Error(refused);
             return;

@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Access;
 using Gache.Node.Channels;
+using Gache.Node.Sessions;
 using Gache.Primitives;
 
 namespace Gache.Server.Resp;
@@ -16,13 +17,6 @@ internal static class SubscribeCommands
         .. Pair("P", TopicKind.Pattern, "pattern", "all channels that match patterns"),
         .. Pair("S", TopicKind.Shard, "channel", "shard channels"),
     ];
-
-    /// <summary>Returns the error for a command of a client that <see cref="RedisSession.OnlyReceives"/>; null if it is allowed.</summary>
-    public static string? ErrorWhileReceiving(RedisCommand command) =>
-        command.Has(CommandTraits.ForSubscribers)
-            ? null
-            : $"ERR Can't execute '{command.Name.ToLowerInvariant()}': "
-                + "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context";
 
     /// <summary>Answers the PING of a client that <see cref="RedisSession.OnlyReceives"/>.</summary>
     public static void Pong(in RespArgs args, RespWriter reply)
@@ -51,11 +45,11 @@ internal static class SubscribeCommands
     private static async Task SubscribeAsync(RedisSession session, RespArgs args, TopicKind kind, RespWriter reply)
     {
         byte[][] topics = TopicsOf(args, kind);
-        Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Connection!.Abort);
+        Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Client.Abort);
         HashSet<byte[]> added = new(topics.Where(topic => !subscriber.Subscriptions.ContainsKey(topic)), ByteKeys.Instance);
         int count = CountOf(subscriber, kind);
-        using var gone = new CancellationTokenSource(session.Server.Settings.RedisPatience * 13 / 16); // outlasts the wait for a leader
-        string? error = session.Identify(out Grant grant) ?? ErrorOf(topics, grant.KeyRights);
+        using var gone = new CancellationTokenSource(session.Deadline.LeftToStart);
+        string? error = session.Login.Identify(out Grant grant) ?? ErrorOf(topics, grant.KeyRights);
         if (error is null && added.Count > 0)
             error = await session.Server.Channels.SubscribeAsync(subscriber, [.. added], gone.Token).ConfigureAwait(false);
 

@@ -47,7 +47,7 @@ internal sealed class PipedClient : IAsyncDisposable
         replies = toClient.Reader.AsStream();
         connection = new Link(new Transport(toNode.Reader, toClient.Writer));
         serving = server.ServeAsync(connection);
-        Connection = server.Sessions.Values.Single(session => session.Id == server.Sessions.Keys.Max()).Connection!;
+        Connection = server.Sessions.Values.Single(session => session.Id == server.Sessions.Keys.Max()).Client;
     }
 
     /// <summary>The server's side of the connection.</summary>

@@ -494,11 +494,11 @@ public sealed class RedisBoundsTests
         node.Shard.Gate = gate.Task;
         Task serving = server.ServeAsync(connection);
         await toNode.Writer.WriteAsync(RespClient.Encode("SET", "k", "v"), TestContext.Current.CancellationToken);
-        await UntilAsync(() => server.Sessions.Values.Single().Connection!.Look(long.MaxValue, 0)); // all commands are late
+        await UntilAsync(() => server.Sessions.Values.Single().Connection.Poll(long.MaxValue, 0)); // all commands are late
         gate.SetResult();
         await UntilAsync(() =>
         {
-            server.Sessions.Values.Single().Connection!.Look(0, long.MaxValue); // every client has read nothing for too long
+            server.Sessions.Values.Single().Connection.Poll(0, long.MaxValue); // every client has read nothing for too long
             return connection.ConnectionClosed.IsCancellationRequested;
         });
         await toClient.Reader.CompleteAsync();

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
+using Gache.Node.Sessions;
 using Gache.Replication;
 using Gache.Server.Resp;
 using Microsoft.Extensions.Logging;
@@ -102,9 +103,22 @@ public sealed partial class RefusalTests
             ("overloaded", RedisErrors.Late),
             ("unavailable", RedisErrors.Of(ProblemTable.NoLeader, "")),
             ("unavailable", RedisErrors.Of(ProblemTable.SlotMoving, "")),
-            ("outcome-unknown", RedisErrors.Of(ProblemTable.Timeout, "")),
         ];
-        Assert.Equal(cases.Select(static one => one.Kind), cases.Select(static one => RefusalKind.Of(one.Error, out _)?.Label));
+        Assert.Equal(cases.Select(static one => one.Kind), cases.Select(static one => LabelOf(CommandOutcome.OfError(one.Error))));
+        Assert.Equal("outcome-unknown", LabelOf(CommandOutcome.OfError(RedisErrors.Of(ProblemTable.Timeout, ""), isUnknown: true)));
+
+        static string? LabelOf(CommandOutcome outcome) => RefusalKind.Of(outcome, out _)?.Label;
+    }
+
+    [Fact]
+    public async Task The_text_of_an_error_does_not_make_an_outcome_unknown()
+    {
+        await using RedisNode node = await RedisNode.StartAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal(
+            $"-{RedisErrors.Unknown}", await client.AskAsync("EVAL", "return redis.error_reply(ARGV[1])", "0", RedisErrors.Unknown));
+        await client.AskAsync("PING");
+        Assert.Empty(await CountedAsync(node.Node));
     }
 
     [Fact]

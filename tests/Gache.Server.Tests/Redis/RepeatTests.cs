@@ -116,7 +116,7 @@ public sealed class RepeatTests
         var disk = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.WriteGate = disk.Task;
         await client.SendAsync(RespClient.Encode("SET", "k", "v", "NX"));
-        client.Connection.Look(long.MaxValue, 0); // all commands are late
+        client.Connection.Poll(long.MaxValue, 0); // all commands are late
         string reply = await client.ReadAsync();
         disk.SetResult();
         Assert.StartsWith("-UNKNOWN ERR outcome unknown", reply, StringComparison.Ordinal);

@@ -60,7 +60,7 @@ public sealed class SlowReaderRightsTests
         node.Shard.WriteGate = gate.Task;
         await client.SendAsync((byte[])[.. RespClient.Encode("PING"), .. RespClient.Encode(line.Split(' '))]);
         // Sends the first reply. The server may continue on another thread, so the second command may not have begun.
-        for (int looks = 0; looks < 1_000 && !client.Connection.Look(0, 0); looks++) await Task.Delay(1, TestContext.Current.CancellationToken);
+        for (int looks = 0; looks < 1_000 && !client.Connection.Poll(0, 0); looks++) await Task.Delay(1, TestContext.Current.CancellationToken);
         int waits = client.Connection.Waits;
         gate.SetResult();
         for (int looks = 0; looks < 500 && client.Connection.Waits == waits; looks++) await Task.Delay(10, TestContext.Current.CancellationToken);

@@ -30,7 +30,7 @@ public sealed class SteadyReaderTests
         long began = Environment.TickCount64, before = began;
         while (before == began) before = Environment.TickCount64;
         for (int i = 0; i < items / 2; i++) await client.ReadAsync();
-        client.Connection.Look(0, before);
+        client.Connection.Poll(0, before);
         Assert.False(client.IsCutOff);
         for (int i = items / 2; i < items; i++) await client.ReadAsync();
     }

@@ -7,7 +7,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
     public const int Keys = 8;
 
     // Lower-case letters stand for the key of a string (s), a hash (h), a list (l), a set (t), a sorted set (z), a stream (x), a copy (o)
-    // or any of them (k), for a field or a member (f), and for a number (n). No reply depends on the time, and no command waits.
+    // or any of them (k), for a field or a member (f), for a number (n), and for a brief wait (b). No reply depends on the time.
     // Only the keys of strings (w) get values that may be long (v), so that every transaction fits into an entry.
     // No key expires while a world lasts: a time to live has more than a day, and a date is in 1970 or in 2070.
     private static readonly string[] All =
@@ -25,15 +25,15 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
         "HRANDFIELD h", "HSCAN h 0", "PFADD s f", "PFCOUNT s", "PFMERGE s s",
         "RPUSH l f n", "LPUSH l n f", "LPUSHX l f", "RPUSHX l f", "LRANGE l 0 -1", "LLEN l", "LINDEX l 1", "LPOS l f", "LSET l 0 f",
         "LINSERT l BEFORE f n", "LREM l 1 f", "LTRIM l 1 12", "LPOP l", "RPOP l 2", "LMPOP 2 o l LEFT", "LMOVE l l LEFT RIGHT",
-        "RPOPLPUSH l o", "BLPOP l 1", "BRPOP o l 1", "BLMOVE o l LEFT LEFT 1", "BRPOPLPUSH l l 1", "BLMPOP 1 1 l RIGHT COUNT 2",
+        "RPOPLPUSH l o", "BLPOP l b", "BRPOP o l b", "BLMOVE o l LEFT LEFT b", "BRPOPLPUSH l l b", "BLMPOP b 1 l RIGHT COUNT 2",
         "SADD t f f n", "SREM t f", "SCARD t", "SMEMBERS t", "SISMEMBER t f", "SMISMEMBER t f f", "SMOVE t o f", "SPOP t", "SRANDMEMBER t",
         "SSCAN t 0", "SINTER t t", "SINTERCARD 2 t t", "SUNION t o", "SDIFF t o", "SINTERSTORE o t t", "SUNIONSTORE t t o",
         "SDIFFSTORE o t o",
         "ZADD z n f n n", "ZINCRBY z n f", "ZREM z f", "ZCARD z", "ZSCORE z f", "ZMSCORE z f f", "ZRANK z f", "ZREVRANK z f",
         "ZCOUNT z 10 60", "ZLEXCOUNT z - +", "ZRANGE z 0 -1 WITHSCORES", "ZREVRANGE z 0 2", "ZRANGEBYSCORE z n +inf",
         "ZREVRANGEBYSCORE z n 0", "ZRANGEBYLEX z - +", "ZREVRANGEBYLEX z + -", "ZRANGESTORE o z 0 3", "ZREMRANGEBYRANK z 6 -1",
-        "ZREMRANGEBYSCORE z 80 +inf", "ZREMRANGEBYLEX z [g +", "ZPOPMIN z", "ZPOPMAX z 2", "ZMPOP 1 z MIN", "BZPOPMIN z 1", "BZPOPMAX z 1",
-        "BZMPOP 1 1 z MAX", "ZRANDMEMBER z", "ZSCAN z 0", "ZUNION 2 z t", "ZINTER 2 z t", "ZINTERCARD 2 z t", "ZDIFF 2 z t",
+        "ZREMRANGEBYSCORE z 80 +inf", "ZREMRANGEBYLEX z [g +", "ZPOPMIN z", "ZPOPMAX z 2", "ZMPOP 1 z MIN", "BZPOPMIN z b", "BZPOPMAX z b",
+        "BZMPOP b 1 z MAX", "ZRANDMEMBER z", "ZSCAN z 0", "ZUNION 2 z t", "ZINTER 2 z t", "ZINTERCARD 2 z t", "ZDIFF 2 z t",
         "ZUNIONSTORE o 2 z t", "ZINTERSTORE o 2 z z", "ZDIFFSTORE z 2 z t",
         "XADD x 1-* f n", "XADD x MAXLEN 4 1-* f n", "XLEN x", "XRANGE x - +", "XREVRANGE x + - COUNT 2", "XDEL x 1-2", "XTRIM x MAXLEN 2",
         "XSETID x 1-50", "XREAD STREAMS x 1-1", "XGROUP CREATE x g 0 MKSTREAM", "XGROUP DELCONSUMER x g f", "XINFO GROUPS x",
@@ -76,6 +76,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
         "k" => random.Pick(keys),
         "f" => $"f{random.Next(3)}",
         "n" => $"{1 + random.Next(99)}",
+        "b" => "0.002",
         "v" => redis.NewValue(),
         _ => part,
     }));

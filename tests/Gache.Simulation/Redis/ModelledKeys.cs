@@ -30,7 +30,7 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
         RedisReply[] replies =
             await (isTransaction ? connection.ExecAsync(commands) : connection.SendAsync(commands)).ConfigureAwait(false);
         for (int i = 0; i < commands.Length && !replies[i].IsUnknown; i++)
-            if (replies[i].IsExecuted) Compare(commands[i], replies[i]);
+            if (replies[i].IsExecuted) Compare(commands[i], replies[i], isTransaction);
 
         if (!Array.Exists(replies, static reply => reply.IsUnknown)) return;
         keysOfClients.Remove(connection.Client); // the command may take effect at any later time
@@ -50,12 +50,13 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
         _ => null,
     };
 
-    private void Compare(string line, RedisReply reply)
+    private void Compare(string line, RedisReply reply, bool isInTransaction)
     {
         Invocation command = RedisSocket.Parse(line);
         redis.Count(command.Row.Name);
         string? proof = ProofOf(line, reply);
         RedisReply expected = model.Execute(proof is null ? command : RedisSocket.Parse(proof));
+        if (expected.IsNull && command.Row.Blocking is not null && !isInTransaction) expected = new("*-1\r\n"); // its wait has timed out
         bool mayDiffer = command.Row.Name is "TTL" or "PTTL" or "EXPIRETIME" or "PEXPIRETIME" or "MEMORY";
         bool isRight = proof is not null ? expected.Wire == ":1\r\n"
             : expected.Wire == reply.Wire || (mayDiffer && expected.Number > 0 && reply.Number > 0);

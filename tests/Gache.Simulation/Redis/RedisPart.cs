@@ -1,49 +1,43 @@
 using Gache.Cluster.Calls;
 using Gache.Commands;
 using Gache.Node.Channels;
+using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Requests;
+using Gache.Node.Sessions;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Simulation.Clock;
 using Gache.Simulation.Nodes;
-using Gache.Simulation.Watching;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Simulation.Redis;
 
-/// <summary>The way of Redis commands in one process. It replaces only the protocol and the loop of a pipeline.</summary>
-internal sealed class RedisPart : ICallHandler
+/// <summary>Hosts the sessions of one process, and answers the calls of other nodes.</summary>
+internal sealed class RedisPart : SessionHost, ICallHandler
 {
     /// <summary>The options of all commands. Two of the largest values fit into an entry of the simulated log.</summary>
     public static readonly CallOptions Options =
         new(IsVersion3: false, MaxValueBytes: 3_000, MaxReplyBytes: 1 << 20) { Rights = KeyRights.All };
 
-    // The defaults of a server.
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Timeout = RequestTimeout * 4 / 5;
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5); // the default of a server
+
+    private static readonly CommandIndex<RedisCommand> AllRows =
+        new([.. CommandTable.All.Select(static row => new RedisCommand(row)), .. TransactionCommands.All]);
 
     private readonly SimulatedNode node;
-    private readonly ByteBudget memory = new(64 << 20);
     private readonly RemoteSubscribers reports;
-    private readonly Router router;
-    private readonly CommandRunner runner;
     private readonly RequestHandler requests;
     private readonly WaitHandler waits;
     private readonly ManyHandler batches;
     private IShard? shard;
 
-    /// <summary>Creates the router, the runner and the handlers of a process.</summary>
-    public RedisPart(World world, SimulatedNode node, SeededRandom random)
+    private RedisPart(SimulatedNode node, ApiSettings settings, Router router, CommandParts parts, ByteBudget lasting, FaultLog faults)
+        : base(settings, router, parts, new RequestTimer(settings, static () => { }, static () => 0), AllRows)
     {
-        this.node = node;
-        var lasting = new ByteBudget(8 << 20); // for what stays when no command runs
-        var faults = new FaultLog(world);
-        var parts = new CommandParts(lasting, faults) { Random = random };
-        router = new Router(node.Time, node.Run, RequestTimeout) { LeaderTimeout = Router.LeaderTimeoutFor(RequestTimeout) };
-        runner = new CommandRunner(router, Timeout * 15 / 16, memory, parts);
+        (this.node, ByteBudget memory) = (node, settings.Memory);
         requests = new RequestHandler(() => shard, router, memory, parts);
         waits = new WaitHandler(() => shard, router, parts);
         reports = new RemoteSubscribers(router, parts.Subscribers, lasting.Part(1 << 20));
@@ -56,19 +50,35 @@ internal sealed class RedisPart : ICallHandler
     public SimulatedProcess Process => node.Process;
 
     /// <summary>The subscriptions. Only a node of a cluster has the watches that they need.</summary>
-    public ChannelHub Channels { get; }
+    public override ChannelHub Channels { get; }
 
     /// <summary>The machine on which it runs.</summary>
     public Machine Machine => node.Machine;
 
     /// <summary>The bytes that commands have reserved and not given back.</summary>
-    public long ReservedBytes => memory.Taken;
+    public long ReservedBytes => Settings.Memory.Taken;
+
+    /// <inheritdoc/>
+    public override IShard? Shard => shard;
+
+    /// <inheritdoc/>
+    public override long NowMilliseconds => (long)node.Time.GetElapsedTime(0).TotalMilliseconds;
+
+    /// <summary>Creates the router, the runner and the handlers of a process.</summary>
+    public static RedisPart Of(World world, SimulatedNode node, SeededRandom random)
+    {
+        var lasting = new ByteBudget(8 << 20); // for what stays when no command runs
+        var faults = new FaultLog(world);
+        var settings = new ApiSettings { AdvertisedApi = "", MaxValueBytes = Options.MaxValueBytes, Memory = new(64 << 20) };
+        var router = new Router(node.Time, node.Run, RequestTimeout) { LeaderTimeout = Router.LeaderTimeoutFor(RequestTimeout) };
+        return new RedisPart(node, settings, router, new CommandParts(lasting, faults) { Random = random }, lasting, faults);
+    }
 
     /// <summary>Begins to serve, after the node has started.</summary>
     public void Serve()
     {
         IShard started = shard = node.Shard!;
-        router.Attach(node.Cluster, node.Calls, () => started.Status);
+        Router.Attach(node.Cluster, node.Calls, () => started.Status);
     }
 
     /// <inheritdoc/>
@@ -80,66 +90,19 @@ internal sealed class RedisPart : ICallHandler
         else batches.Handle(from, kind, body, answer);
     }
 
-    /// <summary>Executes commands that a client sent together: on the fast path if that is possible, else through the runner.</summary>
-    public async Task<RedisReply[]> RunAsync(Invocation[] pipeline)
+    /// <inheritdoc/>
+    public override void Ended(
+        RedisSession session, RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long microseconds) =>
+        ((SimulatedSession)session.Connection).Outcomes.Add(outcome.Kind);
+
+    /// <inheritdoc/>
+    public override void EndedInTransaction(in Invocation command, in CommandOutcome outcome)
     {
-        if (shard is not { } own) return [.. pipeline.Select(static _ => RedisReply.Error(RedisErrors.Starting))];
-        List<CommandStep> steps = [.. pipeline.Select(static one => new CommandStep().Begin(SimulatedPermit.Lasting, one, Options))];
-        var local = new LocalRun(router, runner);
-        using var copies = new BudgetShare(memory);
-        while (steps.FindAll(static step => !step.IsDone) is [var first, ..] open)
-        {
-            long began = router.Time.GetTimestamp();
-            if (local.LevelOf(own, open, mayBeStale: false) is { } level)
-                await local.RunAsync(own, open, level, copies, Options.MaxReplyBytes).ConfigureAwait(false);
-
-            if (!first.IsDone) await RouteAsync(own, open, began, Timeout / 2).ConfigureAwait(false);
-        }
-
-        RedisReply[] replies = [.. steps.Select(ReplyOf)];
-        local.Plain.Clear();
-        return replies;
     }
 
-    /// <summary>Executes a transaction or a <c>WATCH</c>.</summary>
-    public async Task<RedisReply[]> RunAsync(CommandCall call)
+    /// <inheritdoc/>
+    public override void FreeReplyMemory()
     {
-        if (shard is not { } own) return [RedisReply.Error(RedisErrors.Starting)];
-        CommandStep step = new CommandStep().Begin(SimulatedPermit.Lasting, call);
-        await RouteAsync(own, [step], router.Time.GetTimestamp(), Timeout * 3 / 4).ConfigureAwait(false);
-        return [ReplyOf(step)];
-    }
-
-    /// <summary>Executes a blocking command with its waits. In a pipeline it would only be tried.</summary>
-    public async Task<RedisReply[]> BlockAsync(Invocation command)
-    {
-        if (shard is not { } own) return [RedisReply.Error(RedisErrors.Starting)];
-        CommandStep step = new CommandStep().Begin(SimulatedPermit.Lasting, command, Options);
-        long timeout = command.Row.Blocking!.TimeoutOf(command.Args)!.Value;
-        await runner.Blocking.RunAsync(own, step, timeout, static () => default, CancellationToken.None).ConfigureAwait(false);
-        if (!step.IsDone) step.End(StepEnd.Error(RedisErrors.Starting));
-        return [ReplyOf(step)];
-    }
-
-    private static RedisReply ReplyOf(CommandStep step)
-    {
-        var bytes = new ByteWriter();
-        if (step.Error is { } error) new RespWriter(bytes).Error(error);
-        else step.WriteReply(new RespWriter(bytes));
-        step.Release();
-        return RedisReply.Of(bytes.Written);
-    }
-
-    /// <summary>Gives steps to the runner. If the time is over or the first step stays open, all open steps are refused.</summary>
-    private async Task RouteAsync(IShard own, List<CommandStep> steps, long began, TimeSpan latestStart)
-    {
-        TimeSpan left = (Timeout * 7 / 8) - router.Time.GetElapsedTime(began);
-        using var gone = new CancellationTokenSource(left > TimeSpan.Zero ? left : TimeSpan.FromMilliseconds(1), router.Time);
-        if (MayGoOn()) await runner.RunAsync(own, steps, MayGoOn, gone.Token).ConfigureAwait(false);
-        if (steps[0].IsDone && !gone.IsCancellationRequested) return;
-        foreach (CommandStep step in steps.Where(static step => !step.IsDone)) step.End(StepEnd.Error(RedisErrors.Late));
-
-        bool MayGoOn() => router.Time.GetElapsedTime(began) <= latestStart;
     }
 
     /// <summary>Ends the world if a command's function throws. A node only logs that.</summary>

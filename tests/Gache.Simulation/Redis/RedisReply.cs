@@ -16,7 +16,7 @@ internal sealed record RedisReply(string Wire)
     public (long Sent, long Answered) Places { get; init; }
 
     /// <summary>True if the command may have had an effect, or may still have one.</summary>
-    public bool IsUnknown => IsError && RedisErrors.IsUnknown(Wire[1..]);
+    public bool IsUnknown => IsError && Wire.Contains(RedisErrors.Unknown, StringComparison.Ordinal);
 
     /// <summary>True if the node says that the command had no effect.</summary>
     public bool IsRefused =>

@@ -1,9 +1,7 @@
 using System.Text;
 using Gache.Commands;
-using Gache.Commands.Types;
 using Gache.Node.Commands;
 using Gache.Simulation.Nodes;
-using Gache.Store.Effects;
 
 namespace Gache.Simulation.Redis;
 
@@ -19,7 +17,7 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     private static readonly RedisReply NotConnected = RedisReply.Error("TRYAGAIN the connection is closed");
     private static readonly RedisReply Broken = RedisReply.Error($"{RedisErrors.Unknown} (the connection broke)");
 
-    private WatchedKey[] watched = [];
+    private readonly SimulatedSession session = new(node);
 
     /// <summary>The number of the client.</summary>
     public int Client => client;
@@ -33,46 +31,31 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     /// <summary>Splits a line into a command and its arguments.</summary>
     public static Invocation Parse(string line)
     {
-        byte[] bytes = Encoding.ASCII.GetBytes(line);
-        List<ArgPlace> places = [];
-        foreach (Range part in line.AsSpan().Split(' ')) places.Add(new ArgPlace(part.Start.Value, part.End.Value - part.Start.Value));
-        var args = new RespArgs(bytes, [.. places], 0, places.Count);
+        RespArgs args = ArgsOf(line.Split(' '));
         return CommandTable.Find(args.Span(0)) is { } row && row.Takes(args.Count)
             ? new Invocation(row, args) { Script = row.Script == ScriptArgument.None ? null : SampleScripts.Named(args.Text(1)) }
             : throw new ArgumentException($"this is no command: {line}", nameof(line));
     }
 
     /// <summary>Sends commands as one pipeline.</summary>
-    public Task<RedisReply[]> SendAsync(params string[] commands) =>
-        AskAsync(commands, commands.Length, () => node.RunAsync([.. commands.Select(Parse)]));
+    public Task<RedisReply[]> SendAsync(params string[] commands) => AskAsync(commands, commands.Length);
 
-    /// <summary>Sends a command that may wait for items.</summary>
-    public async Task<RedisReply> BlockAsync(string command) =>
-        (await AskAsync([command], 1, () => node.BlockAsync(Parse(command)), mayWait: true).ConfigureAwait(false))[0];
+    /// <summary>Sends a command that may wait long for items.</summary>
+    public async Task<RedisReply> BlockAsync(string command) => (await AskAsync([command], 1, mayWait: true).ConfigureAwait(false))[0];
 
     /// <summary>Watches keys until the next transaction. Returns false if that was refused.</summary>
-    public async Task<bool> WatchAsync(params string[] keys)
-    {
-        string line = $"WATCH {string.Join(' ', keys)}";
-        Invocation watch = Parse(line);
-        var call = new CommandCall([watch]) { Options = RedisPart.Options };
-        RedisReply reply = (await AskAsync([line], 1, () => node.RunAsync(call)).ConfigureAwait(false))[0];
-        KeyVersion[] versions = reply.IsExecuted ? WatchCommand.VersionsOf(Encoding.Latin1.GetBytes(reply.Wire)) : [];
-        watched = [.. versions.Select((version, i) => new WatchedKey(watch.Args[i + 1], version))];
-        return reply.IsExecuted;
-    }
+    public async Task<bool> WatchAsync(params string[] keys) =>
+        (await SendAsync($"WATCH {string.Join(' ', keys)}").ConfigureAwait(false))[0].IsExecuted;
 
     /// <summary>Forgets the watched keys.</summary>
-    public void Unwatch() => watched = [];
+    public void Unwatch() => session.Unwatch();
 
     /// <summary>Sends commands between <c>MULTI</c> and <c>EXEC</c>.</summary>
     /// <returns>A reply for each command. If a watched key has changed, all are refused.</returns>
     public async Task<RedisReply[]> ExecAsync(params string[] commands)
     {
-        var call = new CommandCall([.. commands.Select(Parse)], watched) { IsTransaction = true, Options = RedisPart.Options };
-        Unwatch();
-        RedisReply reply = (await AskAsync(["MULTI", .. commands], 1, () => node.RunAsync(call)).ConfigureAwait(false))[0];
-        if (reply.IsNull && call.Watched.Count > 0)
+        RedisReply reply = (await AskAsync(["MULTI", .. commands, "EXEC"], 1).ConfigureAwait(false))[0];
+        if (reply.IsNull)
         {
             redis.Count(RedisCounts.Conflicts);
             reply = RedisReply.Error("TRYAGAIN a watched key has changed") with { Places = reply.Places };
@@ -81,8 +64,25 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
         return reply.IsExecuted ? reply.Items() : [.. commands.Select(_ => reply)];
     }
 
-    /// <summary>Runs a request in the process. The task continues in an event outside of all processes.</summary>
-    private Task<RedisReply[]> AskAsync(string[] commands, int count, Func<Task<RedisReply[]>> run, bool mayWait = false)
+    private static RespArgs ArgsOf(string[] parts)
+    {
+        var places = new ArgPlace[parts.Length];
+        for (int i = 0, at = 0; i < parts.Length; at += parts[i++].Length) places[i] = new ArgPlace(at, parts[i].Length);
+        return new RespArgs(Encoding.ASCII.GetBytes(string.Concat(parts)), places, 0, places.Length);
+    }
+
+    /// <summary>Splits a line, and replaces the name of a script by its text, or by its hash after the node has loaded it.</summary>
+    private RespArgs Encode(string line)
+    {
+        string[] parts = line.Split(' ');
+        if (CommandTable.Find(Encoding.ASCII.GetBytes(parts[0])) is not { Script: not ScriptArgument.None } row) return ArgsOf(parts);
+        byte[] text = SampleScripts.Named(parts[1]).Text;
+        parts[1] = Encoding.ASCII.GetString(row.Script == ScriptArgument.Text ? text : node.Scripts.Load(text).Hash);
+        return ArgsOf(parts);
+    }
+
+    /// <summary>Runs a pipeline in the process, and returns its last replies. The task continues outside of all processes.</summary>
+    private Task<RedisReply[]> AskAsync(string[] commands, int count, bool mayWait = false)
     {
         var done = new TaskCompletionSource<RedisReply[]>();
         (long sent, TimeSpan began) = (redis.NextPlace(), redis.Now);
@@ -95,9 +95,9 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
         node.Process.Killed += Break;
         node.Process.After(random.Between(TimeSpan.Zero, MostWay), () => redis.Launch(async () =>
         {
-            RedisReply[] replies = await run().ConfigureAwait(false);
+            RedisReply[] replies = await session.RunAsync(commands.Select(Encode)).ConfigureAwait(false);
             node.Process.Killed -= Break;
-            if (node.Process.IsAlive) Answer(replies);
+            if (node.Process.IsAlive) Answer(replies[^count..]);
         }));
         return done.Task;
 

@@ -69,7 +69,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
     public bool IsUpgraded => World.Shards.TrueForAll(static shard => shard.Leader?.Run?.Store?.FeatureLevel >= FeatureLevels.Third);
 
     /// <inheritdoc/>
-    public ICallHandler Enter(SimulatedNode node) => nodes[node.Machine] = new RedisPart(World, node, random.Fork());
+    public ICallHandler Enter(SimulatedNode node) => nodes[node.Machine] = RedisPart.Of(World, node, random.Fork());
 
     /// <inheritdoc/>
     public void Start(SimulatedNode node) => nodes[node.Machine].Serve();

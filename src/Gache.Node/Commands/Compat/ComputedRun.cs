@@ -100,6 +100,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
 
     private static StepEnd EndOf(KeyStep write, CommandCall call)
     {
+        if (write.IsUnknown) return StepEnd.Unknown(write.Failure!.Detail);
         if (!write.IsDone || write.Error is not null) return StepEnd.Error(write.Error ?? RedisErrors.Late);
         WriteAnswer answer = write.Result.Answer;
         var bytes = new ByteWriter(32);
@@ -184,9 +185,8 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         if (gone.IsCancellationRequested) return StepEnd.Error(RedisErrors.Late);
         var write = new KeyStep(new Step(permit, txn.Encode(), default));
         await batch.RunAsync(own, [write], () => !gone.IsCancellationRequested, gone: gone).ConfigureAwait(false);
-        if ((write.IsDone ? write.Error : RedisErrors.Late) is { } error)
-            return StepEnd.Error(txn.Then.Count == 0 && RedisErrors.IsUnknown(error) ? RedisErrors.Late : error);
-
+        if (write.IsUnknown) return txn.Then.Count == 0 ? StepEnd.Error(RedisErrors.Late) : StepEnd.Unknown(write.Failure!.Detail);
+        if ((write.IsDone ? write.Error : RedisErrors.Late) is { } error) return StepEnd.Error(error);
         return TxnAnswer.Parse(write.Result.Answer.Body) is { Succeeded: true } ? end with { HasChanged = txn.Then.Count > 0 } : null;
     }
 

@@ -10,7 +10,7 @@ using Gache.Store;
 using Gache.Store.Transactions;
 using static Gache.Commands.CommandTraits;
 
-namespace Gache.Server.Resp;
+namespace Gache.Node.Sessions;
 
 /// <summary>Commands that combine several commands into one transaction.</summary>
 internal static class TransactionCommands
@@ -31,7 +31,7 @@ internal static class TransactionCommands
                     return;
                 }
 
-                session.Queue = new CommandQueue(session.Server.Queued, session.Database);
+                session.Queue = new CommandQueue(session.Host.Queued, session.Database);
                 reply.Ok();
             },
         },
@@ -82,13 +82,13 @@ internal static class TransactionCommands
             return;
         }
 
-        session.Identify(out Grant grant);
-        Invocation watch = session.InvocationOf(RedisCommands.Find("WATCH"u8)!, args);
-        if (RedisSession.Judge(grant, watch, out string? error) is { } permit)
+        session.Login.Identify(out Grant grant);
+        Invocation watch = session.InvocationOf(session.Host.Rows.Find("WATCH"u8)!, args);
+        if (ClientLogin.Authorize(grant, watch, out string? error) is { } permit)
         {
             // The keys that are watched already go along. So the shard refuses keys that no transaction could compare together.
-            var call = new CommandCall([watch], [.. session.Watch.All]) { Options = session.Server.OptionsFor(reply) };
-            CommandStep step = await session.Server.RunAsync(permit, call).ConfigureAwait(false);
+            var call = new CommandCall([watch], [.. session.Watch.All]) { Options = session.Options };
+            CommandStep step = await session.CallAsync(permit, call).ConfigureAwait(false);
             error = step.Error ?? session.Watch.Add(watch, WatchCommand.VersionsOf(step.Result.Value.Span));
         }
 
@@ -99,7 +99,7 @@ internal static class TransactionCommands
     private static async Task ExecuteAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         if (session.Queue is not { } queue) reply.Error("ERR EXEC without MULTI");
-        else if (session.IsQueueBroken) reply.Error("EXECABORT Transaction discarded because of previous errors.");
+        else if (queue.IsBroken) reply.Error("EXECABORT Transaction discarded because of previous errors.");
         else if (session.Watch.State == WatchState.Intact) await ExecuteAsync(session, queue, reply).ConfigureAwait(false);
         else if (session.Watch is { State: not WatchState.Hopeless, Count: > 0 }) reply.NullArray(); // the client repeats the transaction
         else reply.Error("EXECABORT Transaction discarded because an earlier WATCH was refused.");
@@ -119,29 +119,29 @@ internal static class TransactionCommands
         ReadOnlyMemory<byte> replies = "*0\r\n"u8.ToArray();
         if (onKeys.Length + session.Watch.Count > 0)
         {
-            CallOptions options = session.Server.OptionsFor(reply);
+            CallOptions options = session.Options;
             if (Array.Exists(onKeys, static call => call.Row.ReachOf is not null)) options = options with { Rights = grant.KeyRights };
             var call = new CommandCall(onKeys, [.. session.Watch.All]) { IsTransaction = true, Options = options };
-            CommandStep step = await session.Server.RunAsync(permit, call).ConfigureAwait(false);
+            CommandStep step = await session.CallAsync(permit, call).ConfigureAwait(false);
             replies = step.Result.Value;
             if (step.Error is not null || step.Result.HasWatchedChanged)
             {
-                if (step.Error is { } refused) reply.Error(refused);
+                if (step.Error is { } refused) reply.Error(refused, step.IsUnknown);
                 else reply.NullArray();
                 return;
             }
         }
 
-        WriteReplies(session, queue, replies.Span, reply);
+        WriteReplies(session, queue, replies, reply);
     }
 
     /// <summary>Checks the rights again, because they may have ended since the commands were queued.</summary>
     private static Permit? Authorize(RedisSession session, CommandQueue queue, out Grant grant, out string? error)
     {
-        error = session.Identify(out grant);
+        error = session.Login.Identify(out grant);
         Permit? permit = null;
         foreach (Invocation command in queue.Calls)
-            if (error is null && RedisSession.Judge(grant, command, out error) is { } given) permit ??= given;
+            if (error is null && ClientLogin.Authorize(grant, command, out error) is { } given) permit ??= given;
 
         foreach (WatchedKey watched in session.Watch.All) // the answer tells whether they have changed
         {
@@ -154,24 +154,23 @@ internal static class TransactionCommands
     }
 
     /// <summary>Answers the commands that use no keys, and puts their replies between those of the shard.</summary>
-    private static void WriteReplies(RedisSession session, CommandQueue queue, ReadOnlySpan<byte> ofShard, RespWriter reply)
+    private static void WriteReplies(RedisSession session, CommandQueue queue, ReadOnlyMemory<byte> ofShard, RespWriter reply)
     {
-        int maxBytes = session.Server.Settings.MaxReplyBytes;
-        Replies.TakeHead(ref ofShard);
+        int maxBytes = session.Host.Settings.MaxReplyBytes;
+        ReadOnlySpan<byte> rest = ofShard.Span;
+        Replies.TakeHead(ref rest);
         reply.Array(queue.Calls.Count);
         foreach (Invocation call in queue.Calls)
         {
-            ReadOnlySpan<byte> next = IsForShard(call) ? Replies.Take(ref ofShard) : [];
-            session.Server.Lookups.Count(call.Row, call.Args, next);
-            if (Replies.ErrorOf(next) is { } failure) session.Server.Refusals.Count(failure, call.Row.Name);
-            (int errors, string? earlier) = (reply.Errors, reply.LastError);
-            if (IsForShard(call)) reply.Raw(next);
-            else if (call.Script?.Error is { } error) reply.Error(error);
+            ReadOnlyMemory<byte> next = ofShard.Slice(ofShard.Length - rest.Length, IsForShard(call) ? Replies.Take(ref rest).Length : 0);
+            int errors = reply.Errors;
+            if (IsForShard(call)) reply.Raw(next.Span);
+            else if (call.Script?.Error is { } ofScript) reply.Error(ofScript);
             else if (reply.Unflushed > maxBytes) reply.Error("ERR the replies are too long; this command was left out");
             else ((RedisCommand)call.Row).Answer!(session, call.Args, reply);
-
-            // The writer's last error counts as that of EXEC itself.
-            if (reply.Errors > errors && earlier is not null) session.Server.Refusals.Count(earlier, "EXEC");
+            string? error = reply.Errors > errors ? reply.LastError : Replies.ErrorOf(next.Span);
+            CommandOutcome outcome = error is null ? new(CommandOutcomeKind.Done, Reply: next) : CommandOutcome.OfError(error);
+            session.Host.EndedInTransaction(call, outcome);
         }
     }
 
@@ -201,11 +200,16 @@ internal sealed class CommandQueue(ByteBudget budget, int database) : IDisposabl
     /// <summary>The rights that the commands need together.</summary>
     public Rights Needs { get; private set; }
 
-    /// <summary>Adds a copy of a command.</summary>
-    /// <returns>The error if there are too many, or if they are too long; else null.</returns>
-    public string? Add(in Invocation invocation)
+    /// <summary>True if a command was refused, so that none is executed.</summary>
+    public bool IsBroken { get; set; }
+
+    /// <summary>Adds a copy of a command, and confirms that. Returns the error if it cannot; else null.</summary>
+    public string? Add(in Invocation invocation, RespWriter reply)
     {
         (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
+        if (command.IsForAll || (command.Run is null && command.Answer is null))
+            return $"ERR {command.Name} can be no part of a transaction here";
+
         if (calls.Count == ManyLimits.MaxLines || (bytes += args.Length) > TxnCommand.MaxBytes)
             return $"ERR a transaction has at most {ManyLimits.MaxLines} commands and {TxnCommand.MaxBytes} bytes";
 
@@ -216,6 +220,7 @@ internal sealed class CommandQueue(ByteBudget budget, int database) : IDisposabl
         calls.Add(invocation with { Args = args.Keep() });
         if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;
         Needs |= command.NeedsWith(args);
+        reply.Status("QUEUED"u8);
         return null;
     }
 
@@ -227,9 +232,9 @@ internal sealed class CommandQueue(ByteBudget budget, int database) : IDisposabl
         for (int i = 0; i < calls.Count; i++)
         {
             if (calls[i].Row.Script == ScriptArgument.None) continue;
-            if (!hasLeftSocket) await session.Server.Router.Yield(); // many texts take long together
+            if (!hasLeftSocket) await session.Host.Router.Yield(); // many texts take long together
             hasLeftSocket = true;
-            Script script = await ScriptCommand.FindAsync(session, calls[i]).ConfigureAwait(false);
+            Script script = await ScriptLookup.FindAsync(session, calls[i]).ConfigureAwait(false);
             if (script.Error is { } error && CommandErrors.IsTemporary(error)) return error;
             calls[i] = calls[i] with { Script = script };
         }

@@ -2,7 +2,7 @@ using Gache.Commands;
 using Gache.Primitives;
 using Gache.Store.Effects;
 
-namespace Gache.Server.Resp;
+namespace Gache.Node.Sessions;
 
 /// <summary>The keys that a connection watches, until its next transaction.</summary>
 /// <param name="budget">Limits the memory of all long keys together (P10).</param>
@@ -22,8 +22,9 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
     /// <summary>Says whether the next transaction may run.</summary>
     public WatchState State { get; private set; }
 
-    /// <summary>Returns true if a key is watched.</summary>
-    public bool Contains(ReadOnlyMemory<byte> key) => versions.ContainsKey(key);
+    /// <summary>Returns the keys of a <c>WATCH</c> that are not watched yet.</summary>
+    public ReadOnlyMemory<byte>[] NewKeysOf(Invocation watch) =>
+        [.. Enumerable.Range(1, watch.Args.Count - 1).Select(watch.KeyAt).Where(key => !versions.ContainsKey(key))];
 
     /// <summary>Returns the keys of a command that were missing when the client began to watch them; null if there are none.</summary>
     /// <remarks>A missing key has no revision. If a command finds it, and it is deleted again, only that command can tell.</remarks>

@@ -3,7 +3,7 @@ using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Node.Steps;
 
-namespace Gache.Server.Resp;
+namespace Gache.Node.Sessions;
 
 /// <summary>A connection while its command waits for items.</summary>
 internal sealed class BlockedClient : IDisposable
@@ -19,15 +19,16 @@ internal sealed class BlockedClient : IDisposable
     /// <param name="timeout">How long it may wait, in milliseconds; 0 for ever.</param>
     public static async Task RunAsync(RedisSession session, CommandStep step, long timeout)
     {
-        RedisConnection connection = session.Connection!;
+        IClientConnection connection = session.Connection;
+        if (session.Reply.Unflushed > 0) await connection.FlushAsync().ConfigureAwait(false);
         if (connection.IsGone) session.IsEnding = true; // nobody would get the item
         if (session.IsEnding) return;
         using var client = new BlockedClient();
         CancellationToken gone = connection.RequestAborted;
         using CancellationTokenRegistration stopping = connection.Stopping.Register(() => client.TryUnblock(withError: false));
-        if (session.Server.Shard is { } own)
+        if (session.Host.Shard is { } own)
         {
-            Task blocked = session.Server.Runner.Blocking.RunAsync(own, step, timeout, BeginWaiting, gone, connection.IsAway);
+            Task blocked = session.Host.Runner.Blocking.RunAsync(own, step, timeout, BeginWaiting, gone, connection.IsAway);
             await connection.ReceiveUntilAsync(blocked).ConfigureAwait(false);
         }
 

@@ -1,7 +1,7 @@
 using Gache.Commands;
 using Gache.Node.Access;
 
-namespace Gache.Server.Resp;
+namespace Gache.Node.Sessions;
 
 /// <summary>Answers a command that needs only the connection, or data that the node has in memory.</summary>
 internal delegate void AnswerAtOnce(RedisSession session, in RespArgs args, RespWriter reply);
@@ -9,7 +9,7 @@ internal delegate void AnswerAtOnce(RedisSession session, in RespArgs args, Resp
 /// <summary>Answers a command that asks other parts of the node or other nodes. It cannot be part of a transaction.</summary>
 internal delegate Task AnswerLater(RedisSession session, RespArgs args, RespWriter reply);
 
-/// <summary>A command as a connection sees it: one on keys, or one that the client's node answers itself.</summary>
+/// <summary>A command as a session sees it: one on keys, or one that the client's node answers itself.</summary>
 internal sealed record RedisCommand : CommandRow
 {
     /// <summary>Creates a command that the client's node answers.</summary>
@@ -42,6 +42,13 @@ internal sealed record RedisCommand : CommandRow
 
     /// <summary>True if a node answers the command before it can serve keys.</summary>
     public bool IsAnsweredAtStart => Answer is not null && !Has(CommandTraits.HealthCheck);
+
+    /// <summary>True if the command may change keys, by itself or through its transaction.</summary>
+    public bool MayChange => IsWrite || Has(CommandTraits.RunsTransaction);
+
+    /// <summary>The error for a client that <see cref="RedisSession.OnlyReceives"/>; null if it may send the command.</summary>
+    public string? ErrorWhileReceiving => Has(CommandTraits.ForSubscribers) ? null : $"ERR Can't execute '{Name.ToLowerInvariant()}': "
+        + "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context";
 
     /// <summary>The place of the command in the table, for its counters.</summary>
     public int Index { get; init; }

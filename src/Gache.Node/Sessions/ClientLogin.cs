@@ -1,0 +1,133 @@
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Commands;
+using Gache.Node.Steps;
+using Gache.Replication.Node;
+
+namespace Gache.Node.Sessions;
+
+/// <summary>The login of a Redis client, and the checks of its rights (P13).</summary>
+/// <param name="keeper">This node's copy of the rights; null if everybody may do everything.</param>
+/// <param name="hasClusterKey">True if the client has shown the cluster's key.</param>
+/// <param name="lacksTls">True if the client uses clear text although it must not.</param>
+internal sealed class ClientLogin(AccessKeeper? keeper, bool hasClusterKey = false, bool lacksTls = false)
+{
+    /// <summary>The most arguments of a command on several keys. These and the watched keys must fit into one call of reads.</summary>
+    public const int MaxArguments = ManyLimits.MaxJoinedReads - TransactionCommands.MaxWatchedKeys;
+
+    /// <summary>The default user of Redis. Programs name it beside the password, so it stands for the owner of the token.</summary>
+    private const string DefaultUser = "default";
+
+    private const string OnlyTls = "NOPERM this node answers only over TLS";
+
+    private const string RightsUnknown =
+        "LOADING this node has started, and the shard that keeps the rights has not answered yet: try again";
+
+    private Grant? login;
+    private int failures;
+
+    /// <summary>True if so many logins have failed that the session must end.</summary>
+    public bool HasFailedTooOften => failures >= ConnectionTrust.MaxFailedLogins;
+
+    /// <summary>Completes when a starting node can tell what this client may do; null if it can already.</summary>
+    public Task? PendingRights => keeper is { Rules: null } && Identify(out _) == RightsUnknown ? keeper.FirstRules : null;
+
+    /// <summary>The user's name, as CLIENT LIST shows it.</summary>
+    public string User
+    {
+        get
+        {
+            Identify(out Grant grant); // a login that has ended still has its name
+            return grant.Name.Length > 0 ? grant.Name : DefaultUser;
+        }
+    }
+
+    /// <summary>Returns the error if the client lacks a role that a subcommand needs; else null.</summary>
+    public string? ErrorOfRole(Rights role) =>
+        Identify(out Grant grant) ?? (grant.For(role) is null ? RedisErrors.Of(Refused.OfRole(grant, role)) : null);
+
+    /// <summary>Finds the present rights of the client.</summary>
+    /// <returns>The error if they are not known.</returns>
+    public string? Identify(out Grant grant)
+    {
+        grant = Grant.Open;
+        if (keeper is null) return null;
+        if (lacksTls) return $"{OnlyTls}: connect with TLS (redis-cli --tls --cacert cluster.ca)";
+        if (login is not null)
+        {
+            grant = login;
+            return grant.HasEnded ? $"NOAUTH {Refused.Ended.Detail}" : null;
+        }
+
+        if (hasClusterKey) grant = Grant.Administrator;
+        else if (keeper.Rules is { } rules) grant = rules.Anyone;
+        else return RightsUnknown;
+        return null;
+    }
+
+    /// <summary>Logs in with a token.</summary>
+    /// <param name="name">The user's name; null if the client gave none.</param>
+    /// <param name="token">The token.</param>
+    /// <returns>The error, or null.</returns>
+    public string? LogIn(string? name, string token)
+    {
+        if (keeper is null)
+        {
+            return name is null
+                ? "ERR AUTH <password> called without any password configured for the default user. "
+                    + "Are you sure your configuration is correct?"
+                : name == DefaultUser ? null : "WRONGPASS invalid username-password pair or user is disabled.";
+        }
+
+        if (lacksTls) return $"{OnlyTls}. Others could read the token on the way: replace it (gache access token NAME, then revoke)";
+        if (keeper.Rules is not { } rules) return RightsUnknown;
+        bool isNamed = name is not null && (name != DefaultUser || rules.Document.Users.ContainsKey(DefaultUser));
+        if (rules.Find(token) is { } found && (!isNamed || name == found.Name))
+        {
+            login = found;
+            return null;
+        }
+
+        failures++;
+        return $"WRONGPASS {Refused.Ended.Detail}";
+    }
+
+    /// <summary>Forgets the login.</summary>
+    public void LogOut() => login = null;
+
+    /// <summary>Returns the permit for a command, or the error.</summary>
+    public static Permit? Authorize(Grant grant, in Invocation invocation, out string? error)
+    {
+        (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
+        bool isTooLong = args.Count > MaxArguments && command.Keys != KeyPositions.One;
+        error = isTooLong ? $"ERR a command has at most {MaxArguments} words, unless it is on one key" : null;
+        if (isTooLong) return null;
+        Rights needs = command.NeedsWith(args);
+        Permit? permit = null;
+        KeyPositions keys = command.Keys;
+        foreach (int i in keys.In(args))
+        {
+            ReadOnlySpan<byte> key = args.Span(i);
+            error = CommandErrors.OfKey(command, invocation.Database, key.Length);
+            if (error is not null) return null;
+            if (command.AccessByPlace is not null) needs = (Rights)command.AccessToKey(args, i);
+            if (grant.For(needs, key) is { } given)
+            {
+                permit ??= given;
+                continue;
+            }
+
+            error = grant.IsAnonymous ? RedisErrors.NoLogin : RedisErrors.Of(Refused.OfKeys(grant, needs));
+            return null;
+        }
+
+        if (permit is not null || command.IsForAll) return permit;
+        bool isKnown = IsKnown(grant);
+        if (isKnown && (permit = grant.For(needs & ~(Rights.Read | Rights.Write))) is not null) return permit;
+        error = !isKnown || grant.IsAnonymous ? RedisErrors.NoLogin : RedisErrors.Of(Refused.OfRole(grant, needs));
+        return null;
+    }
+
+    /// <summary>Returns true if the client has logged in, or has rights without a login.</summary>
+    public static bool IsKnown(Grant grant) => grant.IsOpen || !grant.IsAnonymous || grant.HasKeys || grant.User.Roles != Rights.None;
+}

@@ -1,0 +1,341 @@
+using Gache.Commands;
+using Gache.Commands.Scripts;
+using Gache.Node.Access;
+using Gache.Node.Commands;
+using Gache.Node.Problems;
+using Gache.Node.Steps;
+using Gache.Primitives;
+using Gache.Replication.Node;
+using Gache.Store;
+
+namespace Gache.Node.Sessions;
+
+/// <summary>The commands on keys that a session executes together, from their checks to their replies. Sessions reuse the object.</summary>
+internal sealed class CommandRun(SessionHost host) : IDisposable
+{
+    private const int LeastShare = 16 * 1024;
+    private const int KeptSteps = 64; // of an idle run
+
+    /// <summary>The store copies values up to this size for a plain read. Larger ones stay in its own memory.</summary>
+    private const int MaxCopyBytes = 2 * 1024;
+
+    private readonly PlainRun plain = new(host);
+    private readonly List<PlannedCommand> commands = []; // empty while plain commands need no steps
+    private readonly List<CommandStep> steps = []; // of the commands that are not refused
+    private readonly List<CommandStep> keptSteps = []; // the first ones are in use
+    private readonly BudgetShare copying = new(host.Running); // while the replica or the leader reads
+    private RedisSession session = null!;
+    private int first, end; // the commands among those that have arrived
+    private bool isPlain, hasWrites;
+    private long? blockingTimeout; // if the run is one command that may wait for items
+    private int waits; // how often the connection had waited for the client when the rights were checked
+
+    private PlannedCommand NextCommand => commands[session.Next - first];
+
+    /// <summary>Takes a session's next commands until one is not on keys, or needs a script that is not at hand.</summary>
+    /// <param name="owner">The session.</param>
+    /// <param name="foundScript">The script of the first command, if the session has looked for it.</param>
+    /// <returns>False if it has taken none. It takes refused commands, too.</returns>
+    public bool TryPlan(RedisSession owner, Script? foundScript)
+    {
+        (session, first, waits) = (owner, owner.Next, owner.Connection.Waits);
+        string? unknown = session.Login.Identify(out Grant grant);
+        isPlain = unknown is null && plain.CountCandidates(session) is > 0 and var count
+            && plain.TryTake(session, plain.HasWrites ? count : ReserveCopies(count), grant);
+        if (!isPlain) Plan(grant, unknown, foundScript);
+        end = first + (isPlain ? plain.Count : commands.Count);
+        return end > first;
+    }
+
+    /// <summary>Executes the commands, writes their replies, and gives the run back. Plain reads may be left for the next run.</summary>
+    public ValueTask RunAsync() => isPlain ? RunPlainAsync() : RunRoundsAsync(firstRoundBegan: null);
+
+    /// <summary>Returns the error of an arrived command of this run that was refused when it was planned; else null.</summary>
+    public string? RefusalOf(int index) => isPlain ? null : commands[index - first].Error;
+
+    /// <summary>Returns true if an arrived command belongs to this run, got an error, and has surely changed nothing.</summary>
+    public bool HasFailed(int index) => commands.ElementAtOrDefault(index - first)
+        is { Error: not null } or { Step: { IsDone: true, IsUnknown: false, Error: not null } };
+
+    /// <summary>Forgets the commands, and frees their memory.</summary>
+    public void Clear()
+    {
+        foreach (CommandStep step in steps) step.Forget();
+        steps.Clear();
+        commands.Clear();
+        plain.Clear();
+        ReleaseCopies();
+        (session, hasWrites, blockingTimeout) = (null!, false, null);
+        if (keptSteps.Count > KeptSteps) keptSteps.RemoveRange(KeptSteps, keptSteps.Count - KeptSteps);
+        if (commands.Capacity > KeptSteps) (steps.Capacity, commands.Capacity, keptSteps.Capacity) = (0, 0, KeptSteps);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (CommandStep step in steps) step.Release();
+        copying.Dispose();
+    }
+
+    private void Plan(Grant grant, string? unknown, Script? foundScript)
+    {
+        ReleaseCopies(); // of a shortcut that was not taken
+        List<RespArgs> arrived = session.Arrived;
+        CallOptions options = session.Options;
+        RedisCommand? command = null;
+        for (int at = first; at < arrived.Count && blockingTimeout is null; at++)
+        {
+            RespArgs args = arrived[at];
+            if (at == first || !args.Span(0).SequenceEqual(arrived[at - 1].Span(0))) command = session.RowAt(at);
+            string? error = command is null ? MissingCommands.ErrorOf(args)
+                : !command.Takes(args.Count) ? command.WrongCount
+                : session.OnlyReceives ? command.ErrorWhileReceiving
+                : null;
+            if (error is null && (!command!.IsOnKeys || session.Queue is not null)) return;
+            Invocation invocation = session.InvocationOf(command!, args);
+            Permit? permit = (error ??= unknown) is null ? ClientLogin.Authorize(grant, invocation, out error) : null;
+            error ??= session.MovedTo(invocation);
+            if (error is null && command!.Script != ScriptArgument.None)
+            {
+                if (((at == first ? foundScript : null) ?? ScriptLookup.FindQuickly(host.Scripts, invocation)) is not { } script) return;
+                (invocation, error) = (invocation with { Script = script }, script.Error);
+            }
+
+            if (error is not null)
+            {
+                session.Queue?.IsBroken = true;
+                commands.Add(new PlannedCommand(command, null, error));
+                continue;
+            }
+
+            long? timeout = command!.Blocking?.TimeoutOf(args);
+            if (timeout is not null && at > first) return;
+            blockingTimeout = timeout;
+            Add(invocation, permit!, command.ReachOf is null ? options : options with { Rights = grant.KeyRights });
+        }
+    }
+
+    private void Add(in Invocation command, Permit permit, in CallOptions options)
+    {
+        if (steps.Count == keptSteps.Count) keptSteps.Add(new CommandStep());
+        CommandStep step = keptSteps[steps.Count].Begin(permit, command, options, session.Watch.MissingKeysOf(command));
+        steps.Add(step);
+        commands.Add(new PlannedCommand((RedisCommand)command.Row, step, null));
+        hasWrites |= command.Row.IsWrite;
+    }
+
+    /// <summary>The shortcut. Its commands get steps and join the general route only if something is unusual.</summary>
+    private async ValueTask RunPlainAsync()
+    {
+        long began = host.Timer.Now;
+        session.Deadline.Start();
+        await ArmIfWaiting(plain.RunAsync(copying)).ConfigureAwait(false);
+        bool isUsual = plain.HasGoneWell();
+        if (isUsual && session.Deadline.IsArmed)
+            isUsual = (plain.HasWrites || await plain.Permit.HoldsAsync().ConfigureAwait(false)) && session.Deadline.TryDisarm();
+
+        if (isUsual)
+        {
+            plain.Reply(session, host.Timer.Now - began);
+            session.EndRun();
+            return;
+        }
+
+        for (int i = first; i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), plain.Permit, session.Options);
+        plain.End(steps);
+        if (!steps[0].IsDone) await ArmIfWaiting(RunAtLeadersAsync(plain.Own, steps)).ConfigureAwait(false);
+        HoldReplies(steps);
+        await RunRoundsAsync(began).ConfigureAwait(false);
+    }
+
+    /// <summary>The general route. A round executes open steps, and writes the replies up to the first step that is still open.</summary>
+    /// <param name="firstRoundBegan">When the first round began, if only its replies are left; else null.</param>
+    private async ValueTask RunRoundsAsync(long? firstRoundBegan)
+    {
+        RespWriter reply = session.Reply;
+        if (blockingTimeout is { } timeout) // its wait has no deadline, and does not count as slow
+        {
+            await BlockedClient.RunAsync(session, steps[0], timeout).ConfigureAwait(false);
+            HoldReplies(steps);
+        }
+
+        long began = firstRoundBegan ?? host.Timer.Now;
+        for (bool hasRun = firstRoundBegan is not null; hasRun || NeedsRound(); hasRun = false)
+        {
+            if (!hasRun && ChooseSteps() is ({ } own, { } open))
+            {
+                session.Deadline.Start();
+                if (session.LevelOf(own, onlyReads: !hasWrites) is { } level)
+                    await ArmIfWaiting(host.Runner.TryOwnReplicaAsync(own, open, level)).ConfigureAwait(false);
+
+                if (!open[0].IsDone) await ArmIfWaiting(RunAtLeadersAsync(own, open)).ConfigureAwait(false);
+                HoldReplies(open);
+            }
+
+            if (session.Deadline.IsArmed)
+            {
+                await BatchStep.JudgeAsync(steps).ConfigureAwait(false);
+                if (await session.Deadline.DisarmAsync().ConfigureAwait(false)) await CheckRightsAgainAsync().ConfigureAwait(false);
+                else while (session.Next < end) EndNext(CommandOutcome.OfError(RedisErrors.Unknown, isUnknown: true), began);
+            }
+
+            reply.BeginMany();
+            while (session.Next < end && NextCommand.Step is null or { IsDone: true })
+            {
+                bool isWritten = TryReply(began);
+                if (isWritten && reply.Unflushed < host.FlushAt) continue;
+                if (!isWritten) await ReplyInPiecesAsync(began).ConfigureAwait(false);
+                if (reply.Unflushed >= host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);
+                await CheckRightsAgainAsync().ConfigureAwait(false);
+            }
+
+            reply.EndMany();
+        }
+
+        // The client got an item that was taken for it. Its later commands have waited, and it may have written newer values.
+        if (blockingTimeout is not null && session.Connection.RequestAborted.IsCancellationRequested) session.IsEnding = true;
+        if (session.ReplyMemory.Bytes > 0) session.ReplyMemory.Become(0);
+        session.EndRun();
+    }
+
+    private bool NeedsRound()
+    {
+        if (session.Next == end || session.IsEnding) return false; // a client that was disconnected may have written newer values
+
+        // Plain reads that are all open take the shortcut again in the next run, because it copies no large values.
+        return !isPlain || hasWrites || steps.FindIndex(session.Next - first, static step => step.IsDone) >= 0;
+    }
+
+    /// <summary>Returns the open steps that may run next, and this node's shard; null if there are none.</summary>
+    private (IShard Own, List<CommandStep> Open)? ChooseSteps()
+    {
+        List<CommandStep> open = steps.Exists(static step => step.IsDone) ? steps.FindAll(static step => !step.IsDone) : steps;
+        if (open.Count == 0) return null;
+        if (host.Shard is { } own)
+            return (own, !hasWrites && ReserveCopies(open.Count) is var reads && reads < open.Count ? open.GetRange(0, reads) : open);
+
+        foreach (CommandStep step in open) step.Fail(ProblemTable.NotServing, "the node is starting");
+        return null;
+    }
+
+    /// <summary>Executes open steps at their leaders, or refuses them. At least the first one is done afterwards.</summary>
+    private async ValueTask RunAtLeadersAsync(IShard own, List<CommandStep> open)
+    {
+        using CancellationTokenSource calls = session.Deadline.LimitCalls();
+        bool hasMemory = session.TryReserve(LeastShare);
+        if (hasMemory && MayGoOn()) await host.Runner.RunAsync(own, open, MayGoOn, calls.Token).ConfigureAwait(false);
+
+        // The replies of later commands may fill the memory. They cannot be sent before that of the first one.
+        if (hasMemory && !open[0].IsDone && session.Deadline.MayStart())
+            await host.Runner.RunAsync(own, [open[0]], session.Deadline.MayStart, calls.Token).ConfigureAwait(false);
+
+        // Slots may keep moving, and a leader may stay silent. After the deadline the outcome of the rest would be "unknown".
+        if (open[0].IsDone && !calls.IsCancellationRequested) return;
+        foreach (CommandStep step in steps.Where(static step => !step.IsDone))
+        {
+            if (hasMemory || step.WaitsBecause is not null) step.FailAsLate();
+            else step.Fail(ProblemTable.Overloaded, "this node is forwarding too many large values at once");
+        }
+    }
+
+    /// <summary>Returns true if there is time and memory for further steps. Reserves the memory for the replies so far (P10).</summary>
+    private bool MayGoOn() => session.Deadline.MayStart()
+        && HeldBytes() is var held && held <= host.Settings.MaxReplyBytes && session.TryReserve(LeastShare + held);
+
+    private ValueTask ArmIfWaiting(ValueTask work)
+    {
+        if (!work.IsCompletedSuccessfully && !session.Deadline.IsArmed) session.Deadline.Arm(end - session.Next);
+        return work;
+    }
+
+    /// <summary>Refuses the remaining steps whose right has ended, if the connection has waited for the client meanwhile (P13).</summary>
+    private ValueTask CheckRightsAgainAsync()
+    {
+        if (session.Connection.Waits == waits) return default;
+        waits = session.Connection.Waits;
+        return BatchStep.JudgeAsync(steps);
+    }
+
+    /// <summary>Writes the next reply. Returns false if it is so large that <see cref="ReplyInPiecesAsync"/> must write it.</summary>
+    private bool TryReply(long began)
+    {
+        (RedisCommand? command, CommandStep? step, string? error) = NextCommand;
+        RespWriter reply = session.Reply;
+        int errors = reply.Errors;
+        bool isUnknown = (error ??= step!.Error) is not null && step is { IsUnknown: true };
+        if (error is not null) reply.Error(isUnknown ? RedisErrors.OfUnknown(command!, session.Arrived[session.Next], error) : error);
+        else if (!IsLarge(step!.Result)) step.WriteReply(reply);
+        else return false;
+        EndNext(reply.Errors > errors ? CommandOutcome.OfError(error ?? reply.LastError!, isUnknown) : OutcomeOf(step!.Result), began);
+        return true;
+
+        bool IsLarge(in StepEnd result) =>
+            result.Value.Length > host.FlushAt && (result.Kind == StepEndKind.Replied || !PackedValue.Is(result.Value.Span));
+    }
+
+    /// <summary>Sends a large reply in pieces, so that a slow client needs no copy of it in memory.</summary>
+    private async ValueTask ReplyInPiecesAsync(long began)
+    {
+        StepEnd result = NextCommand.Step!.Result;
+        if (result.Kind == StepEndKind.Read) session.Reply.BeginBulk(result.Value.Length);
+        await session.SendAsync(result.Value).ConfigureAwait(false);
+        if (result.Kind == StepEndKind.Read) session.Reply.Raw("\r\n"u8);
+        EndNext(OutcomeOf(result), began);
+    }
+
+    private static CommandOutcome OutcomeOf(in StepEnd result) =>
+        result.Kind == StepEndKind.Read ? CommandOutcome.OfRead(result.Answer.Existed) : new(CommandOutcomeKind.Done, Reply: result.Value);
+
+    private void EndNext(in CommandOutcome outcome, long began)
+    {
+        (RedisCommand? command, CommandStep? step, _) = NextCommand;
+        session.End(command, session.Arrived[session.Next], outcome, host.Timer.Now - began);
+        if (step is { Call.Watched.Count: > 0 } && (step.Result.HasWatchedChanged || outcome.Kind == CommandOutcomeKind.Unknown))
+            session.Watch.Break();
+
+        step?.Release();
+    }
+
+    /// <summary>Reserves the most that reads can copy. A replica serves all clients before any counts its copies (P10).</summary>
+    /// <returns>The number of reads that may run. A few need no budget.</returns>
+    private int ReserveCopies(int reads)
+    {
+        int few = host.FlushAt / MaxCopyBytes;
+        return reads <= few || copying.TryGrow((long)reads * MaxCopyBytes) ? reads : few;
+    }
+
+    private void ReleaseCopies()
+    {
+        if (copying.Bytes > 0) copying.Become(0);
+    }
+
+    /// <summary>Reserves memory for the replies until the client has read them (P10). If there is none, drops those of reads.</summary>
+    /// <param name="open">The steps that were executed last.</param>
+    private void HoldReplies(List<CommandStep> open)
+    {
+        ReleaseCopies();
+        long held = HeldBytes();
+        if (session.ReplyMemory.Bytes > held) session.ReplyMemory.Become(held);
+        if (held <= host.FlushAt || session.TryReserve(held)) return;
+
+        // The last reads run again when the client has read the replies before them. A read before a write could not (P14).
+        for (int i = open.Count - 1; i > 0 && held > host.FlushAt && (open[i].IsRead || !open[i].IsDone); i--)
+        {
+            held -= open[i].CopiedBytes;
+            open[i].Reopen();
+        }
+
+        if (open[0].IsRead && open[0].CopiedBytes > host.FlushAt) open[0].End(StepEnd.Error(RedisErrors.TooManyValues));
+        session.ReplyMemory.Become(HeldBytes());
+    }
+
+    private long HeldBytes()
+    {
+        long bytes = 0;
+        foreach (CommandStep step in steps) bytes += step.CopiedBytes;
+        return bytes;
+    }
+
+    /// <summary>A command with its step, or with the error that refuses it. An unknown command has no row.</summary>
+    private readonly record struct PlannedCommand(RedisCommand? Row, CommandStep? Step, string? Error);
+}

@@ -1,0 +1,104 @@
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Commands;
+using Gache.Primitives;
+using Gache.Replication.Node;
+
+namespace Gache.Node.Sessions;
+
+/// <summary>Runs a command that the client's node answers itself, or queues for a transaction. All earlier commands have ended.</summary>
+internal static class NodeAnswer
+{
+    /// <summary>How long a login waits for a starting node to learn the rights.</summary>
+    private static readonly TimeSpan LongestLogin = TimeSpan.FromMinutes(1);
+
+    /// <summary>Checks the rights for a session's next command, answers it, and ends it.</summary>
+    public static async ValueTask RunAsync(RedisSession session, RedisCommand command, RespArgs args)
+    {
+        if (session.Login.PendingRights is { } rights && command.IsAnsweredAtStart && !command.Has(CommandTraits.EndsConnection))
+        {
+            await AwaitRightsAsync(session, rights).ConfigureAwait(false);
+            if (session.IsEnding) return; // the client connects again, and repeats the command
+        }
+
+        RespWriter reply = session.Reply;
+        (long began, int errors) = (session.Host.Timer.Now, reply.Errors);
+        Invocation invocation = session.InvocationOf(command, args);
+        string? error = session.Login.Identify(out Grant grant);
+        Permit? permit = error is null || command.IsForAll ? ClientLogin.Authorize(grant, invocation, out error) : null;
+        bool isMoved = error is null && (error = session.MovedTo(invocation)) is not null; // the client then watches elsewhere
+        ReadOnlyMemory<byte>[]? newlyWatched = command.Has(CommandTraits.Watches) && session.Queue is null && !isMoved
+            ? session.Watch.NewKeysOf(invocation)
+            : null;
+        bool isUnknown = false;
+        if (error is null && session.Queue is { } queue && !command.IsNeverQueued) error = queue.Add(invocation, reply);
+        else if (error is null && command.Answer is { } answer) answer(session, args, reply);
+        else if (error is null) isUnknown = await AnswerLaterAsync(session, command, args, permit).ConfigureAwait(false);
+
+        if (error is not null)
+        {
+            session.Queue?.IsBroken = true;
+            if (command.Has(CommandTraits.EndsTransaction)) session.EndTransaction(); // a new login is possible only outside of it
+            reply.Error(error);
+        }
+
+        CommandOutcome outcome = reply.Errors > errors ? CommandOutcome.OfError(reply.LastError!, isUnknown) : new(CommandOutcomeKind.Done);
+        if (newlyWatched is not null && outcome.Error is not null) session.Watch.Lose(newlyWatched, outcome.Error);
+        session.End(command, args, outcome, session.Host.Timer.Now - began);
+        if (reply.Unflushed >= session.Host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);
+        if (session.ReplyMemory.Bytes > 0) session.ReplyMemory.Become(0);
+    }
+
+    /// <summary>Waits until a starting node knows the rights. Libraries give up if their login or their first commands fail.</summary>
+    private static async Task AwaitRightsAsync(RedisSession session, Task rights)
+    {
+        IClientConnection connection = session.Connection;
+        if (session.Reply.Unflushed > 0) await connection.FlushAsync().ConfigureAwait(false);
+        using var ends = CancellationTokenSource.CreateLinkedTokenSource(connection.RequestAborted, connection.Stopping);
+        await rights.WaitAsync(LongestLogin, session.Host.Router.Time, ends.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        session.IsEnding |= connection.Stopping.IsCancellationRequested;
+    }
+
+    /// <summary>Answers a command that may wait. Its reply goes to a separate buffer, because the deadline may answer first.</summary>
+    /// <returns>True if the client was told that the outcome is unknown.</returns>
+    private static async ValueTask<bool> AnswerLaterAsync(RedisSession session, RedisCommand command, RespArgs args, Permit? permit)
+    {
+        RespWriter reply = session.Reply;
+        var written = new ByteWriter();
+        var apart = new RespWriter(written) { IsVersion3 = reply.IsVersion3 };
+        bool isTransaction = command.Has(CommandTraits.RunsTransaction), isSubscription = command.Group == CommandGroup.Channels;
+        Rights needs = !isTransaction ? command.NeedsWith(args)
+            : (session.Queue?.Needs ?? Rights.None) | (session.Watch.Count > 0 ? Rights.Read : Rights.None);
+        session.Deadline.Start();
+        session.Deadline.Arm(commands: 1);
+        await command.Later!(session, args, apart).ConfigureAwait(false);
+        if (!await session.Deadline.DisarmAsync().ConfigureAwait(false))
+        {
+            session.IsEnding |= isSubscription; // the client does not know its subscriptions
+            return command.MayChange;
+        }
+
+        if (written.Written is [(byte)'-', ..]) return Fail(apart.LastError!, apart.IsOutcomeUnknown);
+
+        // The right may have ended since the values were read (P13). The client may still learn of mere writes.
+        // Each message of a subscription is checked on its own.
+        if (permit is not null && needs != Rights.Write && !isSubscription && !await permit.HoldsAsync().ConfigureAwait(false))
+        {
+            return (needs & Rights.Write) == 0
+                ? Fail(RedisErrors.Of(Refused.OfEnded(permit)), isUnknown: false)
+                : Fail($"{RedisErrors.Unknown} (your rights changed before the reply was sent)", isUnknown: true);
+        }
+
+        // A transaction that has changed keys cannot be refused any more.
+        if ((isTransaction || isSubscription) && written.Length > session.Host.FlushAt) session.ReplyMemory.Become(written.Length);
+        if (session.ReserveReply(written.Length) is { } full) return Fail(full, isUnknown: false);
+        await session.SendAsync(written.WrittenMemory).ConfigureAwait(false);
+        return false;
+
+        bool Fail(string error, bool isUnknown)
+        {
+            reply.Error(isUnknown ? RedisErrors.OfUnknown(command, args, error) : error);
+            return isUnknown;
+        }
+    }
+}

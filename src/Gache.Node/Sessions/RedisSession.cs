@@ -1,0 +1,266 @@
+using Gache.Commands;
+using Gache.Commands.Scripts;
+using Gache.Node.Channels;
+using Gache.Node.Commands;
+using Gache.Node.Steps;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Reads;
+
+namespace Gache.Node.Sessions;
+
+/// <summary>One Redis client. Executes its commands in their order (P14), and writes their replies. See DESIGN.md.</summary>
+internal sealed class RedisSession(SessionHost host, IClientConnection connection, RespWriter reply, ClientLogin login) : IDisposable
+{
+    private CommandRun? run; // only while commands on keys run
+    private Script? foundScript; // for the next command; the cache may have no memory for it
+    private bool isStalled; // the last command was refused for now, or its outcome is unknown
+
+    /// <summary>The parts that all sessions of the node share.</summary>
+    public SessionHost Host => host;
+
+    /// <summary>The connection to the client.</summary>
+    public IClientConnection Connection => connection;
+
+    /// <summary>Writes the replies.</summary>
+    public RespWriter Reply => reply;
+
+    /// <summary>The client's login and rights.</summary>
+    public ClientLogin Login => login;
+
+    /// <summary>The number of the session.</summary>
+    public long Id { get; } = host.NextSessionId();
+
+    /// <summary>The commands that have arrived together. They must stay as they are until they have ended.</summary>
+    public List<RespArgs> Arrived { get; } = [];
+
+    /// <summary>The index of the first arrived command that has not ended.</summary>
+    public int Next { get; set; }
+
+    /// <summary>The deadline of the running commands.</summary>
+    public CommandDeadline Deadline { get; } = new(host, connection, reply);
+
+    /// <summary>The memory of replies, until the client has read them (P10).</summary>
+    public BudgetShare ReplyMemory { get; } = new(host.Answers);
+
+    /// <summary>The database that SELECT has chosen.</summary>
+    public int Database { get; set; }
+
+    /// <summary>True after READONLY.</summary>
+    public bool IsReadOnly { get; set; }
+
+    /// <summary>True if this client sees the node as <c>--redis-mode standalone</c> shows it (CLIENT STANDALONE).</summary>
+    public bool IsStandalone { get; set; }
+
+    /// <summary>True if the session ends after the present reply.</summary>
+    /// <remarks>The commands of a client that has gone do not wait out an outage. It may write newer values meanwhile.</remarks>
+    public bool IsEnding
+    {
+        get => field || login.HasFailedTooOften || (isStalled && connection.IsGone);
+        set;
+    }
+
+    /// <summary>The commands of the transaction; null if there is none.</summary>
+    public CommandQueue? Queue { get; set; }
+
+    /// <summary>The keys that WATCH named.</summary>
+    public WatchedKeys Watch { get; } = new(host.Queued);
+
+    /// <summary>The subscriptions; null if the client has never had any.</summary>
+    public Subscriber? Subscriber { get; set; }
+
+    /// <summary>True if the client may only subscribe and unsubscribe, because version 2 cannot tell replies from messages.</summary>
+    public bool OnlyReceives => Subscriber is { Count: > 0 } && !reply.IsVersion3;
+
+    /// <summary>Set while a command waits for items. Any thread may read it.</summary>
+    public BlockedClient? Blocked { get; set; }
+
+    /// <summary>The options of the client's commands.</summary>
+    public CallOptions Options => new(reply.IsVersion3, host.Settings.MaxValueBytes, host.Settings.MaxReplyBytes);
+
+    /// <summary>True if a follower may answer reads from what it has applied.</summary>
+    /// <remarks>EXEC compares the leader's versions of watched keys. An older value than those would lose an update.</remarks>
+    private bool ReadsStale => IsReadOnly && Watch.Count == 0;
+
+    /// <summary>Executes the next commands that can run together, or else the next one alone. Call it until all have ended.</summary>
+    public ValueTask RunNextAsync()
+    {
+        if (connection.DropsReplies && IsOnlyForReply(RowAt(Next)))
+        {
+            Next++;
+            return default;
+        }
+
+        run = host.RentRun();
+        bool isPlanned = run.TryPlan(this, foundScript);
+        foundScript = null;
+        if (isPlanned) return run.RunAsync();
+        EndRun();
+        RedisCommand command = RowAt(Next)!; // a run refuses unknown commands
+        return command.IsOnKeys && Queue is null ? FindScriptAsync(command) : NodeAnswer.RunAsync(this, command, Arrived[Next]);
+    }
+
+    /// <summary>Returns the level at which this node's own replica is tried first; null if the commands go to the leader.</summary>
+    /// <param name="own">This node's shard.</param>
+    /// <param name="onlyReads">True if all planned commands only read. None of them waits for items.</param>
+    public ReadLevel? LevelOf(IShard own, bool onlyReads) =>
+        own.Status.Role == ReplicaRole.Leader ? ReadLevel.Linearizable : onlyReads && ReadsStale ? ReadLevel.Stale : null;
+
+    /// <summary>Ends the next command, whose reply is written. Every command ends here, whichever route it took.</summary>
+    public void End(RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long microseconds)
+    {
+        Next++;
+        isStalled = outcome.Kind is CommandOutcomeKind.Refused or CommandOutcomeKind.Unknown;
+        if (outcome.Error == RedisErrors.TooManyValues) host.FreeReplyMemory(); // so that the client's next try succeeds
+        host.Ended(this, command, args, outcome, microseconds);
+    }
+
+    /// <summary>Gives the finished run back to the host.</summary>
+    public void EndRun()
+    {
+        host.Return(run!);
+        run = null;
+    }
+
+    /// <summary>Returns the row of an arrived command; null if there is none with its name.</summary>
+    public RedisCommand? RowAt(int index) => host.Rows.Find(Arrived[index].Span(0));
+
+    /// <summary>Returns a command that has just arrived, with the database in which it will run.</summary>
+    public Invocation InvocationOf(RedisCommand command, in RespArgs args) => new(command, args) { Database = Queue?.Database ?? Database };
+
+    /// <summary>Returns true if an arrived command may change keys, or may have done so.</summary>
+    public bool MayChange(int index) => RowAt(index) is { MayChange: true } && run?.HasFailed(index) is not true;
+
+    /// <summary>Returns the error for a running command that has missed its deadline.</summary>
+    public string LateErrorOf(int index) => run?.RefusalOf(index) ?? (RowAt(index) is { MayChange: true } command
+        ? RedisErrors.OfUnknown(command, Arrived[index], $"{RedisErrors.Unknown} (the node did not answer in time)")
+        : "TRYAGAIN the node did not answer in time; nothing was changed");
+
+    /// <summary>Returns the error that sends the client to the node of a command's first key; null if this node takes it.</summary>
+    /// <remarks>A client cannot compute the slots of the databases 1 to 15, so their commands are always forwarded.</remarks>
+    public string? MovedTo(in Invocation command)
+    {
+        if (!host.Settings.MovesRedisClients || IsStandalone || command.Database != 0) return null;
+        if (ReadsStale && Queue is null && command.Row is RedisCommand { IsOnKeys: true, IsWrite: false }) return null;
+        if (command.Row.Keys.In(command.Args) is not { Count: > 0 } keys) return null;
+        int slot = Store.Slots.Slot.Of(command.Args.Span(keys.First));
+        return host.Shard is { } own && host.Router.Find(own, slot).Peer is { } peer ? $"MOVED {slot} {peer.ApiAddress}" : null;
+    }
+
+    /// <summary>Executes a call of the running command at its leader, within that command's deadline.</summary>
+    public async Task<CommandStep> CallAsync(Permit permit, CommandCall call)
+    {
+        CommandStep step = new CommandStep().Begin(permit, call);
+        using CancellationTokenSource calls = Deadline.LimitCalls();
+        if (host.Shard is not { } own) step.End(StepEnd.Error(RedisErrors.Starting));
+        else if (Deadline.MayStart()) await host.Runner.RunAsync(own, [step], Deadline.MayStart, calls.Token).ConfigureAwait(false);
+        if (!step.IsDone) step.FailAsLate();
+        return step;
+    }
+
+    /// <summary>Lets <see cref="ReplyMemory"/> grow to this size. Returns false if the budget is full.</summary>
+    public bool TryReserve(long bytes)
+    {
+        if (bytes <= ReplyMemory.Bytes || ReplyMemory.TryGrow(bytes - ReplyMemory.Bytes)) return true;
+        host.FreeReplyMemory();
+        return false;
+    }
+
+    /// <summary>Reserves memory for a reply that is in memory as a whole. Returns the error if the budget is full; else null.</summary>
+    public string? ReserveReply(long bytes) => bytes <= host.FlushAt || TryReserve(bytes)
+        ? null
+        : "TRYAGAIN this node is sending too many large replies at once; nothing was changed";
+
+    /// <summary>Sends a reply, or a part of one, in pieces. So a slow reader is not taken for one that reads nothing.</summary>
+    public async ValueTask SendAsync(ReadOnlyMemory<byte> written)
+    {
+        for (ReadOnlyMemory<byte> rest = written; !rest.IsEmpty && !IsEnding && !connection.DropsReplies;)
+        {
+            int count = Math.Min(rest.Length, host.FlushAt);
+            reply.Raw(rest.Span[..count]);
+            rest = rest[count..];
+            if (reply.Unflushed >= host.FlushAt) await connection.FlushAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Forgets the transaction, and the watched keys.</summary>
+    public void EndTransaction()
+    {
+        Queue?.Dispose();
+        Queue = null;
+        Watch.Clear();
+    }
+
+    /// <summary>Resets the session to its initial state (RESET).</summary>
+    public void Reset()
+    {
+        login.LogOut();
+        (IsReadOnly, IsStandalone, reply.IsVersion3, Database) = (false, false, false, 0);
+        EndTransaction();
+        EndSubscriptions();
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        Deadline.Disarm();
+        run?.Dispose(); // the connection has ended in the middle
+        EndTransaction();
+        EndSubscriptions();
+        Watch.Dispose();
+        ReplyMemory.Dispose();
+    }
+
+    /// <summary>Returns true for a read that changes nothing for the commands after it.</summary>
+    private bool IsOnlyForReply(RedisCommand? command) =>
+        Queue is null && Watch.Count == 0 && command is { IsOnKeys: true, IsWrite: false, Blocking: null, Script: ScriptArgument.None };
+
+    private async ValueTask FindScriptAsync(RedisCommand command)
+    {
+        Deadline.Start();
+        foundScript = await ScriptLookup.FindAsync(this, new Invocation(command, Arrived[Next])).ConfigureAwait(false);
+    }
+
+    private void EndSubscriptions()
+    {
+        if (Subscriber is { Count: > 0 }) _ = host.Channels.UnsubscribeAsync(Subscriber);
+    }
+}
+
+/// <summary>How a command has ended.</summary>
+/// <param name="Kind">The kind of the outcome.</param>
+/// <param name="Error">The error that was the reply; null if it was none.</param>
+/// <param name="Reply">The reply, if a shard has encoded it.</param>
+internal readonly record struct CommandOutcome(CommandOutcomeKind Kind, string? Error = null, ReadOnlyMemory<byte> Reply = default)
+{
+    /// <summary>Returns the outcome of a command that got an error.</summary>
+    public static CommandOutcome OfError(string error, bool isUnknown = false) => new(
+        isUnknown ? CommandOutcomeKind.Unknown : CommandErrors.IsTemporary(error) ? CommandOutcomeKind.Refused : CommandOutcomeKind.Failed,
+        error);
+
+    /// <summary>Returns the outcome of a plain read.</summary>
+    public static CommandOutcome OfRead(bool isFound) => new(isFound ? CommandOutcomeKind.Found : CommandOutcomeKind.NotFound);
+}
+
+/// <summary>The ways in which a command ends.</summary>
+internal enum CommandOutcomeKind
+{
+    /// <summary>It was executed.</summary>
+    Done,
+
+    /// <summary>A plain read has found its key.</summary>
+    Found,
+
+    /// <summary>A plain read has not found its key.</summary>
+    NotFound,
+
+    /// <summary>It got an error that a retry would get, too.</summary>
+    Failed,
+
+    /// <summary>It had no effect, and may succeed later (P11).</summary>
+    Refused,
+
+    /// <summary>It may have had an effect, or may still have one.</summary>
+    Unknown,
+}

@@ -1,0 +1,102 @@
+using System.Net;
+using Gache.Commands.Channels;
+using Gache.Node.Access;
+using Gache.Node.Channels;
+using Gache.Node.Commands;
+using Gache.Node.Sessions;
+using Gache.Replication;
+using Gache.Replication.Node;
+
+namespace Gache.Server.Resp;
+
+/// <summary>The facts that CLIENT LIST and log lines show about a session.</summary>
+internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndPoint? local)
+{
+    private readonly long began = Environment.TickCount64;
+
+    /// <summary>The name that the client gave the connection.</summary>
+    public string Name { get; set; } = "";
+
+    /// <summary>The name of the client's library.</summary>
+    public string Library { get; set; } = "";
+
+    /// <summary>The version of the client's library.</summary>
+    public string LibraryVersion { get; set; } = "";
+
+    /// <summary>The name of the last command.</summary>
+    public string LastCommand { get; set; } = "";
+
+    /// <summary>When the last command came.</summary>
+    public long LastAt { get; set; } = Environment.TickCount64;
+
+    /// <summary>The client's address.</summary>
+    public string Address => remote?.ToString() ?? "unknown";
+
+    /// <summary>The address that the client has connected to.</summary>
+    public string LocalAddress => local?.ToString() ?? "unknown";
+
+    /// <summary>The kind of the connection, as CLIENT LIST TYPE names it.</summary>
+    public string Type => session.Subscriber is { Count: > 0 } ? "pubsub" : "normal";
+
+    /// <summary>The seconds since the client connected.</summary>
+    public long AgeSeconds => (Environment.TickCount64 - began) / 1_000;
+
+    /// <summary>Returns the line that CLIENT INFO and CLIENT LIST show.</summary>
+    public string Describe()
+    {
+        long idleSeconds = (Environment.TickCount64 - LastAt) / 1_000;
+        (int used, int free) = session.Client.Arriving;
+        Subscriber? subscriber = session.Subscriber;
+        return $"id={session.Id} addr={Address} laddr={LocalAddress} fd=0 name={Name} age={AgeSeconds} idle={idleSeconds} "
+            + $"flags={(session.Blocked is not null ? 'b' : subscriber is { Count: > 0 } ? 'P' : 'N')} "
+            + $"db={session.Database} sub={subscriber?.CountOf(TopicKind.Channel) ?? 0} "
+            + $"psub={subscriber?.CountOf(TopicKind.Pattern) ?? 0} ssub={subscriber?.CountOf(TopicKind.Shard) ?? 0} "
+            + $"multi={session.Queue?.Calls.Count ?? -1} "
+            + $"watch={session.Watch.Count} qbuf={used} qbuf-free={free} argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 "
+            + $"tot-mem={used + free} events=r cmd={LastCommand} user={session.Login.User} redir=-1 "
+            + $"resp={(session.Reply.IsVersion3 ? 3 : 2)} lib-name={Library} lib-ver={LibraryVersion}";
+    }
+}
+
+/// <summary>Gives the commands about the server the server's side of a session.</summary>
+internal static class ServerSession
+{
+    extension(RedisSession session)
+    {
+        /// <summary>The host of the session.</summary>
+        public RedisServer Server => (RedisServer)session.Host;
+
+        /// <summary>The connection of the session.</summary>
+        public RedisConnection Client => (RedisConnection)session.Connection;
+
+        /// <inheritdoc cref="ClientDetails"/>
+        public ClientDetails Details => session.Client.Details;
+    }
+
+    /// <summary>Writes the line that a node with the cluster's key logs for everything that needs <c>--operate</c>.</summary>
+    public static void LogOperation(this RedisSession session, string command, string subcommand)
+    {
+        session.Login.Identify(out Grant grant);
+        session.Server.AccessLog?.Write(grant, session.Details.Address, command, subcommand, StatusCodes.Status200OK, isRefused: false);
+    }
+
+    /// <summary>Returns how the node appears to a client. Without the right to see the cluster, it is one server with all keys.</summary>
+    public static (bool IsCluster, bool IsReplica) SeenAs(this RedisSession session, Grant grant)
+    {
+        RedisServer server = session.Server;
+        bool isCluster = server.Settings.ShowsRedisCluster && !session.IsStandalone && grant.For(Rights.Observe) is not null;
+        return (isCluster, isCluster && !server.OnlyForwards && server.Shard?.Status is { Role: not ReplicaRole.Leader });
+    }
+
+    /// <summary>Finds the keys that commands on a whole database cover.</summary>
+    /// <param name="session">The session.</param>
+    /// <param name="grant">The client's rights.</param>
+    /// <param name="isOfAllShards">False if they are those of this node's shard, because clients of a cluster ask each shard.</param>
+    /// <param name="error">Why there are none.</param>
+    /// <returns>This node's part of a shard; null if there are none.</returns>
+    public static IShard? FindKeys(this RedisSession session, Grant grant, out bool isOfAllShards, out string error)
+    {
+        (isOfAllShards, error) = (session.Server.Router.Cluster is not null && !session.SeenAs(grant).IsCluster, RedisErrors.Starting);
+        return isOfAllShards ? session.Server.Shard : session.Server.FindShard(out error);
+    }
+}
