@@ -61,7 +61,7 @@ internal static class CompareCommand
             if (name == "growth") word.Options.Add(mostCallers);
             if (name == "network") word.Options.Add(roundTrips);
             if (name == "redis") word.Options.Add(works);
-            if (name == "redis") word.Options.Add(beside);
+            if (name is "redis" or "followers") word.Options.Add(beside);
             word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
 
             word.SetAction(async (parse, _) =>
@@ -90,6 +90,7 @@ internal static class CompareCommand
         compare = Word("compare", compare.Description!, 5, PeersMode.RunAsync, 1);
         compare.Subcommands.Add(Word(
             "redis", "Compares gache with Valkey and Redis, command by command.", 5, RedisServerMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("followers", "Compares clients at a follower and at the leader.", 5, FollowersMode.RunAsync, 1));
         compare.Subcommands.Add(Word("commands", "Measures mixed pipelines and channels.", 5, CommandsMode.RunAsync, 1));
         compare.Subcommands.Add(Word(
             "collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));

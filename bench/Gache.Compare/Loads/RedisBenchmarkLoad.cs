@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Compare.Subjects;
 using Gache.Compare.Wires;
 
 namespace Gache.Compare.Loads;
@@ -12,6 +13,10 @@ internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork 
     // The tool takes a number of requests and no time. The rate of the last run gives that number.
     private double perSecond = 10_000 * work.Pipeline;
     private string[] command = work.Command;
+
+    /// <summary>Returns the path of the tool.</summary>
+    public static string FindTool() => Workbench.Find("redis-benchmark") ?? Workbench.Find("valkey-benchmark")
+        ?? throw new CompareException("redis-benchmark is not installed. To install it: apt-get install redis-tools");
 
     public async Task PrepareAsync(TimeSpan duration, CancellationToken stop)
     {

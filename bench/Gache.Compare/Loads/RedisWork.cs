@@ -52,11 +52,13 @@ internal sealed record RedisWork(string Name, string Title, params string[] Comm
     /// <summary>The range of the random numbers. Nearly each item is new, because adding a known member would write nothing.</summary>
     public int Range => IsPlain ? KeyCount : 1_000_000_000;
 
+    /// <summary>Returns the key with a number, as <c>redis-benchmark</c> writes it.</summary>
+    public static string KeyOf(int number) => string.Create(CultureInfo.InvariantCulture, $"key:{number:D12}");
+
     /// <summary>Sets all keys, so that each <c>GET</c> returns a value.</summary>
     public static async Task SetKeysAsync(string address, CancellationToken stop)
     {
         using RespConnection connection = await RespConnection.OpenAsync(address, stop).ConfigureAwait(false);
-        await connection.SetAsync(KeyCount, static n => (string.Create(CultureInfo.InvariantCulture, $"key:{n:D12}"), Value), stop)
-            .ConfigureAwait(false);
+        await connection.SetAsync(KeyCount, static n => (KeyOf(n), Value), stop).ConfigureAwait(false);
     }
 }

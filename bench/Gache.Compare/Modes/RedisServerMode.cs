@@ -37,8 +37,7 @@ internal sealed class RedisServerMode(Workbench bench, CompareOptions options)
 
     private async Task CompareAsync(CancellationToken stop)
     {
-        string tool = Workbench.Find("redis-benchmark") ?? Workbench.Find("valkey-benchmark")
-            ?? throw new CompareException("redis-benchmark is not installed. To install it: apt-get install redis-tools");
+        string tool = RedisBenchmarkLoad.FindTool();
         string circumstances = bench.Circumstances(options);
         var contestants = new Contestants(bench, options, Keys, RedisWork.KeyCount);
         List<WireSubject> singles = [.. (await contestants.StartAsync(stop).ConfigureAwait(false)).Cast<WireSubject>()];

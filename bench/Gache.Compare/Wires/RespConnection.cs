@@ -10,7 +10,7 @@ internal sealed class RespConnection(Socket socket) : IDisposable
 {
     private const int SetsAtOnce = 500;
 
-    private readonly byte[] buffer = new byte[4_096];
+    private readonly byte[] buffer = new byte[64 * 1024];
 
     public static string Encode(params IReadOnlyCollection<string> args) =>
         $"*{args.Count}\r\n{string.Concat(args.Select(static arg => $"${arg.Length}\r\n{arg}\r\n"))}";
@@ -38,21 +38,28 @@ internal sealed class RespConnection(Socket socket) : IDisposable
         return Encoding.UTF8.GetString((await ReceiveAsync(stop).ConfigureAwait(false)).Span);
     }
 
+    /// <summary>Sends commands, and waits for exactly these replies.</summary>
+    public async ValueTask ExpectAsync(ReadOnlyMemory<byte> commands, ReadOnlyMemory<byte> replies, CancellationToken stop)
+    {
+        await socket.SendAsync(commands, stop).ConfigureAwait(false);
+        while (!replies.IsEmpty)
+        {
+            int length = await socket.ReceiveAsync(buffer, stop).ConfigureAwait(false);
+            if (length == 0 || !replies.Span.StartsWith(buffer.AsSpan(0, length)))
+                throw new CompareException($"{socket.RemoteEndPoint} answers: {Encoding.UTF8.GetString(buffer, 0, length)}");
+
+            replies = replies[length..];
+        }
+    }
+
     /// <summary>Sets the keys with the numbers below <paramref name="count"/>, by pipelines of <c>SET</c>.</summary>
     public async Task SetAsync(int count, Func<int, (string Key, string Value)> pairOf, CancellationToken stop)
     {
         foreach (int[] numbers in Enumerable.Range(0, count).Chunk(SetsAtOnce))
         {
             string commands = string.Concat(numbers.Select(pairOf).Select(static pair => Encode("SET", pair.Key, pair.Value)));
-            await SendAsync(Encoding.ASCII.GetBytes(commands), stop).ConfigureAwait(false);
-            for (int replies = 0; replies < numbers.Length;)
-            {
-                int length = await socket.ReceiveAsync(buffer, stop).ConfigureAwait(false);
-                if (length == 0 || buffer.AsSpan(0, length).ContainsAnyExcept("+OK\r\n"u8))
-                    throw new CompareException($"{socket.RemoteEndPoint} answers SET with: {Encoding.UTF8.GetString(buffer, 0, length)}");
-
-                replies += buffer.AsSpan(0, length).Count((byte)'\n');
-            }
+            string replies = string.Concat(Enumerable.Repeat("+OK\r\n", numbers.Length));
+            await ExpectAsync(Encoding.ASCII.GetBytes(commands), Encoding.ASCII.GetBytes(replies), stop).ConfigureAwait(false);
         }
     }
 
