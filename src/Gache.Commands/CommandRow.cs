@@ -73,6 +73,9 @@ public record CommandRow(string Name, CommandGroup Group, string Syntax, int Ari
     /// <summary>True if the command may change keys.</summary>
     public bool IsWrite => (Access & KeyAccess.Write) != 0;
 
+    /// <summary>True if the command uses what only a leader has: the rising time of scripts, or the counts of subscribers.</summary>
+    public bool NeedsLeader => Script != ScriptArgument.None || Group == CommandGroup.Channels;
+
     /// <summary>The error for too few or too many arguments. If a subcommand precedes the key, it names the forms that gache has.</summary>
     public string WrongCount =>
         CommandErrors.WrongCount(Name) + (Keys is { First: > 1, AreFixed: true } ? $": {Name} has {PlainSyntax}" : "");

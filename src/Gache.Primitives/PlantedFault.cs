@@ -147,6 +147,9 @@ public enum PlantedFault
 
     /// <summary>A read says that a key whose time is over is gone, although no entry has ended the key (breaks P6).</summary>
     OverdueKeyHidden,
+
+    /// <summary>A follower forwards the writes of a pipeline before it has answered an earlier read itself (breaks P14).</summary>
+    WriteOvertakesLocalRead,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -99,7 +99,8 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
     private async Task RunAsync(IShard own, CommandStep step, ReadLevel level, CancellationToken ended)
     {
         List<CommandStep> steps = [step];
-        if (level == ReadLevel.Stale)
+        if (level == ReadLevel.Linearizable && router.ReadsAsFollower(own)) level = ReadLevel.LinearizableAtAnyMember;
+        if (level != ReadLevel.Linearizable)
         {
             await runner.TryOwnReplicaAsync(own, steps, level).ConfigureAwait(false);
             await router.Yield(); // this thread has run the replica's step

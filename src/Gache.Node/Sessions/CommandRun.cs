@@ -165,6 +165,13 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             if (!hasRun && ChooseSteps() is ({ } own, { } open))
             {
                 session.Deadline.Start();
+                if (Planted.Is(PlantedFault.WriteOvertakesLocalRead) && host.Router.ReadsAsFollower(own)
+                    && open is [{ Command.Row.IsWrite: false }, { Command.Row.IsWrite: true }, ..])
+                {
+                    await ArmIfWaiting(RunAtLeadersAsync(own, open[1..])).ConfigureAwait(false);
+                    (open, hasWrites) = ([open[0]], false);
+                }
+
                 if (session.LevelOf(own, onlyReads: !hasWrites) is { } level)
                     await ArmIfWaiting(host.Runner.TryOwnReplicaAsync(own, open, level)).ConfigureAwait(false);
 

@@ -105,7 +105,10 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <param name="own">This node's shard.</param>
     /// <param name="onlyReads">True if all planned commands only read. None of them waits for items.</param>
     public ReadLevel? LevelOf(IShard own, bool onlyReads) =>
-        own.Status.Role == ReplicaRole.Leader ? ReadLevel.Linearizable : onlyReads && ReadsStale ? ReadLevel.Stale : null;
+        own.Status.Role == ReplicaRole.Leader ? ReadLevel.Linearizable
+        : onlyReads && ReadsStale ? ReadLevel.Stale
+        : onlyReads && host.Router.ReadsAsFollower(own) ? ReadLevel.LinearizableAtAnyMember
+        : null;
 
     /// <summary>Ends the next command, whose reply is written. Every command ends here, whichever route it took.</summary>
     public void End(RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long microseconds)

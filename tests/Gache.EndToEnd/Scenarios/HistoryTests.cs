@@ -73,7 +73,8 @@ public sealed class HistoryTests
             lock (history) operation = history.Invoke(client, kind, key);
             byte[]? body = kind == OperationKind.Put ? Encoding.ASCII.GetBytes(operation.Value.ToString(CultureInfo.InvariantCulture)) : null;
             HttpMethod method = kind == OperationKind.Put ? HttpMethod.Put : HttpMethod.Get;
-            Answer answer = await http.SendAsync(method, url, body, ("Connection", "close"));
+            string routing = kind == OperationKind.Read && client % 2 == 0 ? "proxy" : "redirect"; // a follower answers the first itself
+            Answer answer = await http.SendAsync(method, url, body, ("Connection", "close"), ("Gache-Routing", routing));
             if (answer.Status == 307) answer = await http.SendAsync(method, answer.Location!, body, ("Connection", "close"));
             lock (history) Note(history, operation, answer);
             if (answer.Outcome != RequestOutcome.Done) await Task.Delay(TimeSpan.FromMilliseconds(random.Next(20)), CancellationToken.None);
