@@ -6,8 +6,6 @@ using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
-using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
@@ -49,39 +47,27 @@ internal sealed class AccessKey(Router router, Func<IShard?> shard)
     private async Task<ForwardedAnswer?> RouteAsync(ForwardedRequest request, CancellationToken late)
     {
         if (shard() is not { } own) return AnswerOf(new Declined(ProblemTable.NotServing, "the node is starting"));
-        var patience = new Patience(router.Time);
-        while (!late.IsCancellationRequested)
-        {
-            SlotLeader leader = router.Find(own, KeySlot);
-            Declined? why = leader.Nowhere;
-            if (why is null)
-            {
-                (ForwardedAnswer? answer, Refusal? refusal) = await (leader.Peer is { } peer ? ForwardAsync(peer, request, late)
-                    : request.Method == "GET" ? ReadAsync(own, request, late)
-                    : WriteAsync(own, request)).ConfigureAwait(false);
-                if (refusal is null) return answer;
-                why = Declined.Of(refusal);
-                if (!StepEnd.Refused(refusal).MayGoElsewhere) return AnswerOf(why);
-            }
+        if (late.IsCancellationRequested) return null;
+        (ForwardedAnswer? answer, RequestFailure? failure) =
+            await router.Loop.AskLeaderAsync(own, Own, KeySlot, AskAt, followsLeader: true, late).ConfigureAwait(false);
+        return failure is null ? answer : late.IsCancellationRequested ? null : AnswerOf(failure.Declined);
 
-            bool mayWait = why.Problem != ProblemTable.SlotsUnassigned;
-            if (!mayWait || !await router.WaitAsync(patience).ConfigureAwait(false)) return AnswerOf(why);
-        }
-
-        return null;
+        Task<Inspected<ForwardedAnswer>> AskAt(ClusterPeer? peer) => peer is not null ? ForwardAsync(peer, request, late)
+            : request.Method == "GET" ? ReadAsync(own, request, late)
+            : WriteAsync(own, request);
     }
 
-    private async Task<(ForwardedAnswer?, Refusal?)> ForwardAsync(ClusterPeer peer, ForwardedRequest request, CancellationToken late)
+    private async Task<Inspected<ForwardedAnswer>> ForwardAsync(ClusterPeer peer, ForwardedRequest request, CancellationToken late)
     {
         bool isRead = request.Method == "GET";
         CallKind kind = NumberIn(request, ForwardedRequest.WaitLeftHeader) > 0 ? CallKind.ForwardWait : CallKind.Forward;
         CallResult result = await router.CallAsync(peer, KeySlot, kind, request.Encode(), isRead, late).ConfigureAwait(false);
         return result.Outcome == CallOutcome.Answered
-            ? (ForwardedAnswer.Parse(result.Body), null)
-            : (null, ManyCalls.RefusalOf(peer, result, isRead));
+            ? new(ForwardedAnswer.Parse(result.Body), null)
+            : new(null, LeaderCall.RefusalOf(peer, result, isRead));
     }
 
-    private static async Task<(ForwardedAnswer?, Refusal?)> ReadAsync(IShard own, ForwardedRequest request, CancellationToken late)
+    private static async Task<Inspected<ForwardedAnswer>> ReadAsync(IShard own, ForwardedRequest request, CancellationToken late)
     {
         ulong known = NumberIn(request, "If-None-Match");
         var terms = new ReadTerms
@@ -93,14 +79,14 @@ internal sealed class AccessKey(Router router, Func<IShard?> shard)
         using ReadAnswer read = known == 0
             ? await own.ReadAsync(Own, Key, terms.Level).ConfigureAwait(false)
             : await own.ReadAsync(Own, Key, terms, late).ConfigureAwait(false);
-        if (read.Refusal is { } refusal) return (null, refusal);
-        if (!read.IsFound) return (AnswerOf(HttpStatusCode.NotFound, read.Revision), null);
+        if (read.Refusal is { } refusal) return new(null, refusal);
+        if (!read.IsFound) return AnswerOf(HttpStatusCode.NotFound, read.Revision);
         return read.Revision == known
-            ? (AnswerOf(HttpStatusCode.NotModified, known), null)
-            : (AnswerOf(HttpStatusCode.OK, read.Revision, read.Value.ToArray()), null);
+            ? AnswerOf(HttpStatusCode.NotModified, known)
+            : AnswerOf(HttpStatusCode.OK, read.Revision, read.Value.ToArray());
     }
 
-    private static async Task<(ForwardedAnswer?, Refusal?)> WriteAsync(IShard own, ForwardedRequest request)
+    private static async Task<Inspected<ForwardedAnswer>> WriteAsync(IShard own, ForwardedRequest request)
     {
         ulong known = NumberIn(request, "If-Match");
         Condition condition = known == 0 ? new Condition { MustNotExist = true } : new Condition { AnyOf = new[] { known } };
@@ -109,8 +95,8 @@ internal sealed class AccessKey(Router router, Func<IShard?> shard)
         request.Body.CopyTo(command.Value);
         command.Seal();
         WriteAnswer answer = await own.WriteAsync(Own, command.Bytes).ConfigureAwait(false);
-        if (answer.Refusal is { } refusal) return (null, refusal);
-        return (AnswerOf(answer.Status == ApplyStatus.Done ? HttpStatusCode.OK : HttpStatusCode.PreconditionFailed, answer.Revision), null);
+        if (answer.Refusal is { } refusal) return new(null, refusal);
+        return AnswerOf(answer.Status == ApplyStatus.Done ? HttpStatusCode.OK : HttpStatusCode.PreconditionFailed, answer.Revision);
     }
 
     /// <summary>Returns the revision or the time in a header; 0 if there is none.</summary>
@@ -120,8 +106,8 @@ internal sealed class AccessKey(Router router, Func<IShard?> shard)
         return ulong.TryParse(text, CultureInfo.InvariantCulture, out ulong number) ? number : 0;
     }
 
-    private static ForwardedAnswer AnswerOf(HttpStatusCode status, ulong revision, byte[]? value = null) =>
-        new((int)status, [new(ForwardedAnswer.RevisionHeader, revision.ToString(CultureInfo.InvariantCulture))], value);
+    private static Inspected<ForwardedAnswer> AnswerOf(HttpStatusCode status, ulong revision, byte[]? value = null) =>
+        new(new((int)status, [new(ForwardedAnswer.RevisionHeader, revision.ToString(CultureInfo.InvariantCulture))], value), null);
 
     private static ForwardedAnswer AnswerOf(Declined why)
     {

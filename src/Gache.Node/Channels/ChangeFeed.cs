@@ -35,14 +35,13 @@ internal sealed class ChangeFeed : IWatchSink
     public async Task<WatchEnd> RunAsync(Router router, Func<NodeWatches?> watches, WatchFilter filter)
     {
         await router.Yield();
-        Watcher? begun = null;
-        for (var patience = new Patience(router.Time); !Volatile.Read(ref isStopped);)
+        Watcher? begun = await router.Loop.RunAsync<Watcher?>(async _ =>
         {
-            if (watches() is { } source)
-                begun = (await source.BeginAsync(Grant.Open.Present, filter, cursor: null).ConfigureAwait(false)).Watcher;
-
-            if (begun is not null || !await router.WaitAsync(patience).ConfigureAwait(false)) break;
-        }
+            if (Volatile.Read(ref isStopped)) return default;
+            if (watches() is not { } source) return new(null, WantsRetry: true);
+            Watcher? made = (await source.BeginAsync(Grant.Open.Present, filter, cursor: null).ConfigureAwait(false)).Watcher;
+            return new(made, WantsRetry: made is null);
+        }, CancellationToken.None).ConfigureAwait(false);
 
         lock (gate) (watcher, hasTried) = (begun, true);
         if (Volatile.Read(ref isStopped)) begun?.GiveUp();

@@ -135,13 +135,11 @@ internal sealed partial class ChannelHub
         foreach (ChangeFeed feed in feeds.OfType<ChangeFeed>())
             if (!await feed.WhenStartedAsync().ConfigureAwait(false)) return null;
 
-        for (var patience = new Patience(router.Time); !gone.IsCancellationRequested;)
+        return gone.IsCancellationRequested ? null : await router.Loop.RunAsync<SlotPlace[]?>(async _ =>
         {
-            if (await watches()!.FindPlacesAsync(WatchFilter.Messages, gone).ConfigureAwait(false) is { } places) return places;
-            if (!await router.WaitAsync(patience).ConfigureAwait(false)) break;
-        }
-
-        return null;
+            SlotPlace[]? places = await watches()!.FindPlacesAsync(WatchFilter.Messages, gone).ConfigureAwait(false);
+            return new(places, WantsRetry: places is null);
+        }, gone).ConfigureAwait(false);
     }
 
     private string? Add(Subscriber subscriber, byte[][] topics, SlotPlace[] since, ChangeFeed?[] feeds)

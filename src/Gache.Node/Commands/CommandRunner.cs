@@ -108,30 +108,22 @@ internal sealed class CommandRunner
             calls.Add(next);
         }
 
-        bool isPlain = ComputedRun.IsQuicker(own, calls);
+        bool isKnownOld = computed.IsQuicker(own, peer, calls);
         StepEnd[] first = calls[0].Bytes > RequestWire.MaxCallBytes ? [StepEnd.Error(RedisErrors.JoinedTooLarge)]
-            : isPlain ? [TooOld]
+            : isKnownOld ? [TooOld]
             : await AskAsync(calls, isLong: false).ConfigureAwait(false);
-        if (first[0].Answer.Refusal is { Code: RefusalCode.MemberTooOld })
-        {
-            if (!isPlain) await router.Yield(); // a task that ended before it was awaited leaves this method on the socket's thread
-            first = await computed.RunAsync(own, [.. steps.Take(calls.Count)], gone).ConfigureAwait(false);
-        }
+        int at = Array.FindIndex(first, static end => end.IsHandedBack || end.NeedsCompat);
+        Array.Copy(first, ends, at < 0 ? first.Length : at + 1);
+        if (at < 0) return ends;
 
-        first.CopyTo(ends, 0);
-        if (Array.FindIndex(first, static end => end.IsHandedBack) is var at and >= 0)
-        {
-            await router.Yield(); // all these ways may take long
-            if (first[at].Kind == StepEndKind.MustRunLong) ends[at] = (await AskAsync([calls[at]], isLong: true).ConfigureAwait(false))[0];
-            if (ends[at].MayGoElsewhere && calls[at].LostLeaders > 1) ends[at] = StepEnd.Error(RedisErrors.EndedLeader); // it may be why
-            if (ends[at].Answer.Refusal is { Code: RefusalCode.MemberTooOld })
-                ends[at] = (await computed.RunAsync(own, [steps[at]], gone).ConfigureAwait(false))[0];
-
-            if (!ends[at].IsHandedBack) return ends;
-            ends[at] = ends[at].Kind == StepEndKind.MustSplit
-                ? await SplitCall.RunAsync(this, own, steps[at], SplitCall.BySlot(calls[at]), gone).ConfigureAwait(false)
-                : await computed.RunLongAsync(own, steps[at], gone).ConfigureAwait(false);
-        }
+        // All ways from here may take long. A task that ended before it was awaited has left this method on the socket's thread.
+        if (!isKnownOld) await router.Yield();
+        if (ends[at].Kind == StepEndKind.MustRunLong) ends[at] = (await AskAsync([calls[at]], isLong: true).ConfigureAwait(false))[0];
+        if (ends[at].MayGoElsewhere && calls[at].LostLeaders > 1) ends[at] = StepEnd.Error(RedisErrors.EndedLeader); // it may be why
+        if (ends[at].Kind == StepEndKind.MustSplit)
+            ends[at] = await SplitCall.RunAsync(this, own, steps[at], SplitCall.BySlot(calls[at]), gone).ConfigureAwait(false);
+        else if (ends[at].NeedsCompat)
+            (await computed.RunAsync(own, [.. steps.Take(at..calls.Count)], ends[at].Kind, gone).ConfigureAwait(false)).CopyTo(ends, at);
 
         return ends;
 
@@ -159,19 +151,14 @@ internal sealed class CommandRunner
         if (Replies.Taken > Replies.LimitBytes) return ForAll(calls, static _ => StepEnd.Error(RedisErrors.TooManyValues));
 
         bool isRead = calls.TrueForAll(static call => call.IsReadOnly);
-        ReplicaStatus status = own.Status;
-        bool isMember = status.MayServe && status.Members.Any(member => member.Node == peer.Node);
-        using ReceiptWait? receipt = isMember && !isRead ? own.ExpectReceipt(status.Term) : null;
-        if (receipt is { TermOver.IsCancellationRequested: true }) return ForAll(calls, _ => RequestWire.NoEffect);
+        using TermFence? fence = isRead ? null : TermFence.Begin(own, peer, gone);
+        if (fence is { IsTermOver: true }) return ForAll(calls, _ => RequestWire.NoEffect);
 
         long began = router.Time.GetTimestamp();
-        using CancellationTokenSource? ending =
-            receipt is null ? null : CancellationTokenSource.CreateLinkedTokenSource(gone, receipt.TermOver);
-        var request = new ForwardedCalls(calls, receipt?.Term ?? 0, receipt?.Id) { IsLong = isLong };
+        var request = new ForwardedCalls(calls, fence?.Wait.Term ?? 0, fence?.Wait.Id) { IsLong = isLong };
         ReadOnlyMemory<byte> body = RequestWire.Encode(request, texts);
         CallResult result = await router
-            .CallAsync(peer, calls[0].Slot, CallKind.Commands, body, isRead, ending?.Token ?? gone, timeout).ConfigureAwait(false);
-        if (result.IsOfUnknownKind) return [TooOld];
+            .CallAsync(peer, calls[0].Slot, CallKind.Commands, body, isRead, fence?.Ending.Token ?? gone, timeout).ConfigureAwait(false);
         if (isLong && result.Outcome == CallOutcome.Unknown) calls[0].LostLeaders++;
         if (result.Outcome == CallOutcome.Answered && result.Body.Span.SequenceEqual(RequestWire.ScriptsWanted.Span))
         {
@@ -181,18 +168,15 @@ internal sealed class CommandRunner
             return await ForwardAsync(own, peer, fitting, isLong, texts, gone).ConfigureAwait(false);
         }
 
-        StepEnd[] ends = (result.Outcome == CallOutcome.Answered ? RequestWire.ReadEnds(result.Body, calls.Count) : null)
-            ?? ForAll(calls, call => StepEnd.Refused(ManyCalls.RefusalOf(peer, result, call.IsReadOnly)));
-        if (receipt is null || !Array.Exists(ends, static end => end.IsUnknown)) return ends;
+        StepEnd[] ends = (result.Outcome == CallOutcome.Answered ? RequestWire.ReadEnds(result.Body, calls) : null)
+            ?? ForAll(calls, call => StepEnd.Refused(LeaderCall.RefusalOf(peer, result, call.IsReadOnly)));
+        if (fence is null || !Array.Exists(ends, static end => end.IsUnknown)) return ends;
 
         TimeSpan left = timeout - router.Time.GetElapsedTime(began);
-        await ((Task)receipt.Outcome.WaitAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, router.Time, gone))
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await router.Yield();
-        Receipt found = receipt.Outcome.IsCompleted ? await receipt.Outcome.ConfigureAwait(false) : default;
+        Receipt found = await fence.Value.OutcomeAsync(router, left > TimeSpan.Zero ? left : TimeSpan.Zero, gone).ConfigureAwait(false);
         return found.Kind switch
         {
-            ReceiptKind.Executed => RequestWire.ReadEnds(found.Content, calls.Count) ?? ends,
+            ReceiptKind.Executed => RequestWire.ReadEnds(found.Content, calls) ?? ends,
             ReceiptKind.NotExecuted => ForAll(calls, _ => RequestWire.NoEffect),
             _ => ends,
         };

@@ -53,6 +53,9 @@ internal static class RequestWire
     private static readonly StepEnd ReplyLost = StepEnd.Refused(
         new Refusal(RefusalCode.LeadershipLost, "the command was carried out, but its long reply was lost with the leader"));
 
+    /// <summary>Stands for <see cref="StepEndKind.MustQueue"/> between nodes. Released versions send and expect this reply.</summary>
+    private static readonly StepEnd Queued = new(StepEndKind.Replied, Value: "+INLINE\r\n"u8.ToArray());
+
     /// <summary>The answer of a leader that lacks a script. It has executed nothing.</summary>
     public static ReadOnlyMemory<byte> ScriptsWanted { get; } = new[] { byte.MaxValue };
 
@@ -144,7 +147,7 @@ internal static class RequestWire
         int lastChange = Array.FindLastIndex(ends, static end => end.HasChanged);
         for (int i = 0; i < ends.Length; i++)
         {
-            StepEnd whole = ends[i];
+            StepEnd whole = ends[i].Kind == StepEndKind.MustQueue ? Queued : ends[i];
             int bytes = SizeOf(whole) - BytesOfEnd;
             bool fits = bytes <= free && (i <= lastChange || bytes <= capacityOfReads);
             if (fits) free -= bytes;
@@ -172,12 +175,12 @@ internal static class RequestWire
     /// <summary>Encodes the refusal of a whole request, whose calls are not known.</summary>
     public static ReadOnlyMemory<byte> Encode(Refusal refusal) => Encode([StepEnd.Refused(refusal)]);
 
-    /// <summary>Reads the results of <paramref name="count"/> calls. Returns null if they are malformed.</summary>
-    public static StepEnd[]? ReadEnds(ReadOnlyMemory<byte> bytes, int count)
+    /// <summary>Reads the results of calls. Returns null if they are malformed.</summary>
+    public static StepEnd[]? ReadEnds(ReadOnlyMemory<byte> bytes, IReadOnlyList<CommandCall> calls)
     {
         var reader = new ByteReader(bytes.Span);
-        var ends = new StepEnd[count];
-        for (int i = 0; i < count; i++)
+        var ends = new StepEnd[calls.Count];
+        for (int i = 0; i < ends.Length; i++)
         {
             var kind = (StepEndKind)reader.ReadByte();
             byte second = kind is StepEndKind.Refused or StepEndKind.Replied ? reader.ReadByte() : default;
@@ -196,6 +199,8 @@ internal static class RequestWire
             {
                 HasChanged = (second & FirstFlag) != 0, HasWatchedChanged = (second & SecondFlag) != 0,
             };
+            if (ends[i].Value.Span.SequenceEqual(Queued.Value.Span) && calls[i].Commands is [{ Row.Blocking: not null }])
+                ends[i] = new StepEnd(StepEndKind.MustQueue); // a script may give any reply, but a blocking command cannot
         }
 
         return reader.IsValid && reader.Remaining == 0 ? ends : null;

@@ -128,15 +128,15 @@ internal sealed class ShardRequest : StoreRequest
     private StepEnd Execute(CommandCall call, AppliedKeys keys, CommandContext context, ReplyBuffer replies, Refusal? noSpace)
     {
         int from = replies.Length, maxBytes = call.Options.MaxReplyBytes;
-        bool hasWatchedChanged = false;
+        bool hasWatchedChanged = false, mustQueue = false;
         context.Refusal = null;
         replies.BeginReply(from, maxBytes);
         keys.BeginCommand(call.Slot, Outdated);
         if (IsLong && call.Commands.Any(static one => one.Script is not null)) context.Kill = Parts.LongScript.Begin();
         try
         {
-            if (MustStandInLine(call, keys)) context.Reply.Raw(BlockingRun.InLine);
-            else if (keys.Verdict == CommandEnd.Done) hasWatchedChanged = call.Execute(context);
+            mustQueue = MustStandInLine(call, keys);
+            if (!mustQueue && keys.Verdict == CommandEnd.Done) hasWatchedChanged = call.Execute(context);
         }
         catch (Exception fault) when (fault is not InvariantBrokenException)
         {
@@ -151,6 +151,7 @@ internal sealed class ShardRequest : StoreRequest
         }
 
         CommandEnd end = keys.EndCommand(out bool hasChanged);
+        if (end == CommandEnd.Done && mustQueue) return new StepEnd(StepEndKind.MustQueue);
         if (end != CommandEnd.Done)
         {
             (StepEnd refused, string? error) = RefusalOf(call, keys, context.Refusal, replies.State, from, noSpace);

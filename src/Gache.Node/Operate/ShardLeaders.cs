@@ -30,19 +30,9 @@ internal static class ShardLeaders
     }
 
     /// <summary>Finds the leader of a shard. Waits while none is known, or while this node leads and compares its slots.</summary>
-    public static async ValueTask<LeaderPlace> AwaitLeaderAsync(this Router router, IShard own, ShardId shard, CancellationToken gone)
-    {
-        LeaderPlace place = router.LeaderOf(own, shard);
-        var patience = new Patience(router.Time);
-        while (place == default || (place.IsHere && router.Cluster is { IsComparing: true }))
-        {
-            // Nothing may begin after the client has gone.
-            if (!await router.WaitAsync(patience).ConfigureAwait(false) || gone.IsCancellationRequested) break;
-            place = router.LeaderOf(own, shard);
-        }
-
-        return place;
-    }
+    public static ValueTask<LeaderPlace> AwaitLeaderAsync(this Router router, IShard own, ShardId shard, CancellationToken gone) =>
+        router.Loop.PollAsync(
+            () => router.LeaderOf(own, shard), place => place.IsHere ? router.Cluster?.IsComparing is not true : place != default, gone);
 
     /// <summary>Returns the shard that a node belongs to, or none if this node does not know it.</summary>
     public static ShardId ShardOf(this Router router, IShard own, NodeId node) => own.Status.Members.Any(member => member.Node == node)

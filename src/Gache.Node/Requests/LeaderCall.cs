@@ -1,5 +1,7 @@
 using Gache.Cluster.Calls;
+using Gache.Cluster.Slots;
 using Gache.Primitives;
+using Gache.Replication;
 
 namespace Gache.Node.Requests;
 
@@ -44,6 +46,21 @@ internal sealed class LeaderCall : TaskCompletionSource<CallResult>
 
     /// <summary>True if <see cref="ReadsInFlight"/> has compared the peer with the leaders that it knows.</summary>
     public bool WasChecked { get; set; }
+
+    /// <summary>Returns the refusal of a request whose call has no answer that can be read.</summary>
+    /// <remarks>A write counts as not applied only if it surely did not arrive. Otherwise its outcome is unknown (P11).</remarks>
+    public static Refusal RefusalOf(ClusterPeer peer, CallResult result, bool isRead) => result switch
+    {
+        { Outcome: CallOutcome.Unknown or CallOutcome.Answered } when !isRead => new(
+            RefusalCode.Timeout,
+            $"the command was forwarded to {peer.ApiAddress}, which did not answer ({result.Detail}). {Refusal.AdviceIfUnknown}"),
+        { IsOfUnknownKind: true } => new(
+            RefusalCode.MemberTooOld,
+            $"{peer.ApiAddress}, the leader of a shard, runs an earlier version. Upgrade all nodes, then type gache cluster upgrade"),
+        _ => new(
+            result.IsOverBound ? RefusalCode.Overloaded : RefusalCode.NotLeader,
+            $"could not ask {peer.ApiAddress}, the leader of the shard: {result.Detail}"),
+    };
 
     /// <summary>Ends the call with its result.</summary>
     public void End(CallResult how)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Cluster;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Gossip;
@@ -18,27 +19,19 @@ namespace Gache.Node.Requests;
 /// <remarks>If both are null, ask this node.</remarks>
 internal readonly record struct SlotLeader(ClusterPeer? Peer = null, Declined? Nowhere = null);
 
-/// <summary>Finds the leader of a slot, waits for one, and calls it, for every protocol.</summary>
+/// <summary>Finds the leader of a slot and calls it, for every protocol.</summary>
 /// <remarks>Its result is a hint: the asked node decides by its own log. See DESIGN.md, "The router".</remarks>
 internal sealed class Router
 {
     /// <summary>Stands for the slot of a request that has none, or whose slot does not matter.</summary>
     public const int NoSlot = -1;
 
-    /// <summary>The most requests that wait for a leader at once. Others get their error immediately.</summary>
-    public const int MaxWaiting = 4_096;
-
     /// <summary>When a client may try again while a slot moves.</summary>
     public static readonly TimeSpan MovingRetry = TimeSpan.FromMilliseconds(50);
-
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly Action<Action> handOver;
     private readonly ReadsInFlight reads;
     private readonly ReadsInFlight waitingReads; // an idle node may always have one, so they are checked less often
-    private readonly Lock gate = new();
-    private List<Action> waiting = [];
-    private ITimer? poll;
     private ICalls? calls;
     private Func<ReplicaStatus>? ownStatus;
 
@@ -49,9 +42,13 @@ internal sealed class Router
     public Router(TimeProvider time, Action<Action> handOver, TimeSpan callTimeout)
     {
         (Time, this.handOver, CallTimeout) = (time, handOver, callTimeout);
-        reads = new ReadsInFlight(time, 2 * PollInterval, KnownLeaders, IsReplaced);
-        waitingReads = new ReadsInFlight(time, 25 * PollInterval, KnownLeaders, IsReplaced);
+        Loop = new RequestLoop(this, handOver);
+        reads = new ReadsInFlight(time, 2 * RequestLoop.PollInterval, KnownLeaders, IsReplaced);
+        waitingReads = new ReadsInFlight(time, 25 * RequestLoop.PollInterval, KnownLeaders, IsReplaced);
     }
+
+    /// <summary>Repeats requests until a leader takes them.</summary>
+    public RequestLoop Loop { get; }
 
     /// <summary>The node's clock.</summary>
     public TimeProvider Time { get; }
@@ -132,6 +129,10 @@ internal sealed class Router
     /// <summary>Returns the API address of the leader of this node's shard; null if this node leads, or if no leader is known.</summary>
     public static string? OtherLeaderOf(IShard own) => OtherLeaderOf(own.Status);
 
+    /// <summary>Returns true if a leader is a member of this node's shard. A null peer stands for this node.</summary>
+    public static bool IsOfOwnShard(ClusterPeer? peer, ReplicaStatus status) =>
+        peer is null || status.Members.Any(member => member.Node == peer.Node);
+
     /// <summary>Returns true if a slot goes to the leader that this node's replica knows, whichever leader gossip names.</summary>
     /// <remarks>
     /// Gossip may give the shard a slot that a follower's log lacks yet. All slots of the shard must go one way, to keep their order (P14).
@@ -170,15 +171,6 @@ internal sealed class Router
             + "it has just started, and is still learning this from its log and from other nodes"),
         _ => new Declined(ProblemTable.SlotMoving, $"slot {slot} is moving from one shard to another; try again", MovingRetry),
     };
-
-    /// <summary>Waits a moment before the caller looks for an owner or leader again. All waiting requests share one timer.</summary>
-    /// <returns>False if the request has waited as long as it may, or if too many are waiting already.</returns>
-    public async ValueTask<bool> WaitAsync(Patience patience)
-    {
-        if (!patience.MayPoll(LeaderTimeout) || Volatile.Read(ref waiting).Count >= MaxWaiting) return false;
-        await new HandOver(ResumeAtNextPoll);
-        return true;
-    }
 
     /// <summary>Leaves the caller's thread, which has other requests to answer.</summary>
     public HandOver Yield() => new(handOver);
@@ -230,27 +222,6 @@ internal sealed class Router
             ? new ClusterPeer(known.Node, api, known.RaftAddress)
             : null;
 
-    private void ResumeAtNextPoll(Action request)
-    {
-        lock (gate)
-        {
-            waiting.Add(request);
-            poll ??= Time.CreateTimer(static router => ((Router)router!).Poll(), this, PollInterval, Timeout.InfiniteTimeSpan);
-        }
-    }
-
-    private void Poll()
-    {
-        List<Action> due;
-        lock (gate)
-        {
-            poll!.Dispose();
-            (due, waiting, poll) = (waiting, [], null);
-        }
-
-        foreach (Action request in due) handOver(request);
-    }
-
     private (NodeId Own, SlotMap? Others) KnownLeaders() =>
         (ownStatus!() is { IsLeaderHeard: true } status ? status.Leader : default, Cluster?.Map);
 
@@ -263,5 +234,24 @@ internal sealed class Router
             : slot == NoSlot ? default : Cluster.Map.OwnerOf(slot).Shard;
         if (shard == status.Shard && status is { Role: not ReplicaRole.Outside, IsLeaderHeard: true }) return status.Leader != peer;
         return Cluster?.Map.LeaderOf(shard) is { } leader && leader.Node != peer;
+    }
+}
+
+/// <summary>An awaitable that always continues through the given action, never on the caller's stack.</summary>
+/// <remarks>It moves only the method that awaits it. That method may end before its caller awaits it, and the caller then stays.</remarks>
+internal readonly struct HandOver(Action<Action> handOver) : INotifyCompletion
+{
+    /// <summary>Always false, so that the caller suspends.</summary>
+    public bool IsCompleted => handOver is null;
+
+    /// <summary>Returns the awaiter.</summary>
+    public HandOver GetAwaiter() => this;
+
+    /// <inheritdoc/>
+    public void OnCompleted(Action continuation) => handOver(continuation);
+
+    /// <summary>Ends the await.</summary>
+    public void GetResult()
+    {
     }
 }

@@ -13,18 +13,17 @@ namespace Gache.Node.Scans;
 internal static class KeyCount
 {
     /// <summary>Returns the number of keys, or why a shard could not be asked.</summary>
-    public static async Task<(long Keys, WalkStop? Stop)> OfAllShardsAsync(
+    public static async Task<(long Keys, RequestFailure? Stop)> OfAllShardsAsync(
         Permit permit, ManyWork work, Router router, IShard own, int database)
     {
-        var walk = new SlotWalk(permit, router, own, followsLeader: true);
         SlotSet left = SlotSet.Of(0, Slot.Count - 1);
         long keys = 0;
         while (left.Count > 0)
         {
             int slot = left.Slots.First();
             var query = new CountQuery(database, left);
-            (CountedKeys? counted, WalkStop? stop) = await walk.AskAsync(
-                new ScanPosition(slot, default), leader => work.CountAsync(permit, own, leader.Peer, slot, query), CancellationToken.None)
+            (CountedKeys? counted, RequestFailure? stop) = await router.Loop
+                .AskLeaderAsync(own, permit, slot, peer => work.CountAsync(permit, own, peer, slot, query), followsLeader: true, default)
                 .ConfigureAwait(false);
             if (counted is null) return (0, stop);
             keys += counted.Keys;

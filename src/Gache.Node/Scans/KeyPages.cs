@@ -1,10 +1,10 @@
 using Gache.Node.Access;
-using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Replication.Reads;
 using Gache.Store.Scans;
 
 namespace Gache.Node.Scans;
@@ -26,7 +26,7 @@ internal sealed class KeyPages(Permit permit, ManyWork work, Router places, ISha
     /// <param name="bounds">The limits of the page.</param>
     /// <param name="gone">Cancelled when nobody waits for the page any more.</param>
     /// <returns>The reason why it stopped earlier, or null.</returns>
-    public async Task<WalkStop?> ReadAsync(ScanMerge merge, ReadOnlyMemory<byte> prefix, PageBounds bounds, CancellationToken gone)
+    public async Task<RequestFailure?> ReadAsync(ScanMerge merge, ReadOnlyMemory<byte> prefix, PageBounds bounds, CancellationToken gone)
     {
         for ((int asks, int most) = (0, 1);
             asks < ManyLimits.MaxAsksOfPage && !merge.IsComplete && !merge.IsFull && !gone.IsCancellationRequested;
@@ -34,8 +34,7 @@ internal sealed class KeyPages(Permit permit, ManyWork work, Router places, ISha
         {
             (ScanPosition from, int before) = (merge.Position, merge.Keys.Count);
             SlotLeader next = places.Find(own, from.Slot);
-            if (next.Nowhere is { } nowhere)
-                return new WalkStop(null, nowhere) { MayPass = nowhere.Problem != ProblemTable.SlotsUnassigned };
+            if (next.Nowhere is { } nowhere) return RequestFailure.OfNoLeader(nowhere);
 
             // Values may be large, so only one shard is asked for them at a time, for consecutive slots. A scan without values skips slots
             // that have no keys.
@@ -47,22 +46,14 @@ internal sealed class KeyPages(Permit permit, ManyWork work, Router places, ISha
             {
                 WithExpiry = bounds.WithExpiry,
             };
-            Task<(ScanPage? Page, Refusal? Refusal)>[] answers = [.. asked.Select(place => work.ScanAsync(permit, own, place.Peer, query))];
-            await Task.WhenAll(answers).ConfigureAwait(false);
-            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new WalkStop(null, Refused.OfEnded(permit));
-            WalkStop? stop = null;
+            Inspected<ScanPage>[] answers =
+                await Task.WhenAll(asked.Select(place => work.ScanAsync(permit, own, place.Peer, query))).ConfigureAwait(false);
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new RequestFailure(Refused.OfEnded(permit));
+            Refusal? refusal = answers[0].Seen?.Passed?.Contains(from.Slot) is true ? ManyWork.NotServed(from.Slot) : answers[0].Refusal;
             for (int i = 0; i < answers.Length; i++)
-            {
-                (ScanPage? page, Refusal? refusal) = await answers[i].ConfigureAwait(false);
-                if (i == 0 && page?.Passed?.Contains(from.Slot) == true)
-                    refusal = new Refusal(RefusalCode.NotServed, $"slot {from.Slot} is not served by the shard that was asked");
-                if (page is not null) merge.Add(NameOf(asked[i]), from, page);
-                if (i > 0 || refusal is null) continue;
-                bool mayPass = (isInCluster || next.Peer is not null) && StepEnd.Refused(refusal).MayGoElsewhere;
-                stop = new WalkStop(refusal, null) { MayPass = mayPass };
-            }
+                if (answers[i].Seen is { } page) merge.Add(NameOf(asked[i]), from, page);
 
-            if (stop is not null) return stop;
+            if (refusal is not null) return RequestFailure.Of(refusal, isInCluster || next.Peer is not null);
             if (bounds.WithValues && isInCluster && merge.Keys.Count == before && !merge.IsComplete)
                 await PassEmptyAsync(merge, prefix, bounds, gone).ConfigureAwait(false);
         }

@@ -5,6 +5,7 @@ using Gache.Node.Steps;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
+using Gache.Replication.Reads;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
@@ -25,7 +26,6 @@ internal sealed class PrefixDeletion(
     Permit permit, ManyWork work, Router router, IShard own, ReadOnlyMemory<byte> prefix, ScanPosition from, int lastSlot,
     bool hidesFailovers = false)
 {
-    private readonly SlotWalk walk = new(permit, router, own, hidesFailovers || router.Cluster is not null);
     private readonly KeyPages pages = new(permit, work, router, own, hidesFailovers || router.Cluster is not null);
     private readonly Queue<int> slots = new(); // the next slots that have such keys
     private ScanPosition? scannedTo;
@@ -52,29 +52,31 @@ internal sealed class PrefixDeletion(
     /// <summary>Finds the next keys if necessary, and deletes one slice of them.</summary>
     /// <param name="gone">Cancelled when the client has gone. Then nothing more is deleted, because it may have written new keys.</param>
     /// <returns>The reason why the deletion cannot continue, or null.</returns>
-    public async Task<WalkStop?> ContinueAsync(CancellationToken gone)
+    public async Task<RequestFailure?> ContinueAsync(CancellationToken gone)
     {
         while (slots.TryPeek(out int slot) && slot < Position.Slot) slots.Dequeue();
         if (slots.Count == 0 && !wasSliceFull)
         {
             // A slice is a log entry. So find the keys first, and write nothing if there are none.
-            WalkStop? unread = await FindSlotsAsync(gone).ConfigureAwait(false);
+            RequestFailure? unread = await FindSlotsAsync(gone).ConfigureAwait(false);
             if (unread is not null || slots.Count == 0 || gone.IsCancellationRequested) return unread;
         }
 
         if (slots.TryPeek(out int next) && next > Position.Slot) Position = new ScanPosition(next, default);
-        (Slice? slice, WalkStop? stop) = await walk.AskAsync(Position, leader => DeleteAsync(leader, gone), gone).ConfigureAwait(false);
+        (Slice? slice, RequestFailure? stop) = await router.Loop
+            .AskLeaderAsync(own, permit, Position.Slot, peer => DeleteAsync(peer, gone), hidesFailovers || router.Cluster is not null, gone)
+            .ConfigureAwait(false);
         if (slice is null) return stop;
         Deleted += slice.Keys;
         (Position, wasSliceFull, HasBegun) = (slice.Next, slice.Keys == DeleteRangeCommand.MaxKeysOfSlice, true);
         return null;
     }
 
-    private async Task<WalkStop?> FindSlotsAsync(CancellationToken gone)
+    private async Task<RequestFailure?> FindSlotsAsync(CancellationToken gone)
     {
         if (scannedTo is { } scanned && scanned.Slot > Position.Slot) Position = scanned;
         var ahead = new ScanMerge(Position, lastSlot, ScanQuery.MaxKeysOfPage, ScanQuery.MaxBytesOfPage);
-        WalkStop? stop = await ScanAsync(ahead, gone).ConfigureAwait(false);
+        RequestFailure? stop = await router.Loop.RunAsync(_ => TryScanAsync(ahead, gone), CancellationToken.None).ConfigureAwait(false);
         HasBegun |= ahead.Keys.Count > 0 || ahead.Position.Slot > Position.Slot;
         scannedTo = ahead.Position;
         if (IsDryRun) Deleted += ahead.Keys.Count;
@@ -84,52 +86,42 @@ internal sealed class PrefixDeletion(
         return stop;
     }
 
-    /// <summary>Finds the next keys. If a slot without an owner comes before any key, waits a moment for its owner.</summary>
-    private async Task<WalkStop?> ScanAsync(ScanMerge ahead, CancellationToken gone)
+    /// <summary>Finds the next keys. If a slot without an owner comes before any key, asks for a retry.</summary>
+    private async ValueTask<Attempt<RequestFailure?>> TryScanAsync(ScanMerge ahead, CancellationToken gone)
     {
         var bounds = new PageBounds(lastSlot, ScanQuery.MaxKeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false);
-        var patience = new Patience(router.Time);
-        while (true)
-        {
-            WalkStop? stop = await pages.ReadAsync(ahead, prefix, bounds, gone).ConfigureAwait(false);
-            if (stop is null || ahead.Keys.Count > 0) return null;
-            if (!stop.MayPass || !await router.WaitAsync(patience).ConfigureAwait(false)) return stop;
-        }
+        RequestFailure? stop = await pages.ReadAsync(ahead, prefix, bounds, gone).ConfigureAwait(false);
+        return stop is null || ahead.Keys.Count > 0 ? default : new(stop, stop.IsTransient);
     }
 
     /// <summary>
     /// Deletes a slice. Never asks for slots of another shard: one that was started from old data would delete its own old keys there,
     /// and the present ones would stay.
     /// </summary>
-    private async Task<(Slice? Answer, Refusal? Refusal)> DeleteAsync(SlotLeader leader, CancellationToken gone)
+    private async Task<Inspected<Slice>> DeleteAsync(ClusterPeer? peer, CancellationToken gone)
     {
         int last = Math.Min(lastSlot, router.LastLike(Position.Slot));
         var command = new DeleteRangeCommand(prefix, Position, last, DeleteRangeCommand.MaxKeysOfSlice, ScanQuery.MaxSlotsOfPage);
-        WriteAnswer answer = (await RunAsync(leader.Peer, new Step(permit, command.Encode(), default), gone).ConfigureAwait(false)).Answer;
-        if (answer.Refusal is { } refusal) return (null, refusal);
+        WriteAnswer answer = (await RunAsync(peer, new Step(permit, command.Encode(), default), gone).ConfigureAwait(false)).Answer;
+        if (answer.Refusal is { } refusal) return new(null, refusal);
         return DeleteRangeCommand.ParseAnswer(answer.Body) is { } where
-            ? (new Slice(answer.Number, where.Next), null)
-            : (null, new Refusal(RefusalCode.Timeout, "the answer of the shard's leader is malformed"));
+            ? new(new Slice(answer.Number, where.Next), null)
+            : new(null, new Refusal(RefusalCode.Timeout, "the answer of the shard's leader is malformed"));
     }
 
     /// <summary>Runs a slice. One that is lost with its leader may be repeated when its term is over. See DESIGN.md, "Scans".</summary>
     private async Task<StepEnd> RunAsync(ClusterPeer? peer, Step slice, CancellationToken gone)
     {
-        ReplicaStatus status = own.Status;
-        bool isMember = status.MayServe && (peer is null || status.Members.Any(member => member.Node == peer.Node));
-        using ReceiptWait? term = hidesFailovers && isMember ? own.ExpectReceipt(status.Term) : null;
-        if (term is null) return await SendAsync(slice, gone).ConfigureAwait(false);
-        if (term.TermOver.IsCancellationRequested) return RequestWire.NoEffect;
-
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(gone, peer is null ? default : term.TermOver);
-        StepEnd end = await SendAsync(slice with { Term = term.Term }, ending.Token).ConfigureAwait(false);
+        using TermFence? begun = hidesFailovers ? TermFence.Begin(own, peer, gone) : null;
+        if (begun is not { } fence) return await SendAsync(slice, gone).ConfigureAwait(false);
+        if (fence.IsTermOver) return RequestWire.NoEffect;
+        StepEnd end = await SendAsync(slice with { Term = fence.Wait.Term }, fence.Ending.Token).ConfigureAwait(false);
         if (end.Answer.Refusal is { Code: RefusalCode.MemberTooOld }) return await SendAsync(slice, gone).ConfigureAwait(false);
         if (!end.IsUnknown) return end;
 
         // A slice leaves no receipt. So the wait tells only that an entry of a later term is applied.
-        await ((Task)term.Outcome.WaitAsync(gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await router.Yield();
-        if (!term.Outcome.IsCompleted || (await term.Outcome.ConfigureAwait(false)).Kind != ReceiptKind.NotExecuted) return end;
+        Receipt outcome = await fence.OutcomeAsync(router, Timeout.InfiniteTimeSpan, gone).ConfigureAwait(false);
+        if (outcome.Kind != ReceiptKind.NotExecuted) return end;
         HasLostSlice = true;
         return RequestWire.NoEffect;
 

@@ -27,42 +27,47 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
     /// <param name="waitsForLeaders">False if lines whose shard has no leader are refused at once.</param>
     /// <param name="gone">Cancelled when the client has gone. Then a running group of lines ends, too.</param>
     public async Task RunAsync(
-        IShard own, IReadOnlyList<BatchStep> lines, Func<bool>? mayGoOn = null, bool waitsForLeaders = true, CancellationToken gone =
-            default)
+        IShard own, IReadOnlyList<BatchStep> lines, Func<bool>? mayGoOn = null, bool waitsForLeaders = true,
+        CancellationToken gone = default)
     {
-        var patience = new Patience(router.Time);
         BatchStep[] all = [.. lines.Where(line => !line.IsDone)];
         List<BatchStep> open = [.. all];
-        while (true)
+        int inRound = 0; // the first open lines
+        Declined? why = null; // the last try has ended no line
+        while (open.Count > 0 && await router.Loop.RunAsync<bool>(TryRoundAsync, CancellationToken.None).ConfigureAwait(false))
         {
+            if (why is not null)
+            {
+                for (int i = 0; i < inRound; i++) open[i].Fail(why.Problem, why.Detail);
+                await BatchStep.JudgeAsync(all).ConfigureAwait(false);
+                if (inRound == open.Count) return;
+                (why, waitsForLeaders) = (null, false); // the lines for other shards must not wait once for each line of this one
+            }
+
+            if (mayGoOn?.Invoke() is false) return;
+        }
+
+        // The result is false if the batch has ended before the round.
+        async ValueTask<Attempt<bool>> TryRoundAsync(bool _)
+        {
+            if (why is not null && mayGoOn?.Invoke() is false)
+            {
+                for (int i = 0; i < inRound; i++) open[i].WaitsBecause = why;
+                return new(false);
+            }
+
             await BatchStep.JudgeAsync(open).ConfigureAwait(false);
             open.RemoveAll(line => line.IsDone);
-            if (open.Count == 0) return;
-            Dictionary<NodeId, (ClusterPeer? Peer, List<BatchStep> Lines)> groups =
-                Group(own, open, waitsForLeaders, out int inRound, out Declined? nowhere);
-            Declined?[] refused = await Task.WhenAll(groups.Values.Select(group => RunAsync(own, group.Peer, group.Lines, gone))).ConfigureAwait(false);
+            if (open.Count == 0) return new(false);
+            var groups = Group(own, open, waitsForLeaders, out inRound, out why);
+            var running = new List<Task<Declined?>>(groups.Count);
+            foreach ((NodeId _, var group) in groups) running.Add(RunAsync(own, group.Peer, group.Lines, gone));
+            foreach (Task<Declined?> one in running)
+                if (await one.ConfigureAwait(false) is { } refused) why ??= refused;
+
             await BatchStep.JudgeAsync(all).ConfigureAwait(false); // also what was read in earlier rounds
-            int before = open.Count;
-            open.RemoveAll(line => line.IsDone);
-            if (open.Count < before)
-            {
-                patience.Renew();
-                if (mayGoOn?.Invoke() is false) return;
-                continue;
-            }
-
-            Declined why = nowhere ?? refused.FirstOrDefault(one => one is not null) ?? NoLeader;
-            if (waitsForLeaders && await router.WaitAsync(patience).ConfigureAwait(false))
-            {
-                if (mayGoOn?.Invoke() is not false) continue;
-                for (int i = 0; i < inRound; i++) open[i].WaitsBecause = why;
-                return;
-            }
-
-            for (int i = 0; i < inRound; i++) open[i].Fail(why.Problem, why.Detail);
-            await BatchStep.JudgeAsync(all).ConfigureAwait(false);
-            if (inRound == open.Count || mayGoOn?.Invoke() is false) return;
-            waitsForLeaders = false; // the lines for other shards must not wait once for each line of this one
+            why = open.RemoveAll(line => line.IsDone) > 0 ? null : why ?? NoLeader;
+            return new(true, WantsRetry: why is not null && waitsForLeaders);
         }
     }
 
@@ -121,14 +126,14 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
 
         // Go backwards from the last line. A refused line may be tried again only if no line that must follow it was, or may have been,
         // carried out. A slot that this shard does not serve has no order with the other slots here.
-        var keys = new HashSet<ReadOnlyMemory<byte>>(ByteKeys.Instance);
-        var slots = new HashSet<int>();
+        HashSet<ReadOnlyMemory<byte>>? keys = null;
+        HashSet<int>? slots = null;
         for (int i = lines.Count - 1; i >= 0; i--)
         {
             StepEnd end = ends[i];
-            bool isOvertaken = !lines[i].KeepsOrderInShard ? keys.Contains(lines[i].Key)
-                : end.Answer.Refusal is { Code: RefusalCode.NotServed } ? slots.Contains(lines[i].Slot)
-                : slots.Count > 0;
+            bool isOvertaken = !lines[i].KeepsOrderInShard ? keys?.Contains(lines[i].Key) is true
+                : end.Answer.Refusal is { Code: RefusalCode.NotServed } ? slots?.Contains(lines[i].Slot) is true
+                : slots is not null;
             bool isAskedAgain = end.Kind == StepEndKind.Deferred || (mayGoElsewhere && end.MayGoElsewhere && !isOvertaken);
             if (isAskedAgain)
             {
@@ -138,9 +143,9 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
 
             lines[i].End(end);
             bool surelyNot = end.Answer.Refusal is { } told && ProblemTable.Of(told.Code).Outcome == Outcomes.NotApplied;
-            if (surelyNot) continue;
-            if (lines[i].KeepsOrderInShard) slots.Add(lines[i].Slot);
-            else keys.Add(lines[i].Key);
+            if (surelyNot || i == 0) continue;
+            if (lines[i].KeepsOrderInShard) (slots ??= []).Add(lines[i].Slot);
+            else (keys ??= new(ByteKeys.Instance)).Add(lines[i].Key);
         }
 
         return refused;

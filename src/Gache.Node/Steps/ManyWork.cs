@@ -1,67 +1,116 @@
+using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Node.Requests;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Replication.Reads;
+using Gache.Store.Commands;
 using Gache.Store.Scans;
 
 namespace Gache.Node.Steps;
 
-/// <summary>Carries out pages and steps at the leader: on this node, or at a peer.</summary>
+/// <summary>Executes pages and steps at one leader: at a peer, or on this node if the peer is null.</summary>
 internal sealed class ManyWork(Router router, TimeSpan timeout)
 {
-    /// <summary>Reads the next keys.</summary>
-    /// <param name="permit">The right to read them.</param>
-    /// <param name="own">This node's shard.</param>
-    /// <param name="peer">The leader to ask; null for this node.</param>
-    /// <param name="query">The keys to read.</param>
-    /// <returns>The page, or a refusal if the asked shard does not serve the first slot.</returns>
-    public async Task<(ScanPage? Page, Refusal? Refusal)> ScanAsync(Permit permit, IShard own, ClusterPeer? peer, ScanQuery query)
+    /// <summary>Returns the refusal of a shard that does not serve a slot.</summary>
+    public static Refusal NotServed(int slot) => new(RefusalCode.NotServed, $"slot {slot} is not served by the shard that was asked");
+
+    /// <summary>Reads the next keys. Returns a refusal if the shard does not serve the first slot.</summary>
+    public async Task<Inspected<ScanPage>> ScanAsync(Permit permit, IShard own, ClusterPeer? peer, ScanQuery query)
     {
-        (ScanPage? page, Refusal? refusal) =
-            await (peer is null ? ShardWork.ScanAsync(router, permit, own, query, router.Cluster?.Outdated) : Calls.ScanAsync(peer, query))
-                .ConfigureAwait(false);
+        Inspected<ScanPage> answer = peer is null
+            ? await ShardWork.ScanAsync(router, permit, own, query, router.Cluster?.Outdated).ConfigureAwait(false)
+            : await ForwardAsync(peer, query).ConfigureAwait(false);
+
         // Skipped slots do not end a page.
-        bool isOthers = page is { End: ScanEnd.NotServed, Keys.Count: 0 } && page.Next.Slot == query.From.Slot;
-        return isOthers ? (null, NotServed(query.From.Slot)) : (page, refusal);
+        bool isOthers = answer.Seen is { End: ScanEnd.NotServed, Keys.Count: 0 } page && page.Next.Slot == query.From.Slot;
+        return isOthers ? new(null, NotServed(query.From.Slot)) : answer;
     }
 
-    /// <summary>Reads the least keys of the wanted slots that one shard serves.</summary>
-    /// <param name="permit">The right to read them.</param>
-    /// <param name="own">This node's shard.</param>
-    /// <param name="peer">The leader to ask; null for this node.</param>
-    /// <param name="slot">A wanted slot that the shard is said to serve.</param>
-    /// <param name="query">The keys to read.</param>
-    /// <returns>The page, or a refusal if the asked shard serves none of the slots.</returns>
-    public async Task<(OrderedPage? Page, Refusal? Refusal)> ScanAsync(
-        Permit permit, IShard own, ClusterPeer? peer, int slot, OrderedQuery query)
+    /// <summary>Reads the least keys of the wanted slots, at the shard of one of them. Returns a refusal if it serves none.</summary>
+    public async Task<Inspected<OrderedPage>> ScanAsync(Permit permit, IShard own, ClusterPeer? peer, int slot, OrderedQuery query)
     {
-        (OrderedPage? page, Refusal? refusal) = await (peer is null
+        Inspected<OrderedPage> answer = await (peer is null
             ? ShardWork.ScanAsync(router, permit, own, query, router.Cluster?.Outdated)
-            : Calls.ScanAsync(peer, slot, query)).ConfigureAwait(false);
-        return page?.Slots.Overlaps(query.Slots) is false ? (null, NotServed(slot)) : (page, refusal);
+            : ReadAsync(peer, slot, CallKind.ScanInOrder, OrderedWire.Encode(query), OrderedWire.ReadPage)).ConfigureAwait(false);
+        return answer.Seen?.Slots.Overlaps(query.Slots) is false ? new(null, NotServed(slot)) : answer;
     }
 
-    /// <summary>Counts keys in the slots that one shard serves.</summary>
-    /// <param name="permit">The right to count them.</param>
-    /// <param name="own">This node's shard.</param>
-    /// <param name="peer">The leader to ask; null for this node.</param>
-    /// <param name="slot">A slot that the shard must serve.</param>
-    /// <param name="query">The keys to count.</param>
-    /// <returns>The count, or a refusal if the asked shard does not serve that slot.</returns>
-    public async Task<(CountedKeys? Count, Refusal? Refusal)> CountAsync(
-        Permit permit, IShard own, ClusterPeer? peer, int slot, CountQuery query)
+    /// <summary>Counts keys in the slots of one shard. Returns a refusal if it does not serve <paramref name="slot"/>.</summary>
+    public async Task<Inspected<CountedKeys>> CountAsync(Permit permit, IShard own, ClusterPeer? peer, int slot, CountQuery query)
     {
-        (CountedKeys? count, Refusal? refusal) =
-            await (peer is null ? ShardWork.CountAsync(permit, own, query, router.Cluster?.Outdated) : Calls.CountAsync(peer, slot, query))
-                .ConfigureAwait(false);
-        return count?.Slots.Contains(slot) is false ? (null, NotServed(slot)) : (count, refusal);
+        Inspected<CountedKeys> answer = await (peer is null
+            ? ShardWork.CountAsync(permit, own, query, router.Cluster?.Outdated)
+            : ReadAsync(peer, slot, CallKind.CountKeys, ManyWire.Encode(query), static body => ManyWire.ReadCount(body.Span)))
+            .ConfigureAwait(false);
+        return answer.Seen?.Slots.Contains(slot) is false ? new(null, NotServed(slot)) : answer;
     }
 
-    /// <summary>Carries out steps. Begins none after the client has gone.</summary>
+    /// <summary>Executes steps, and returns a result for each. Begins none after the client has gone.</summary>
     public Task<StepEnd[]> RunAsync(IShard own, ClusterPeer? peer, IReadOnlyList<Step> steps, CancellationToken gone) =>
-        peer is null ? ShardWork.RunAsync(router, own, steps, abandoned: gone) : Calls.RunAsync(peer, steps, gone);
+        peer is null ? ShardWork.RunAsync(router, own, steps, abandoned: gone) : ForwardAsync(peer, steps, gone);
 
-    private ManyCalls Calls { get; } = new(router, timeout);
+    private async Task<Inspected<T>> ReadAsync<T>(
+        ClusterPeer peer, int slot, CallKind kind, ReadOnlyMemory<byte> body, Func<ReadOnlyMemory<byte>, Inspected<T>?> parse)
+    {
+        CallResult result = await router.CallAsync(peer, slot, kind, body, isRead: true, default, timeout).ConfigureAwait(false);
+        return (result.Outcome == CallOutcome.Answered ? parse(result.Body) : null)
+            ?? new(default, LeaderCall.RefusalOf(peer, result, isRead: true));
+    }
 
-    private static Refusal NotServed(int slot) => new(RefusalCode.NotServed, $"slot {slot} is not served by the shard that was asked");
+    /// <summary>Asks for the next keys. Earlier versions tell no types and no expiry, and the first one skips no slots.</summary>
+    private async Task<Inspected<ScanPage>> ForwardAsync(ClusterPeer peer, ScanQuery query)
+    {
+        bool passes = query.PassesForeign;
+        Task<CallResult> AskAsync(CallKind kind, ReadOnlyMemory<byte> body) =>
+            router.CallAsync(peer, query.From.Slot, kind, body, isRead: true, CancellationToken.None, timeout);
+
+        CallResult result = await AskAsync(CallKind.ScanWithTypes, ManyWire.EncodeWithFlags(query)).ConfigureAwait(false);
+        if (result.IsOfUnknownKind && !query.WithExpiry)
+        {
+            ReadOnlyMemory<byte> released = ManyWire.Encode(query with { WithValues = query.WithValues || query.NeedsTypes });
+            if (passes) result = await AskAsync(CallKind.ScanOwnKeys, released).ConfigureAwait(false);
+            if (result is { Outcome: CallOutcome.Refused, IsOverBound: false })
+                (passes, result) = (false, await AskAsync(CallKind.ScanKeys, released).ConfigureAwait(false));
+        }
+
+        return result.Outcome == CallOutcome.Answered && ManyWire.ReadPage(result.Body, passes) is { } page
+            ? page
+            : new Inspected<ScanPage>(null, LeaderCall.RefusalOf(peer, result, isRead: true));
+    }
+
+    /// <summary>Sends steps in the latest kind of call that they need. If the peer does not know it, an earlier one follows.</summary>
+    private async Task<StepEnd[]> ForwardAsync(ClusterPeer peer, IReadOnlyList<Step> steps, CancellationToken gone)
+    {
+        if (steps[0].Term != 0) return EndsOf(await AskAsync(CallKind.StepsInTerm, ManyWire.EncodeInTerm(steps)).ConfigureAwait(false));
+        if (steps.Any(static step => step.IsJoined))
+        {
+            CallResult joined = await AskAsync(CallKind.JoinedReads, ManyWire.EncodeJoined(steps)).ConfigureAwait(false);
+            if (!joined.IsOfUnknownKind) return EndsOf(joined);
+
+            // A leader of an earlier version reads the keys one by one. The reads that do not fit into its call are deferred.
+            Step[] first = [.. steps.Take(ManyLimits.LinesAtOnce).Select(static step => step with { IsJoined = false })];
+            return [.. await ForwardAsync(peer, first, gone).ConfigureAwait(false), .. new StepEnd[steps.Count - first.Length]];
+        }
+
+        if (steps.Any(static step => step.Command is { } command && Command.IsNumbered(command)))
+        {
+            CallResult numbered = await AskAsync(CallKind.StepsOfLevel4, ManyWire.Encode(steps)).ConfigureAwait(false);
+            if (!numbered.IsOfUnknownKind) return EndsOf(numbered);
+            steps = [.. steps.Select(static step => step.Command is { } own ? step with { Command = Command.Unnumbered(own) } : step)];
+        }
+
+        bool isOfLevel3 = steps.Any(static step => step.Command is { } command && FeatureLevels.Of(command) >= FeatureLevels.Third);
+        CallKind kind = isOfLevel3 || steps.Any(static step => step.IsRead) ? CallKind.StepsOfLevel3 : CallKind.Steps;
+        ReadOnlyMemory<byte> body = ManyWire.Encode(steps);
+        CallResult result = await AskAsync(kind, body).ConfigureAwait(false);
+        if (result.IsOfUnknownKind && !isOfLevel3) result = await AskAsync(CallKind.Steps, body).ConfigureAwait(false);
+        return EndsOf(result);
+
+        Task<CallResult> AskAsync(CallKind how, ReadOnlyMemory<byte> bytes) =>
+            router.CallAsync(peer, steps[0].Slot, how, bytes, isRead: steps.All(static step => step.IsRead), gone, timeout);
+
+        StepEnd[] EndsOf(CallResult ended) => (ended.Outcome == CallOutcome.Answered ? ManyWire.ReadEnds(ended.Body, steps.Count) : null)
+            ?? [.. steps.Select(step => StepEnd.Refused(LeaderCall.RefusalOf(peer, ended, step.IsRead)))];
+    }
 }

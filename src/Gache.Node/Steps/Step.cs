@@ -62,11 +62,14 @@ internal enum StepEndKind : byte
     /// <summary>A call has changed nothing, and must be split because the shard does not serve all of its keys.</summary>
     MustSplit,
 
-    /// <summary>A transaction has changed nothing, and takes too long for the leader. The client's node must compute it.</summary>
+    /// <summary>A leader of an earlier version finds a transaction on strings too long. The client's node must compute it.</summary>
     MustCompute,
 
     /// <summary>A call has changed nothing, and takes too long for the leader's step. It must come again as a long request.</summary>
     MustRunLong,
+
+    /// <summary>The first try of a blocking command has not run, because older commands wait for the same items.</summary>
+    MustQueue,
 }
 
 /// <summary>The result of a step.</summary>
@@ -93,6 +96,9 @@ internal readonly record struct StepEnd(StepEndKind Kind, WriteAnswer Answer = d
 
     /// <summary>True if the leader has handed a call back, because the client's node must execute it in another way.</summary>
     public bool IsHandedBack => Kind is StepEndKind.MustSplit or StepEndKind.MustCompute or StepEndKind.MustRunLong;
+
+    /// <summary>True if the shard's level or its leader's version is too old to execute a call.</summary>
+    public bool NeedsCompat => Kind == StepEndKind.MustCompute || Answer.Refusal is { Code: RefusalCode.MemberTooOld };
 
     /// <summary>Returns the result of a call that is refused for good.</summary>
     public static StepEnd Error(string text) => new(StepEndKind.Replied, Value: Replies.Error(text));

@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
+using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Node.Sessions;
 using Gache.Replication;
@@ -19,7 +20,7 @@ internal static class FlushCommands
     private const string NotAllowed = "ERR refused: database 0 also holds the keys of HTTP clients. Start the node with --redis-flush "
         + "to allow this, or use FLUSHDB in another database";
 
-    private static readonly WalkStop TooLate = new(null, new Declined(ProblemTable.QueueTimeout, "the shard did not answer in time"));
+    private static readonly RequestFailure TooLate = new(new Declined(ProblemTable.QueueTimeout, "the shard did not answer in time"));
 
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
@@ -91,7 +92,7 @@ internal static class FlushCommands
             {
                 // Soon after this time the client gets an error, and may write new keys. No slice may begin then.
                 using CancellationTokenSource late = session.Deadline.LimitCalls();
-                WalkStop? stop = await deletion.ContinueAsync(late.Token).ConfigureAwait(false);
+                RequestFailure? stop = await deletion.ContinueAsync(late.Token).ConfigureAwait(false);
                 hasDeleted |= deletion.Deleted > 0 || deletion.HasLostSlice;
                 if (late.IsCancellationRequested && !deletion.IsComplete) stop ??= TooLate;
                 if (stop is not null) return OfError(ErrorOf(stop, hasDeleted), hasDeleted || stop.Declined.IsUnknown);
@@ -103,7 +104,7 @@ internal static class FlushCommands
     }
 
     /// <summary>Returns the error of a flush that stopped. Other errors than "outcome unknown" promise that nothing was changed.</summary>
-    private static string ErrorOf(WalkStop stop, bool hasDeleted) =>
+    private static string ErrorOf(RequestFailure stop, bool hasDeleted) =>
         hasDeleted ? $"{RedisErrors.Unknown} (only some keys are removed, because {stop.Declined.Detail})"
         : stop.Refusal is { Code: RefusalCode.MemberTooOld } tooOld ? $"ERR {tooOld.Detail}" // a repeat would not help
         : RedisErrors.Of(stop.Declined);

@@ -99,27 +99,25 @@ internal sealed class KeyListing
         {
             NeedsTypes = needsTypes,
         };
-        var patience = new Patience(TimeProvider.System);
 
-        // A leader may have been silent for longer than the patience.
+        // A leader may have been silent for longer than the wait for a leader lasts.
         long latest = Environment.TickCount64 + (long)(server.Settings.RedisPatience.TotalMilliseconds * 3 / 4);
-        while (true)
+        return await server.Router.Loop.RunAsync<(Page, string?)>(async _ =>
         {
             SlotLeader leader = isOfAllShards ? server.Router.Find(own, begin.Slot) : OwnLeader(own);
             (ScanPage? page, Refusal? refusal) = leader.Nowhere is null
                 ? await server.Work.ScanAsync(permit, own, leader.Peer, query).ConfigureAwait(false)
-                : (null, null);
-            if (!await permit.HoldsAsync().ConfigureAwait(false)) return (empty, RedisErrors.Of(Refused.OfEnded(permit)));
+                : default;
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new((empty, RedisErrors.Of(Refused.OfEnded(permit))));
             if (page is not null)
             {
                 bool isLast = page.End == ScanEnd.Complete || page.Next.Slot > span.Last;
-                return (new Page(page.Keys, isLast ? ScanPosition.End : page.Next, leader.Peer is not null), null);
+                return new((new Page(page.Keys, isLast ? ScanPosition.End : page.Next, leader.Peer is not null), null));
             }
 
-            bool mayPass = refusal is null || StepEnd.Refused(refusal).MayGoElsewhere;
-            if (!mayPass || Environment.TickCount64 > latest || !await server.Router.WaitAsync(patience).ConfigureAwait(false))
-                return (empty, RedisErrors.Of(leader.Nowhere ?? Declined.Of(refusal!)));
-        }
+            bool wantsRetry = (refusal is null || StepEnd.Refused(refusal).MayGoElsewhere) && Environment.TickCount64 <= latest;
+            return new((empty, RedisErrors.Of(leader.Nowhere ?? Declined.Of(refusal!))), wantsRetry);
+        }, CancellationToken.None).ConfigureAwait(false);
     }
 
     private SlotLeader OwnLeader(IShard own) => server.Router.Cluster is { IsComparing: true }

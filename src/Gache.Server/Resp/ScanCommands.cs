@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Node.Sessions;
 using Gache.Store;
@@ -159,7 +160,7 @@ internal static class ScanCommands
         }
         else
         {
-            (long keys, WalkStop? stop) =
+            (long keys, RequestFailure? stop) =
                 await KeyCount.OfAllShardsAsync(permit, server.Work, server.Router, own, database).ConfigureAwait(false);
             if (stop is null) reply.Number(keys);
             else reply.Error(RedisErrors.Of(stop.Declined));

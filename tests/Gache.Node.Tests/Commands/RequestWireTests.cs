@@ -55,13 +55,22 @@ public sealed class RequestWireTests
 
     [Fact]
     public void An_answer_arrives_as_it_was_sent() =>
-        Assert.Equal(Ends.Select(Show), RequestWire.ReadEnds(RequestWire.Encode(Ends), Ends.Length)!.Select(Show));
+        Assert.Equal(Ends.Select(Show), ReadEnds(RequestWire.Encode(Ends), Ends.Length)!.Select(Show));
+
+    [Fact]
+    public void A_queued_try_travels_as_released_versions_expect_and_other_commands_may_give_the_same_reply()
+    {
+        ReadOnlyMemory<byte> answer = RequestWire.Encode([new StepEnd(StepEndKind.MustQueue)]);
+        Assert.Equal([5, 0, 9, 0, 0, 0, .. "+INLINE\r\n"u8], answer.ToArray());
+        Assert.Equal(StepEndKind.MustQueue, ReadEnds(answer, 1, "BLPOP k 0")![0].Kind);
+        Assert.Equal(StepEndKind.Replied, ReadEnds(answer, 1, "EVAL script 0")![0].Kind);
+    }
 
     [Fact]
     public void The_refusal_of_a_whole_request_counts_for_each_call()
     {
         var refusal = new Refusal(RefusalCode.NotServing, "starting");
-        Assert.Equal([refusal, refusal], RequestWire.ReadEnds(RequestWire.Encode(refusal), 2)!.Select(static end => end.Answer.Refusal));
+        Assert.Equal([refusal, refusal], ReadEnds(RequestWire.Encode(refusal), 2)!.Select(static end => end.Answer.Refusal));
     }
 
     [Theory]
@@ -79,9 +88,9 @@ public sealed class RequestWireTests
     {
         byte[] request = RequestWire.Encode(RandomRequest(new Random(2))).ToArray(), answer = RequestWire.Encode(Ends).ToArray();
         for (int length = 0; length < request.Length; length++) Assert.Null(Read(request.AsMemory(0, length)));
-        for (int length = 0; length < answer.Length; length++) Assert.Null(RequestWire.ReadEnds(answer.AsMemory(0, length), Ends.Length));
+        for (int length = 0; length < answer.Length; length++) Assert.Null(ReadEnds(answer.AsMemory(0, length), Ends.Length));
         Assert.Null(Read((byte[])[.. request, 0]));
-        Assert.Null(RequestWire.ReadEnds((byte[])[.. answer, 0], Ends.Length));
+        Assert.Null(ReadEnds((byte[])[.. answer, 0], Ends.Length));
     }
 
     [Fact]
@@ -95,7 +104,7 @@ public sealed class RequestWireTests
             refused += read is null ? 1 : 0;
             Assert.All(read?.Calls.SelectMany(static call => call.Commands) ?? [],
                 static one => Assert.True(one.Row.Takes(one.Args.Count)));
-            if (RequestWire.ReadEnds(Damage(RequestWire.Encode(Ends)), Ends.Length) is { } ends) Assert.Equal(Ends.Length, ends.Length);
+            if (ReadEnds(Damage(RequestWire.Encode(Ends)), Ends.Length) is { } ends) Assert.Equal(Ends.Length, ends.Length);
         }
 
         Assert.InRange(refused, 1_000, 9_900);
@@ -112,7 +121,7 @@ public sealed class RequestWireTests
     public void A_receipt_that_is_too_long_keeps_short_replies_and_tells_which_calls_have_changed_keys()
     {
         StepEnd[] ends = [Replied(5) with { HasChanged = true }, Replied(900) with { HasChanged = true }, Replied(900), default];
-        StepEnd[] read = RequestWire.ReadEnds(RequestWire.EncodeReceipt(ends, 800), ends.Length)!;
+        StepEnd[] read = ReadEnds(RequestWire.EncodeReceipt(ends, 800), ends.Length)!;
         Assert.Equal(Show(ends[0]), Show(read[0]));
         Assert.True(read[1] is { IsUnknown: true, MayGoElsewhere: false });
         Assert.True(read[2] is { IsUnknown: false, MayGoElsewhere: true });
@@ -123,7 +132,7 @@ public sealed class RequestWireTests
     public void A_receipt_keeps_a_large_popped_item_but_not_a_large_read_nor_the_reads_behind_it()
     {
         StepEnd[] ends = [Replied(1 << 20) with { HasChanged = true }, Replied(5), Replied(100_000), Replied(5)];
-        StepEnd[] read = RequestWire.ReadEnds(RequestWire.EncodeReceipt(ends, 2 << 20), ends.Length)!;
+        StepEnd[] read = ReadEnds(RequestWire.EncodeReceipt(ends, 2 << 20), ends.Length)!;
         Assert.Equal(ends[..2].Select(Show), read[..2].Select(Show));
         Assert.All(read[2..], static end => Assert.True(end is { IsUnknown: false, MayGoElsewhere: true }));
     }
@@ -135,12 +144,19 @@ public sealed class RequestWireTests
         {
             ReadOnlyMemory<byte> receipt = RequestWire.EncodeReceipt(Ends, capacity);
             Assert.InRange(receipt.Length, 1, capacity);
-            Assert.True(RequestWire.ReadEnds(receipt, Ends.Length)![0] is { HasChanged: true } or { IsUnknown: true });
+            Assert.True(ReadEnds(receipt, Ends.Length)![0] is { HasChanged: true } or { IsUnknown: true });
         }
     }
 
     private static ForwardedCalls? Read(ReadOnlyMemory<byte> request) =>
         RequestWire.ReadRequest(request, new ScriptCache(new ByteBudget(1 << 20), new ByteBudget(1 << 20)));
+
+    private static StepEnd[]? ReadEnds(ReadOnlyMemory<byte> bytes, int count, string line = "GET k")
+    {
+        RespArgs args = RandomLines.ArgsOf(line.Split(' '));
+        var call = new CommandCall([new Invocation(CommandTable.Find(args.Span(0))!, args)]) { Options = default };
+        return RequestWire.ReadEnds(bytes, [.. Enumerable.Repeat(call, count)]);
+    }
 
     private static StepEnd Replied(int bytes) => new(StepEndKind.Replied, Value: Encoding.ASCII.GetBytes($"+{new('x', bytes - 3)}\r\n"));
 

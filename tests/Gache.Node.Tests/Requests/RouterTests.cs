@@ -109,30 +109,56 @@ public sealed class RouterTests : ICalls
 
     /// <summary>The leader that was asked was paused for longer than the request waits, and then refused.</summary>
     [Fact]
-    public async Task A_request_waits_until_the_timeout_and_then_looks_once_more()
+    public void A_request_waits_until_the_timeout_and_then_looks_once_more()
     {
-        var patience = new Patience(time);
-        for (int round = 0; round < 2; round++)
+        var answer = new TaskCompletionSource<Attempt<int>>();
+        List<bool> areLast = [];
+        Task<int> request = router.Loop.RunAsync<int>(isLast =>
         {
-            Pass(router.LeaderTimeout - Moment);
-            Assert.True(await WaitAsync(patience));
-            Assert.False(patience.IsOver);
-            Assert.True(await WaitAsync(patience));
-            Assert.False(await WaitAsync(patience));
-            patience.Renew();
+            areLast.Add(isLast);
+            return new((answer = new()).Task);
+        }, CancellationToken.None).AsTask();
+
+        Refuse(router.LeaderTimeout - Moment);
+        Refuse(TimeSpan.Zero);
+        Refuse(TimeSpan.Zero, madeProgress: true);
+        Refuse(router.LeaderTimeout - (2 * Moment));
+        Refuse(TimeSpan.Zero);
+        Assert.False(request.IsCompleted);
+        Refuse(TimeSpan.Zero);
+        Assert.True(request.IsCompleted);
+        Assert.Equal([false, false, true, false, false, true], areLast);
+
+        void Refuse(TimeSpan after, bool madeProgress = false)
+        {
+            Pass(after);
+            SynchronizationContext.SetSynchronizationContext(null); // the loop must continue on this thread
+            answer.SetResult(new(0, WantsRetry: true, madeProgress));
+            Pass(Moment);
         }
     }
 
     [Fact]
     public async Task Waiting_requests_are_bounded_and_share_one_timer()
     {
-        Task<bool>[] waits = [.. Enumerable.Range(0, Router.MaxWaiting).Select(_ => router.WaitAsync(new Patience(time)).AsTask())];
-        Assert.False(await router.WaitAsync(new Patience(time)));
+        Task<int>[] waits = [.. Enumerable.Range(0, RequestLoop.MaxWaiting).Select(_ => TryTwiceAsync(CancellationToken.None))];
+        Assert.Equal(1, await TryTwiceAsync(CancellationToken.None));
         Assert.Equal(1, time.TimersDueIn(Moment / 2));
 
         Pass(Moment);
-        Assert.All(await Task.WhenAll(waits), Assert.True);
-        Assert.True(await WaitAsync(new Patience(time)));
+        Task<int> later = TryTwiceAsync(CancellationToken.None);
+        Pass(Moment);
+        Assert.All(await Task.WhenAll([.. waits, later]), static tries => Assert.Equal(2, tries));
+    }
+
+    [Fact]
+    public async Task No_retry_begins_after_the_client_has_gone()
+    {
+        using var gone = new CancellationTokenSource();
+        Task<int> tries = TryTwiceAsync(gone.Token);
+        await gone.CancelAsync();
+        Pass(Moment);
+        Assert.Equal(1, await tries);
     }
 
     [Theory]
@@ -162,12 +188,10 @@ public sealed class RouterTests : ICalls
     private Task<CallResult> Call(bool isRead, CallKind kind = CallKind.Steps, ClusterPeer? peer = null) =>
         router.CallAsync(peer ?? Old, 0, kind, default, isRead, CancellationToken.None);
 
-    private Task<bool> WaitAsync(Patience patience)
+    private Task<int> TryTwiceAsync(CancellationToken gone)
     {
-        Task<bool> wait = router.WaitAsync(patience).AsTask();
-        Pass(Moment);
-        Assert.True(wait.IsCompleted);
-        return wait;
+        int tries = 0;
+        return router.Loop.PollAsync(() => ++tries, static count => count == 2, gone).AsTask();
     }
 
     private void Pass(TimeSpan span)

@@ -14,6 +14,9 @@ namespace Gache.Node.Commands.Blocked;
 /// <param name="parts">Logs faults.</param>
 internal sealed class BlockingRun(CommandRunner runner, Router router, CommandParts parts)
 {
+    /// <summary>The most tries that are under way for one shard. All waits at a leader may end together.</summary>
+    public const int MaxTriesOfShard = 256;
+
     private const string NoTurn = "TRYAGAIN too many blocking commands of this node wait for their shard; nothing was changed";
 
     /// <summary>The commands that leaders have no memory for try this many arguments a second, all together.</summary>
@@ -40,12 +43,9 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <summary>A try goes on for this time after its client has stopped sending. The client may still read the item.</summary>
     private static readonly TimeSpan LastTry = TimeSpan.FromSeconds(1);
 
-    private readonly TryQueue tries = new(router);
+    private readonly KeyedSemaphore<ShardId> tries = new(router, MaxTriesOfShard);
     private long lastArrival;
     private long refusedArguments; // of the commands that pause because a leader has refused their wait
-
-    /// <summary>The leader's reply to a first try if older commands wait for the items. No client gets it.</summary>
-    public static ReadOnlySpan<byte> InLine => "+INLINE\r\n"u8;
 
     /// <summary>Tries a command until it finds something, fails, or its time is over. Its step has the result then.</summary>
     /// <param name="own">This node's shard.</param>
@@ -75,7 +75,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
 
         if (!Stays()) return;
         await TryAsync(own, step, Stays, router.LeaderTimeout, [gone], late.Token).ConfigureAwait(false);
-        if (step is { IsDone: true, Error: null } && step.Result.Value.Span.SequenceEqual(InLine))
+        if (step is { IsDone: true, Error: null, Result.Kind: StepEndKind.MustQueue })
         {
             // The older commands get one turn. This try has not looked at the keys, so another one follows even after the timeout.
             CommandCall call = NextTry();

@@ -1,3 +1,4 @@
+using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Node.Requests;
 using Gache.Node.Steps;
@@ -38,14 +39,18 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         $"ERR before gache cluster upgrade a transaction has at most {TxnCommand.MaxOperations} keys and {TxnCommand.MaxBytes} bytes";
 
     private readonly BatchRun batch = new(new ManyWork(router, timeout).RunAsync, router, followsLeader: true);
-    private readonly KeyTurns turns = new(next => router.Yield().OnCompleted(next));
+
+    /// <summary>Lets changes of one key take turns, by its hash. Otherwise most of them would fail their comparison.</summary>
+    private readonly KeyedSemaphore<int> turns = new(router, maxRunning: 1);
 
     /// <summary>
-    /// Returns true if calls should come here without a try at the leader: this node's own shard is below level 3, and the calls lose
-    /// nothing but their receipt by it.
+    /// Returns true if calls should come here without a try at the leader: their shard and this node's own are below level 3, and the
+    /// calls lose nothing but their receipt by it.
     /// </summary>
-    public static bool IsQuicker(IShard own, List<CommandCall> calls) =>
-        own.Status is { FeatureLevel: > 0 and < FeatureLevels.Third, HasCaughtUp: true } && calls.TrueForAll(static call =>
+    public bool IsQuicker(IShard own, ClusterPeer? peer, List<CommandCall> calls) =>
+        own.Status is { FeatureLevel: > 0 and < FeatureLevels.Third, HasCaughtUp: true } status
+        && (Router.IsOfOwnShard(peer, status) || router.Cluster?.View.Find(peer!.Node)?.Record.FeatureLevel < FeatureLevels.Third)
+        && calls.TrueForAll(static call =>
             call is { IsTransaction: false, NeedsLeader: false, Watched.Count: 0, Commands: [var one] }
             && (one.Row.Has(CommandTraits.PlainRead)
                 || one.Row.Plain?.Encode(one.Args, new PlainOptions(call.Options.MaxValueBytes)) is not null));
@@ -56,9 +61,11 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         && call.Commands.All(static one => one.Row.Group == CommandGroup.Strings);
 
     /// <summary>Executes the first steps: reads, or plain writes, or one other call.</summary>
+    /// <remarks><paramref name="why"/> says how the leader has handed the first step back.</remarks>
     /// <returns>The results of these steps.</returns>
-    public async Task<StepEnd[]> RunAsync(IShard own, Step[] steps, CancellationToken gone)
+    public async Task<StepEnd[]> RunAsync(IShard own, Step[] steps, StepEndKind why, CancellationToken gone)
     {
+        if (why == StepEndKind.MustCompute) return [await ComputeAsync(own, steps[0], RedisErrors.TooMuchWork, gone).ConfigureAwait(false)];
         CommandCall first = steps[0].Call!;
         if (first.NeedsLeader) return [StepEnd.Error(NeedsUpgrade)];
         steps = [.. steps.TakeWhile(static step => !step.Call!.NeedsLeader)];
@@ -76,10 +83,6 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         IEnumerable<int[]> parts = SplitCall.BySlot(first).SelectMany(static keys => keys.Chunk(TxnCommand.MaxOperations));
         return [await SplitCall.RunAsync(runner, own, steps[0], [.. parts.Select(Enumerable.ToList)], gone).ConfigureAwait(false)];
     }
-
-    /// <summary>Executes a transaction on one slot that takes too long for the leader's step.</summary>
-    public Task<StepEnd> RunLongAsync(IShard own, Step step, CancellationToken gone) =>
-        ComputeAsync(own, step, RedisErrors.TooMuchWork, gone);
 
     private static bool IsRemoval(CommandCall call) =>
         !call.IsTransaction && call.Commands[0].Row is { IsWrite: true, Merge: ReplyMerge.Sum };
@@ -161,7 +164,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
                 if (turn is null && txn.Then.Count > 0 && txn.Compare.Count > 0)
                 {
                     int key = (int)Crc32C.Compute(txn.Then[0].Key.Span);
-                    ValueTask<bool> taking = turns.TakeAsync(key, timeout / 2, router.Time);
+                    ValueTask<bool> taking = turns.EnterAsync(key, timeout / 2, ends: []);
                     bool isFirst = taking.IsCompleted;
                     if (!await taking.ConfigureAwait(false)) break;
                     turn = key;
@@ -175,7 +178,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         }
         finally
         {
-            if (turn is { } taken) turns.Give(taken);
+            if (turn is { } taken) turns.Leave(taken);
         }
     }
 

@@ -41,7 +41,7 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
         SlotSpan span = SlotSpan.Of(query.Prefix);
         ScanPosition from = HiddenKeys.Contains(query.Prefix, permit, shard) ? ScanPosition.End : span.Begin(query.From);
         var deletion = new PrefixDeletion(permit, work, places, shard, query.Prefix, from, span.Last) { IsDryRun = query.IsDryRun };
-        WalkStop? stop = null;
+        RequestFailure? stop = null;
         for (int steps = 0; steps < ManyLimits.MaxSlices && stop is null && !deletion.IsComplete && !gone.IsCancellationRequested; steps++)
             stop = await deletion.ContinueAsync(gone).ConfigureAwait(false);
 
@@ -56,7 +56,7 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
         await Page.SendAsync(context, Headers.Json, body.WrittenMemory).ConfigureAwait(false);
     }
 
-    private Task RefuseAsync(HttpContext context, Permit permit, WalkStop stop, ScanPosition position) => stop.Refusal switch
+    private Task RefuseAsync(HttpContext context, Permit permit, RequestFailure stop, ScanPosition position) => stop.Refusal switch
     {
         { Code: RefusalCode.NotLeader, LeaderApi: { } leader } => router.SendToLeaderAsync(context, permit, leader, ReadOnlyMemory<byte>.Empty),
         { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost } unknown => ProblemAnswer.SendAsync(context, ProblemOf(unknown), unknown.Detail),
@@ -66,7 +66,7 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
     /// <summary>Returns the problem for an unknown outcome. It is retryable, because a deletion may be repeated without harm.</summary>
     private static Problem ProblemOf(Refusal unknown) => ProblemTable.Of(unknown.Code) with { IsRetryable = true };
 
-    private static ByteWriter Write(long deleted, bool isDryRun, ScanPosition? next, WalkStop? stop)
+    private static ByteWriter Write(long deleted, bool isDryRun, ScanPosition? next, RequestFailure? stop)
     {
         var body = new ByteWriter();
         using (var json = new Utf8JsonWriter(body, JsonText.Options))

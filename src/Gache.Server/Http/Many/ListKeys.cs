@@ -30,7 +30,7 @@ internal sealed class ListKeys(
     private static readonly TimeSpan LongestWaitForPoint = TimeSpan.FromSeconds(1);
 
     private static readonly Listed Overloaded =
-        new([], null, new WalkStop(null, new Declined(ProblemTable.Overloaded, "this node is sending too many pages at once")));
+        new([], null, new RequestFailure(new Declined(ProblemTable.Overloaded, "this node is sending too many pages at once")));
 
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Permit permit, IShard shard, ManyQuery query)
@@ -45,7 +45,8 @@ internal sealed class ListKeys(
         if (gone.IsCancellationRequested) return;
         if (listed.Stop is { } stop)
         {
-            await RefuseAsync(context, permit, stop, listed).ConfigureAwait(false);
+            string? skip = listed.StoppedAt is { } slot ? Behind(shard, slot, SlotSpan.Of(query.Prefix).Last) : null;
+            await RefuseAsync(context, permit, stop, listed.Cursor, skip).ConfigureAwait(false);
             return;
         }
 
@@ -54,60 +55,54 @@ internal sealed class ListKeys(
             await clients.SendAsync(context, body.WrittenMemory, answers).ConfigureAwait(false);
     }
 
-    private async Task<Listed> ReadBySlotAsync(Permit permit, IShard shard, ManyQuery query, BudgetShare share, CancellationToken gone)
+    private ValueTask<Listed> ReadBySlotAsync(Permit permit, IShard shard, ManyQuery query, BudgetShare share, CancellationToken gone)
     {
         SlotSpan span = SlotSpan.Of(query.Prefix);
         var pages = new KeyPages(permit, work, places, shard, router.Cluster is not null);
         ScanPosition from = HiddenKeys.Contains(query.Prefix, permit, shard) ? ScanPosition.End : span.Begin(query.From);
         var merge = new ScanMerge(from, span.Last, query.Limit, ScanQuery.MaxBytesOfPage);
         var bounds = new PageBounds(span.Last, query.Limit, ScanQuery.MaxBytesOfPage, query.WithValues, query.WithExpiry);
-        var patience = new Patience(places.Time);
-        while (await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, gone).ConfigureAwait(false))
+        return places.Loop.RunAsync<Listed>(async _ =>
         {
-            WalkStop? stop = await pages.ReadAsync(merge, query.Prefix, bounds, gone).ConfigureAwait(false);
+            if (!await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, gone).ConfigureAwait(false)) return new(Overloaded);
+            RequestFailure? stop = await pages.ReadAsync(merge, query.Prefix, bounds, gone).ConfigureAwait(false);
             if (stop is null || merge.Keys.Count > 0) // return the keys that were found so far
-                return new Listed(merge.Keys, merge.IsComplete ? null : ScanCursor.Encode(merge.Position));
+                return new(new Listed(merge.Keys, merge.IsComplete ? null : ScanCursor.Encode(merge.Position)));
 
             share.Become(0);
-            if (!stop.MayPass || gone.IsCancellationRequested || !await places.WaitAsync(patience).ConfigureAwait(false))
-                return new Listed([], ScanCursor.Encode(merge.Position), stop, Behind(shard, merge.Position.Slot, span.Last));
-        }
-
-        return Overloaded;
+            return new(new Listed([], ScanCursor.Encode(merge.Position), stop, merge.Position.Slot), stop.IsTransient);
+        }, gone);
     }
 
     /// <summary>Reads a page from all slots. Any of them may have the next key, so there is no page while one cannot be read.</summary>
-    private async Task<Listed> ReadInKeyOrderAsync(Permit permit, IShard shard, ManyQuery query, BudgetShare share, CancellationToken gone)
+    private ValueTask<Listed> ReadInKeyOrderAsync(Permit permit, IShard shard, ManyQuery query, BudgetShare share, CancellationToken gone)
     {
-        if (HiddenKeys.Contains(query.Prefix, permit, shard)) return new Listed([], null);
+        if (HiddenKeys.Contains(query.Prefix, permit, shard)) return new(new Listed([], null));
         SlotSpan span = SlotSpan.Of(query.Prefix);
         ReadOnlyMemory<byte> after = query.From?.After ?? default;
         var wanted = new OrderedQuery(query.Prefix, after, SlotSet.Of(span.First, span.Last), query.Limit, ScanQuery.MaxBytesOfPage);
         var merge = new OrderedMerge(wanted with { WithValues = query.WithValues, WithExpiry = query.WithExpiry });
         var pages = new OrderedKeyPages(permit, work, places, shard);
-        var patience = new Patience(places.Time);
-        while (await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, gone).ConfigureAwait(false))
+        return places.Loop.RunAsync<Listed>(async _ =>
         {
+            if (!await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, gone).ConfigureAwait(false)) return new(Overloaded);
             int slotsLeft = merge.Rest.Slots.Count;
             if (await pages.ReadAsync(merge, gone).ConfigureAwait(false) is not { } stop)
-                return new Listed(merge.Keys, merge.Through.IsEmpty ? null : ScanCursor.EncodeInKeyOrder(merge.Through));
+                return new(new Listed(merge.Keys, merge.Through.IsEmpty ? null : ScanCursor.EncodeInKeyOrder(merge.Through)));
 
             share.Become(merge.Bytes);
-            if (merge.Rest.Slots.Count < slotsLeft) patience.Renew();
-            if (!stop.MayPass || gone.IsCancellationRequested || !await places.WaitAsync(patience).ConfigureAwait(false))
-                return new Listed([], ScanCursor.EncodeInKeyOrder(after), stop);
-        }
-
-        return Overloaded;
+            var refused = new Listed([], ScanCursor.EncodeInKeyOrder(after), stop);
+            return new(refused, stop.IsTransient, MadeProgress: merge.Rest.Slots.Count < slotsLeft);
+        }, gone);
     }
 
     /// <summary>Refuses a page because a slot cannot be read now. The client may continue at the same place.</summary>
-    private Task RefuseAsync(HttpContext context, Permit permit, WalkStop stop, Listed listed)
+    private Task RefuseAsync(HttpContext context, Permit permit, RequestFailure stop, string? cursor, string? skip)
     {
         if (stop.Refusal is { Code: RefusalCode.NotLeader, LeaderApi: { } leader })
             return router.SendToLeaderAsync(context, permit, leader, ReadOnlyMemory<byte>.Empty);
         Declined declined = stop.Declined;
-        return ProblemAnswer.SendAsync(context, declined.Problem, declined.Detail, declined.RetryAfter, listed.Cursor, listed.Skip);
+        return ProblemAnswer.SendAsync(context, declined.Problem, declined.Detail, declined.RetryAfter, cursor, skip);
     }
 
     /// <summary>Returns a cursor behind the slots that the same node would have to read, or nobody. Returns null if there are no others.</summary>
@@ -173,6 +168,6 @@ internal sealed class ListKeys(
     /// <param name="Keys">The keys.</param>
     /// <param name="Cursor">Where the client continues; null after the last page.</param>
     /// <param name="Stop">Why the page could not be read, or null.</param>
-    /// <param name="Skip">After a stop: a cursor behind the slots that cannot be read, or null.</param>
-    private sealed record Listed(IReadOnlyList<ScannedKey> Keys, string? Cursor, WalkStop? Stop = null, string? Skip = null);
+    /// <param name="StoppedAt">The slot that cannot be read, if the client may skip it.</param>
+    private sealed record Listed(IReadOnlyList<ScannedKey> Keys, string? Cursor, RequestFailure? Stop = null, int? StoppedAt = null);
 }

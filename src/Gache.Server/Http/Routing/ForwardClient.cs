@@ -92,25 +92,19 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         using Activity? span = RequestTracing.Source.StartActivity("forward", ActivityKind.Client);
         span?.SetTag("server.address", peer.ApiAddress);
         string target = Target.OriginForm(RawTarget.Of(context)).ToString();
-        long asked = RequestTime.Now;
-        Patience? patience = read is null ? null : new Patience(router.Time);
-        ForwardedAnswer? answer;
-        CallResult result;
-        while (true)
+        var passed = new ForwardedRequest(hops, request.Method, target, HeadersOf(context, wait), body);
+        (long asked, long began, TimeSpan? left) = (RequestTime.Now, router.Time.GetTimestamp(), wait?.Left);
+        (ForwardedAnswer? answer, CallResult result) =
+            await AskAsync(permit, peer, passed, wait, read, context.RequestAborted).ConfigureAwait(false);
+        if (read is not null && AttemptOf(new Reply(peer, answer, result), left - wait?.Left) is { WantsRetry: true } failed)
         {
-            var passed = new ForwardedRequest(hops, request.Method, target, HeadersOf(context, wait), body);
-            TimeSpan left = wait?.Left ?? default;
-            (answer, result) = await AskAsync(permit, peer, passed, wait, read, context.RequestAborted).ConfigureAwait(false);
-            if (read is null || !HasLostLeader(answer, result)) break;
-            if (left - wait?.Left > router.LeaderTimeout) patience!.Renew(); // it has waited for its condition, not for a leader
-            if (await FindNextAsync(context, permit, read.Slot, peer, patience!).ConfigureAwait(false) is not { } next) break;
-            if (next.Peer is null)
+            if (await RetryAsync(context, permit, passed, read, failed, began).ConfigureAwait(false) is not { } reply)
             {
                 await read.ServeHere().ConfigureAwait(false);
                 return;
             }
 
-            peer = next.Peer;
+            (peer, answer, result) = reply;
             span?.SetTag("server.address", peer.ApiAddress);
         }
 
@@ -214,18 +208,26 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
             || Array.IndexOf(OfLostLeader, Declined.Read(answer.Status, answer.Body).Problem) >= 0;
     }
 
-    /// <summary>Waits for the leader that gets a read next. Returns null if the read's time is over, or if nobody needs it.</summary>
-    private async Task<SlotLeader?> FindNextAsync(HttpContext context, Permit permit, int slot, ClusterPeer failed, Patience patience)
-    {
-        while (await router.WaitAsync(patience).ConfigureAwait(false))
-        {
-            if (context.RequestAborted.IsCancellationRequested || !await permit.HoldsAsync().ConfigureAwait(false)) break;
-            SlotLeader next = router.FindAgain(slot);
-            if (next.Nowhere is null && !(patience.IsOver && next.Peer?.Node == failed.Node)) return next;
-        }
+    /// <summary>Judges the reply to a read. The time that it has waited for its condition does not count as a wait for a leader.</summary>
+    private Attempt<Reply?> AttemptOf(Reply reply, TimeSpan? waited) =>
+        new(reply, HasLostLeader(reply.Answer, reply.Result), MadeProgress: waited > router.LeaderTimeout);
 
-        return null;
-    }
+    /// <summary>Sends a failed read to the next leaders. Returns the last reply, or null if this node leads by now.</summary>
+    private ValueTask<Reply?> RetryAsync(
+        HttpContext context, Permit permit, ForwardedRequest request, ForwardedRead read, Attempt<Reply?> last, long began) =>
+        router.Loop.RunAsync<Reply?>(async isLast =>
+        {
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new(last.Result);
+            (ClusterPeer? peer, Declined? nowhere) = router.FindAgain(read.Slot);
+            if (nowhere is not null || (isLast && peer?.Node == last.Result?.Peer.Node)) return new(last.Result, WantsRetry: true);
+            if (peer is null) return default;
+            WaitTime? wait = context.Features.Get<WaitTime>();
+            TimeSpan? left = wait?.Left;
+            request = request with { Headers = HeadersOf(context, wait) };
+            (ForwardedAnswer? answer, CallResult result) =
+                await AskAsync(permit, peer, request, wait, read, context.RequestAborted).ConfigureAwait(false);
+            return last = AttemptOf(new Reply(peer, answer, result), left - wait?.Left);
+        }, context.RequestAborted, (last, began));
 
     private async Task PassBackAsync(HttpContext context, ForwardedAnswer answer, object? held, object? alsoHeld)
     {
@@ -293,4 +295,6 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         if (settings.Access is not null && LoginHeader.Of(context) is { } login) headers.Add(new(Headers.Login, login));
         return headers;
     }
+
+    private readonly record struct Reply(ClusterPeer Peer, ForwardedAnswer? Answer, CallResult Result);
 }

@@ -62,11 +62,10 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
 
         bool isStaleRead = read is { IsStale: true };
         SlotRoute route = leaders.RouteOf(slot, isStaleRead);
-        if (!IsDecided(route))
+        if (!IsDecided(route, serveHere))
         {
             long began = RequestTime.Now;
-            var patience = new Patience(leaders.Time);
-            while (!IsDecided(route) && await leaders.WaitAsync(patience).ConfigureAwait(false)) route = leaders.RouteOf(slot, isStaleRead);
+            route = await AwaitOwnerAsync(slot, isStaleRead, serveHere).ConfigureAwait(false);
             RequestTime.Note(context, RequestTime.Spent.FindingOwner, began);
         }
 
@@ -78,9 +77,6 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
             RouteKind.Here when serveHere is not null => serveHere(),
             _ => leaders.WhyNowhere(slot, route).SendAsync(context),
         }).ConfigureAwait(false);
-
-        bool IsDecided(SlotRoute one) =>
-            one.Kind is RouteKind.Elsewhere or RouteKind.Unassigned || (one.Kind == RouteKind.Here && serveHere is not null);
     }
 
     /// <summary>Acts on a refusal of this node's replica: sends the request to another node, or answers with the problem.</summary>
@@ -101,6 +97,12 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
     public bool MustPassOn(HttpContext context) =>
         (settings.Routing == RoutingMode.Proxy && !AsksFor(context, "redirect")) || AsksFor(context, NodeHttp.Proxy)
         || ForwardedHop.CountOf(context) > 0 || Redirect.IsStreamed(context.Request) || IsOfPage(context.Request.Headers);
+
+    private ValueTask<SlotRoute> AwaitOwnerAsync(int slot, bool isStaleRead, Func<Task>? serveHere) =>
+        leaders.Loop.PollAsync(() => leaders.RouteOf(slot, isStaleRead), route => IsDecided(route, serveHere), CancellationToken.None);
+
+    private static bool IsDecided(SlotRoute route, Func<Task>? serveHere) =>
+        route.Kind is RouteKind.Elsewhere or RouteKind.Unassigned || (route.Kind == RouteKind.Here && serveHere is not null);
 
     private static bool AsksFor(HttpContext context, string routing) =>
         string.Equals(context.Request.Headers[NodeHttp.RoutingHeader], routing, StringComparison.OrdinalIgnoreCase);

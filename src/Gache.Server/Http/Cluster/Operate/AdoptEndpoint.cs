@@ -66,13 +66,7 @@ internal sealed class AdoptEndpoint(OperatorForwarding forwarding, Router router
     /// <summary>Answers another node that asks for this shard's part.</summary>
     private async Task OfOneAsync(HttpContext context, Permit permit, IShard own, ShardId[] lost, ShardId shard, OperatorBody body)
     {
-        LeaderPlace place = await router.AwaitLeaderAsync(own, shard, context.RequestAborted).ConfigureAwait(false);
-        if (!place.IsHere)
-        {
-            await forwarding.PassOnAsync(context, permit, place, shard, body.Bytes).ConfigureAwait(false);
-            return;
-        }
-
+        if (await forwarding.TryPassOnAsync(context, permit, own, shard, body.Bytes).ConfigureAwait(false)) return;
         bool hasEpoch = ulong.TryParse(body.Fields.Text(OperatorForms.Epoch), CultureInfo.InvariantCulture, out ulong epoch);
         if (!Enum.TryParse(body.Fields.Text(OperatorForms.PartKind), ignoreCase: true, out PartKind kind)
             || (kind != PartKind.Look && body.Fields.Slots is null)

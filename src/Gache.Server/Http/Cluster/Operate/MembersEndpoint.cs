@@ -41,9 +41,8 @@ internal sealed class MembersEndpoint(OperatorForwarding forwarding, Router rout
             return;
         }
 
-        LeaderPlace place = await router.AwaitLeaderAsync(shard, concerned, context.RequestAborted).ConfigureAwait(false);
-        if (!place.IsHere) await forwarding.PassOnAsync(context, permit, place, concerned, body.Bytes).ConfigureAwait(false);
-        else if (add is not null) await JoinEndpoint.SendAsync(context, await shard.JoinAsync(join).ConfigureAwait(false)).ConfigureAwait(false);
+        if (await forwarding.TryPassOnAsync(context, permit, shard, concerned, body.Bytes).ConfigureAwait(false)) return;
+        if (add is not null) await JoinEndpoint.SendAsync(context, await shard.JoinAsync(join).ConfigureAwait(false)).ConfigureAwait(false);
         else await RemoveAsync(context, permit, shard, concerned, node, body.Bytes).ConfigureAwait(false);
     }
 
@@ -53,12 +52,7 @@ internal sealed class MembersEndpoint(OperatorForwarding forwarding, Router rout
         // the leader removes itself (thesis §4.2.2), or says why it cannot.
         if (node == shard.Status.Node && (await shard.TransferLeadershipAsync(default).ConfigureAwait(false)).IsDone)
         {
-            LeaderPlace place = await router.AwaitLeaderAsync(shard, concerned, context.RequestAborted).ConfigureAwait(false);
-            if (!place.IsHere)
-            {
-                await forwarding.PassOnAsync(context, permit, place, concerned, body).ConfigureAwait(false);
-                return;
-            }
+            if (await forwarding.TryPassOnAsync(context, permit, shard, concerned, body).ConfigureAwait(false)) return;
         }
 
         MemberAnswer answer = await shard.RemoveMemberAsync(node).ConfigureAwait(false);

@@ -70,13 +70,7 @@ internal sealed class MoveEndpoint(OperatorForwarding forwarding, Router router)
     private async Task DropCopiesAsync(
         HttpContext context, Permit permit, IShard own, ShardId keeper, SlotSet slots, ReadOnlyMemory<byte> body)
     {
-        LeaderPlace place = await router.AwaitLeaderAsync(own, keeper, context.RequestAborted).ConfigureAwait(false);
-        if (!place.IsHere)
-        {
-            await forwarding.PassOnAsync(context, permit, place, keeper, body).ConfigureAwait(false);
-            return;
-        }
-
+        if (await forwarding.TryPassOnAsync(context, permit, own, keeper, body).ConfigureAwait(false)) return;
         (int dropped, Declined? declined) = await moves.DropCopiesAsync(permit, own, slots).ConfigureAwait(false);
         await (declined?.SendAsync(context) ?? Page.SendAsync(context, Headers.Json, MoveText.Count(OperatorForms.Dropped.Name, dropped)))
             .ConfigureAwait(false);

@@ -1,5 +1,4 @@
 using Gache.Cluster.Calls;
-using Gache.Cluster.Slots;
 using Gache.Node.Access;
 using Gache.Node.Operate;
 using Gache.Node.Problems;
@@ -14,6 +13,14 @@ namespace Gache.Server.Http.Cluster.Operate;
 /// <summary>Sends an operator's request to the leader of the shard that it concerns. So operators may ask any node.</summary>
 internal sealed class OperatorForwarding(RequestRouter router)
 {
+    /// <summary>Waits for the leader of a shard, and passes the request on to it. Returns false if this node leads.</summary>
+    public async Task<bool> TryPassOnAsync(HttpContext context, Permit permit, IShard own, ShardId shard, ReadOnlyMemory<byte> body)
+    {
+        LeaderPlace place = await router.Leaders.AwaitLeaderAsync(own, shard, context.RequestAborted).ConfigureAwait(false);
+        if (!place.IsHere) await PassOnAsync(context, permit, place, shard, body).ConfigureAwait(false);
+        return !place.IsHere;
+    }
+
     /// <summary>Passes the client's request on to the leader at another node, or answers that there is no leader.</summary>
     /// <param name="context">The request.</param>
     /// <param name="permit">The right to operate the cluster.</param>
@@ -22,37 +29,29 @@ internal sealed class OperatorForwarding(RequestRouter router)
     /// <param name="body">The body, which was read already.</param>
     public async Task PassOnAsync(HttpContext context, Permit permit, LeaderPlace place, ShardId shard, ReadOnlyMemory<byte> body)
     {
-        if (place.Peer is { } peer && router.Forwarding is { } forwarding)
-        {
-            string target = Target.OriginForm(RawTarget.Of(context)).ToString();
-            (ForwardedAnswer? answer, Declined? declined) =
-                await AskAsync(context, permit, forwarding, peer, shard, context.Request.Method, target, body).ConfigureAwait(false);
-            await (answer is not null ? forwarding.PassBackAsync(context, answer) : declined!.SendAsync(context)).ConfigureAwait(false);
-        }
-        else if (place.Api is { } api)
+        if (place.Api is { } api)
         {
             await router.SendToLeaderAsync(context, permit, api, body).ConfigureAwait(false);
+            return;
         }
-        else
-        {
-            await NoLeader(shard).SendAsync(context).ConfigureAwait(false);
-        }
+
+        string target = Target.OriginForm(RawTarget.Of(context)).ToString();
+        (ForwardedAnswer? answer, Declined? declined) =
+            await AskAsync(context, permit, place, shard, context.Request.Method, target, body).ConfigureAwait(false);
+        await (answer is not null ? router.Forwarding!.PassBackAsync(context, answer) : declined!.SendAsync(context)).ConfigureAwait(false);
     }
 
     /// <summary>Sends a request of this node's own to the leader of a shard at another node.</summary>
     public async Task<(ForwardedAnswer? Answer, Declined? Declined)> AskAsync(
-        HttpContext context, Permit permit, LeaderPlace place, ShardId shard, string method, string target, ReadOnlyMemory<byte> body) =>
-        place.Peer is { } peer && router.Forwarding is { } forwarding
-            ? await AskAsync(context, permit, forwarding, peer, shard, method, target, body).ConfigureAwait(false)
-            : (null, NoLeader(shard));
-
-    private static Declined NoLeader(ShardId shard) =>
-        new(ProblemTable.NoLeader, $"no live leader of shard {shard} is known: an election is running, or its nodes cannot be reached");
-
-    private static async Task<(ForwardedAnswer? Answer, Declined? Declined)> AskAsync(
-        HttpContext context, Permit permit, ForwardClient forwarding, ClusterPeer peer, ShardId shard, string method, string target,
-        ReadOnlyMemory<byte> body)
+        HttpContext context, Permit permit, LeaderPlace place, ShardId shard, string method, string target, ReadOnlyMemory<byte> body)
     {
+        if (place.Peer is not { } peer || router.Forwarding is not { } forwarding)
+        {
+            return (null, new Declined(
+                ProblemTable.NoLeader,
+                $"no live leader of shard {shard} is known: an election is running, or its nodes cannot be reached"));
+        }
+
         int hops = ForwardedHop.CountOf(context) + 1;
         if (hops > ForwardedHop.Most)
         {

@@ -30,13 +30,7 @@ internal sealed class TransferEndpoint(OperatorForwarding forwarding, Router rou
             return;
         }
 
-        LeaderPlace place = await router.AwaitLeaderAsync(shard, concerned, context.RequestAborted).ConfigureAwait(false);
-        if (!place.IsHere)
-        {
-            await forwarding.PassOnAsync(context, permit, place, concerned, body.Bytes).ConfigureAwait(false);
-            return;
-        }
-
+        if (await forwarding.TryPassOnAsync(context, permit, shard, concerned, body.Bytes).ConfigureAwait(false)) return;
         MemberAnswer answer = await shard.TransferLeadershipAsync(to).ConfigureAwait(false);
         if (Declined.Of(answer) is { } declined)
         {

@@ -1,34 +1,29 @@
 using Gache.Node.Requests;
-using Gache.Primitives;
 
-namespace Gache.Node.Commands.Blocked;
+namespace Gache.Node.Commands;
 
-/// <summary>Limits the tries of blocking commands that a node has under way. Any thread may use it.</summary>
-/// <remarks>
-/// All waits at a leader end together, and their tries would take the places of other clients' requests. Each shard has its own queue, so
-/// a shard without a leader delays no other. A connection has at most one place in a queue, which bounds them (P10).
-/// </remarks>
+/// <summary>Limits the tries that are under way for each key. Others wait in their order. Any thread may use it.</summary>
+/// <remarks>A connection has at most one place in a queue, which bounds the queues (P10).</remarks>
 /// <param name="router">Has the clock, and continues the next try.</param>
-internal sealed class TryQueue(Router router)
+/// <param name="maxRunning">The most tries for one key.</param>
+internal sealed class KeyedSemaphore<TKey>(Router router, int maxRunning)
+    where TKey : notnull
 {
-    /// <summary>The most tries that are under way for one shard.</summary>
-    public const int MaxRunning = 256;
-
     private readonly Lock gate = new();
-    private readonly Dictionary<ShardId, Tries> shards = [];
+    private readonly Dictionary<TKey, Tries> queues = [];
 
     /// <summary>Waits until a try may begin. Call <see cref="Leave"/> after that try.</summary>
-    /// <param name="shard">The shard of its keys.</param>
+    /// <param name="key">Chooses the queue.</param>
     /// <param name="timeout">How long it may wait.</param>
     /// <param name="ends">End the waiting.</param>
     /// <returns>False if the try must not begin.</returns>
-    public async ValueTask<bool> EnterAsync(ShardId shard, TimeSpan timeout, CancellationToken[] ends)
+    public async ValueTask<bool> EnterAsync(TKey key, TimeSpan timeout, CancellationToken[] ends)
     {
         LinkedListNode<TaskCompletionSource<bool>> place;
         lock (gate)
         {
-            if (!shards.TryGetValue(shard, out Tries? tries)) shards.Add(shard, tries = new Tries());
-            if (tries.Running < MaxRunning)
+            if (!queues.TryGetValue(key, out Tries? tries)) queues.Add(key, tries = new Tries());
+            if (tries.Running < maxRunning)
             {
                 tries.Running++;
                 return true;
@@ -45,15 +40,15 @@ internal sealed class TryQueue(Router router)
         return mayBegin;
     }
 
-    /// <summary>Tells that a try has ended. The next one for its shard takes its place.</summary>
-    public void Leave(ShardId shard)
+    /// <summary>Tells that a try has ended. The next one for its key takes its place.</summary>
+    public void Leave(TKey key)
     {
         TaskCompletionSource<bool>? next;
         lock (gate)
         {
-            Tries tries = shards[shard];
+            Tries tries = queues[key];
             if ((next = tries.Waiting.First?.Value) is not null) tries.Waiting.RemoveFirst();
-            else if (--tries.Running == 0) shards.Remove(shard);
+            else if (--tries.Running == 0) queues.Remove(key);
         }
 
         next?.SetResult(true);
