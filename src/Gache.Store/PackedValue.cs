@@ -59,6 +59,15 @@ public ref struct PackedValue
     /// <summary>Returns true if a value is a hash or a list.</summary>
     public static bool Is(ReadOnlySpan<byte> value) => new PackedValue(value).Kind != ValueKind.String;
 
+    /// <summary>Returns true if a value begins like a hash or a list after a part of it is overwritten.</summary>
+    internal static bool MayResultFrom(ReadOnlySpan<byte> value, int offset, ReadOnlySpan<byte> part)
+    {
+        for (int i = 0; i < Magic.Length; i++)
+            if (Magic[i] != (i >= offset && i - offset < part.Length ? part[i - offset] : i < value.Length ? value[i] : 0)) return false;
+
+        return true;
+    }
+
     /// <summary>Writes the beginning of a value. Its items follow, each as a blob.</summary>
     public static void WriteHead(Primitives.ByteWriter writer, ValueKind kind)
     {

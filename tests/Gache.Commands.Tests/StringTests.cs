@@ -116,6 +116,46 @@ public sealed class StringTests : IDisposable
     }
 
     [Fact]
+    public void Thousands_of_small_changes_to_a_large_string_fit_into_one_step()
+    {
+        keys.Ask("SET", "k", new string('\0', 900_000));
+        IEnumerable<string> lines = Enumerable.Range(0, 3_000)
+            .SelectMany(static i => (string[])["APPEND k @", $"SETBIT k {i} 1", $"SETRANGE k {1_000 + i} @"]);
+        Assert.Equal(CommandEnd.Done, keys.Run([.. lines.Select(static line => RandomLines.ArgsOf(line.Split(' ')))]).End);
+        keys.Play("STRLEN k => :903000 | BITCOUNT k => :9000");
+    }
+
+    [Fact]
+    public void Changes_in_place_do_what_single_commands_do()
+    {
+        using TestKeys together = new() { MaxValueBytes = 9_000 }, single = new() { MaxValueBytes = 9_000 };
+        var random = new Random(1);
+        for (int round = 0; round < 300; round++)
+        {
+            RespArgs[] commands = [.. Enumerable.Range(0, 20).Select(_ => RandomLines.ArgsOf(NextLine().Split(' ')))];
+            Assert.Equal(string.Concat(commands.Select(one => single.Run(one).Reply)), together.Run(commands).Reply);
+            Assert.Equal(single.Ask("MGET a b"), together.Ask("MGET a b"));
+        }
+
+        string NextLine()
+        {
+            (string k, string other) = random.Next(2) == 0 ? ("a", "b") : ("b", "a");
+            string[] lines = random.Next(3) > 0
+                ? [$"APPEND {k} xyz", $"SETBIT {k} {random.Next(74_000)} {random.Next(2)}", $"SETRANGE {k} {random.Next(9_100)} uv"]
+                : [$"GET {k}", $"DEL {k}", $"SET {k} s", $"EXPIRE {k} 50", $"TTL {k}", $"RENAME {k} {other}", $"SADD {k} m"];
+            return lines[random.Next(lines.Length)];
+        }
+    }
+
+    [Fact]
+    public void A_change_in_place_cannot_turn_a_string_into_a_list()
+    {
+        RespArgs zeros = RandomLines.ArgsOf("SET", "k", new string('\0', 9 + 8_000));
+        string replies = keys.Run(zeros, RandomLines.ArgsOf("SETRANGE", "k", "0", PackedList[..9])).Reply;
+        Assert.StartsWith("+OK\r\n-ERR the new value would have the form", replies, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void LCS_compares_strings_up_to_its_bound()
     {
         keys.Ask("MSET", "a", new string('a', 7_999) + "b", "b", "b" + new string('a', 7_999), "long", new string('a', 9_000));

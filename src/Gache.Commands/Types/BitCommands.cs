@@ -5,7 +5,7 @@ using static Gache.Commands.Types.StringCommands;
 
 namespace Gache.Commands.Types;
 
-/// <summary>Commands on the bits of strings. Each change writes the whole value again.</summary>
+/// <summary>Commands on the bits of strings. The log gets the whole value.</summary>
 internal static class BitCommands
 {
     private const string Units = "[BYTE \\| BIT]";
@@ -36,9 +36,9 @@ internal static class BitCommands
         long old = (long)Bits.Get(key.Value, offset), length = Bits.BytesFor(offset, width: 1);
         if (old != bit || length > key.Value.Length)
         {
-            if (!StringDraft.TryBegin(context, key.Value, length, out StringDraft draft)) return;
-            Bits.Set(draft.Bytes, offset, width: 1, (ulong)bit);
-            if (!draft.TryStore(args[1], Expiry.Keep)) return;
+            Span<byte> changed = [length > key.Value.Length ? default : key.Value[(int)length - 1]];
+            Bits.Set(changed, offset % 8, width: 1, (ulong)bit);
+            if (!StringDraft.TryPatch(context, args[1], key.Value, length - 1, changed)) return;
         }
 
         context.Reply.Number(old);

@@ -6,7 +6,7 @@ using static Gache.Commands.Types.StringCommands;
 
 namespace Gache.Commands.Types;
 
-/// <summary>Commands on parts of strings. Each change writes the whole value again.</summary>
+/// <summary>Commands on parts of strings. The log gets the whole value.</summary>
 internal static class RangeCommands
 {
     /// <summary>The rows of the table.</summary>
@@ -36,10 +36,15 @@ internal static class RangeCommands
         if (!context.TryFindString(args[1], out StoredKey key)) return;
         int length = key.Value.Length + args.Span(2).Length;
         if (!context.Fits(length)) return;
-        ByteWriter value = CommandContext.BeginValue();
-        value.WriteBytes(key.Value);
-        value.WriteBytes(args.Span(2));
-        if (context.TryStore(args[1], value)) context.Reply.Number(length);
+        if (!context.Keys.TryPatch(args[1], key.Value.Length, args.Span(2)))
+        {
+            ByteWriter value = CommandContext.BeginValue();
+            value.WriteBytes(key.Value);
+            value.WriteBytes(args.Span(2));
+            context.Keys.Put(args[1], value.Written, Expiry.Keep);
+        }
+
+        context.Reply.Number(length);
     }
 
     private static void Length(CommandContext context, in RespArgs args)
@@ -71,14 +76,8 @@ internal static class RangeCommands
 
         if (!context.TryFindString(args[1], out StoredKey key)) return;
         ReadOnlySpan<byte> part = args.Span(3);
-        if (part.IsEmpty)
-        {
-            context.Reply.Number(key.Value.Length);
-            return;
-        }
-
-        if (!StringDraft.TryBegin(context, key.Value, Math.Min(offset, int.MaxValue) + part.Length, out StringDraft draft)) return;
-        part.CopyTo(draft.Bytes[(int)offset..]);
-        if (draft.TryStore(args[1], Expiry.Keep)) context.Reply.Number(draft.Bytes.Length);
+        if (part.IsEmpty) context.Reply.Number(key.Value.Length);
+        else if (StringDraft.TryPatch(context, args[1], key.Value, offset, part))
+            context.Reply.Number(Math.Max(key.Value.Length, offset + part.Length));
     }
 }

@@ -34,6 +34,17 @@ internal readonly ref struct StringDraft
         return true;
     }
 
+    /// <summary>Overwrites a part of a key's value, in place if it can. If the result is refused, writes the error.</summary>
+    public static bool TryPatch(
+        CommandContext context, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, long offset, ReadOnlySpan<byte> part)
+    {
+        long end = Math.Min(offset, int.MaxValue) + part.Length;
+        if (Math.Max(end, value.Length) <= context.MaxValueBytes && context.Keys.TryPatch(key, (int)offset, part)) return true;
+        if (!TryBegin(context, value, end, out StringDraft draft)) return false;
+        part.CopyTo(draft.Bytes[(int)offset..]);
+        return draft.TryStore(key, Expiry.Keep);
+    }
+
     /// <summary>Stores the value. If it has the form of a hash or a list, writes the error and returns false.</summary>
     /// <remarks>The form of a value is its type, and a change of some bytes must not give the key another one.</remarks>
     public bool TryStore(ReadOnlyMemory<byte> key, Expiry expiry)

@@ -19,6 +19,9 @@ internal sealed class ShardRequest : StoreRequest
     /// <summary>No further call begins once the replies have this many bytes. The client must read them first.</summary>
     private const int EnoughReplyBytes = 512 * 1024;
 
+    /// <summary>Released versions give a transaction on strings of one slot 40 budgets. One more pays for finding its keys.</summary>
+    private const long MaxWorkOnStrings = 41 * AppliedKeys.MaxCommandWork;
+
     private static readonly Refusal NotServed = new(
         RefusalCode.NotServed, "this shard does not serve the slot of a key, or the slot is moving", RetryAfter: TimeSpan.FromSeconds(1));
 
@@ -132,6 +135,7 @@ internal sealed class ShardRequest : StoreRequest
         context.Refusal = null;
         replies.BeginReply(from, maxBytes);
         keys.BeginCommand(call.Slot, Outdated);
+        if (IsLong && IsOnStringsOfOneSlot(call)) keys.AllowWork(MaxWorkOnStrings);
         if (IsLong && call.Commands.Any(static one => one.Script is not null)) context.Kill = Parts.LongScript.Begin();
         try
         {
@@ -169,6 +173,9 @@ internal sealed class ShardRequest : StoreRequest
         };
     }
 
+    private static bool IsOnStringsOfOneSlot(CommandCall call) =>
+        call is { IsTransaction: true, IsOnOneSlot: true } && call.Commands.All(static one => one.Row.Group == CommandGroup.Strings);
+
     /// <summary>Returns true for the first try of a blocking command that would take the item of an older one.</summary>
     private bool MustStandInLine(CommandCall call, AppliedKeys keys) =>
         call.Options.Arrival == 0 && !IsLong && waits is { IsEmpty: false } && CommandWait.Of(call, Parts) is { } wait
@@ -184,8 +191,6 @@ internal sealed class ShardRequest : StoreRequest
             CommandEnd.Moving or CommandEnd.OtherShard when call.CanBeSplit => (new StepEnd(StepEndKind.MustSplit), null),
             CommandEnd.NotServed or CommandEnd.Moving => (StepEnd.Refused(NotServed), null),
             CommandEnd.OtherShard => (default, RedisErrors.CrossSlot),
-            CommandEnd.TooMuchWork when keys.WorkLeft < 0 && Compat.ComputedRun.TakesLong(call) => // the clock may only have met a pause
-                (new StepEnd(StepEndKind.MustCompute), null),
             CommandEnd.TooMuchWork when !IsLong => (new StepEnd(StepEndKind.MustRunLong), null),
             _ when own is not null => (default, own),
             CommandEnd.TooMuchWork => (default, RedisErrors.TooMuchWork),

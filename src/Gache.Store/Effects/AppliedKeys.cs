@@ -77,6 +77,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
     }
 
+    /// <summary>Sets <see cref="WorkLeft"/> for the present command. Its measured limits stay.</summary>
+    public void AllowWork(long bytes) => workBefore += bytes - WorkLeft;
+
     /// <summary>Ends a command.</summary>
     /// <param name="hasChanged">True if the command has changed a key.</param>
     /// <returns>How it ended. Unless it is done, it has changed nothing, and its reply is wrong.</returns>

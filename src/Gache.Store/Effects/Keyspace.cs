@@ -49,6 +49,10 @@ public abstract class Keyspace
     /// <param name="expiry">When the key expires.</param>
     public abstract void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry);
 
+    /// <summary>Overwrites a part of a string without a copy of the rest. The string grows with zeros if it must.</summary>
+    /// <returns>False if nothing was changed. The caller must <see cref="Put"/> the whole value then.</returns>
+    public virtual bool TryPatch(ReadOnlyMemory<byte> key, int offset, ReadOnlySpan<byte> part) => false;
+
     /// <summary>Changes only the expiry of a key. Does nothing if the key is missing.</summary>
     public abstract void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry);
 

@@ -3,6 +3,7 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Items;
+using Gache.Store.Memory;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 using Gache.Store.Time;
@@ -42,6 +43,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private double reserveShare; // that the present command may use
     private int reservedBytes;
     private long writtenBytes; // of the values that the present command has stored, and not replaced
+    private bool hasPadding; // a value of the present command may end with spare zeros
     private bool hasMetExpired;
     private bool hasReplies;
 
@@ -97,6 +99,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         base.BeginCommand(slot, outdated);
         (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
+        hasPadding = false;
     }
 
     /// <inheritdoc/>
@@ -111,6 +114,38 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (Planted.Is(PlantedFault.RehearsedRevisionKept) && TryFind(slot, key, out BlockRecord old)) revision = old.Revision;
         DropItemsOf(slot, key);
         if (TryChange(slot, key, value.Length)) table.Set(slot, key.Span, revision, value, due);
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>It changes only a large value that the present command has stored. See DESIGN.md, "Rehearsals".</remarks>
+    public override bool TryPatch(ReadOnlyMemory<byte> key, int offset, ReadOnlySpan<byte> part)
+    {
+        if (changed.GetValueOrDefault(key) is not (int slot, _, int oldLength) || !TryFind(slot, key, out BlockRecord record)) return false;
+        if (!record.IsLarge || record.IsHead || PackedValue.MayResultFrom(record.Value, offset, part)) return false;
+        LargeBytes value = record.Large;
+        int length = Math.Max(oldLength, offset + part.Length);
+        if (!TryChange(slot, key, length, copiedBytes: length > value.Length ? length : part.Length)) return false;
+        if (length > value.Length)
+        {
+            value = LargeBytes.Allocate(slot, key.Span, Math.Min(length + (length / 16), StoreLimits.MaxValueBytes), Store.Ledger);
+            record.Value.CopyTo(value.Bytes);
+            value.Bytes[oldLength..].Clear();
+            value.Seal();
+            table.Set(slot, key.Span, record.Revision, value, record.Due);
+            hasPadding = true;
+        }
+
+        part.CopyTo(value.Bytes[offset..]);
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public override StoredKey Find(ReadOnlyMemory<byte> key)
+    {
+        StoredKey found = base.Find(key);
+        return hasPadding && changed.GetValueOrDefault(key).ValueBytes is { } length && length < found.Value.Length
+            ? new StoredKey(found.Version, found.Value[..length], found.ExpiresIn)
+            : found;
     }
 
     /// <inheritdoc/>
@@ -199,9 +234,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
 
     /// <summary>Keeps the old record if the command changes it for the first time. Returns false if the command is refused.</summary>
     /// <remarks>The length of the new value is null if only the expiry changes. The last length of each key is kept.</remarks>
-    private bool TryChange(int slot, ReadOnlyMemory<byte> key, int? valueBytes)
+    private bool TryChange(int slot, ReadOnlyMemory<byte> key, int? valueBytes, int? copiedBytes = null)
     {
-        Spend(WorkOfChange + (2L * (valueBytes ?? 0)));
+        Spend(WorkOfChange + (2L * (copiedBytes ?? valueBytes ?? 0)));
         if (Verdict != CommandEnd.Done) return false;
         ref ChangedKey change = ref CollectionsMarshal.GetValueRefOrAddDefault(changed, key, out bool isKnown);
         if (!isKnown) change = new ChangedKey(slot, undo.Keep(slot, key.Span) is { } old ? SizeOf(old) : 0, null);
@@ -222,6 +257,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
         {
             if (EntryBytes > maxEntryBytes) break;
+            if (hasPadding && table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord wide) && change.ValueBytes < wide.Value.Length)
+                table.Set(change.Slot, key.Span, wide.Revision, wide.Value[..change.ValueBytes.Value], wide.Due);
+
             growth -= change.OldBytes;
             if (table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord now))
             {

@@ -138,11 +138,12 @@ public sealed class LateStepsTests
         Assert.InRange(pages, 1, Pages / 2);
     }
 
-    /// <summary>Each of the commands writes the whole value again. Released versions allow more of that than a leader's step.</summary>
+    /// <summary>Each BITOP writes the whole value again. Released versions allow more of that than a leader's step.</summary>
     [Theory]
     [InlineData(Way.Leader, "l", "[:900001 :900002 ")]
     [ThoroughData(Way.Follower, "l", "[:900001 :900002 ")]
     [ThoroughData(Way.OldLeader, "l", "[:900001 :900002 ")]
+    [InlineData(Way.Leader, "l", "[:900001 :900002 ", 800)]
     [InlineData(Way.Leader, "of-another-slot", "[:900001 :900002 ")]
     [InlineData(Way.Leader, "of-another-slot", "-ERR these commands take too long together", 800)]
     public async Task A_long_transaction_is_executed_or_refused_for_good(Way way, string lastKey, string expected, int commands = 80)
@@ -150,9 +151,26 @@ public sealed class LateStepsTests
         await using RedisNode node = await RedisNode.StartAsync(way, static all => all with { RedisPatience = TimeSpan.FromMinutes(1) });
         using RespClient client = await node.ConnectAsync();
         Assert.Equal("OK", await client.AskAsync("SET", "l", new string('x', 900_000)));
-        string[] replies = await client.AskLinesAsync(["MULTI", .. Enumerable.Repeat("APPEND l x", commands), $"STRLEN {lastKey}", "EXEC"]);
+        string[] changes = [.. Enumerable.Repeat("APPEND l x", commands), .. Enumerable.Repeat("BITOP OR l l", commands / 2)];
+        string[] replies = await client.AskLinesAsync(["MULTI", .. changes, $"STRLEN {lastKey}", "EXEC"]);
         Assert.StartsWith(expected, replies[^1], StringComparison.Ordinal);
         Assert.Equal($":{900_000 + (expected[0] == '-' ? 0 : commands)}", await client.AskLineAsync("STRLEN l"));
+    }
+
+    /// <summary>The code for earlier versions has no receipts, reads at most 4 MiB, and cannot store such a date.</summary>
+    [Theory]
+    [InlineData(Way.Leader, "SETBIT {t}# 9 1")]
+    [InlineData(Way.Follower, "BITFIELD {t}# INCRBY u8 0 1")]
+    public async Task The_leader_itself_runs_a_long_transaction_on_strings_of_one_slot(Way way, string change)
+    {
+        await using RedisNode node = await RedisNode.StartAsync(way, static all => all with { RedisPatience = TimeSpan.FromMinutes(1) });
+        using RespClient client = await node.ConnectAsync();
+        for (int i = 0; i < 5; i++) Assert.Equal(":0", await client.AskLineAsync($"SETBIT {{t}}{i} 8000000 1"));
+        IEnumerable<string> changes = Enumerable.Range(0, 100).SelectMany(i =>
+            (string[])[change.Replace("#", $"{i % 5}", StringComparison.Ordinal), $"SETBIT {{t}}{i % 5} {100 + i} 1"]);
+        string[] replies = await client.AskLinesAsync(["MULTI", .. changes, "SET {t}late 1 EXAT 9000000000", "EXEC"]);
+        Assert.EndsWith(":0 OK]", replies[^1], StringComparison.Ordinal);
+        Assert.Equal(":21", await client.AskLineAsync("BITCOUNT {t}4 2 -1"));
     }
 
     /// <summary>A leader below level 3 sends the value of a single key, even if only its revision is needed.</summary>

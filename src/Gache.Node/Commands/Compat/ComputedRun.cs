@@ -55,11 +55,6 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
             && (one.Row.Has(CommandTraits.PlainRead)
                 || one.Row.Plain?.Encode(one.Args, new PlainOptions(call.Options.MaxValueBytes)) is not null));
 
-    /// <summary>Returns true for a call that is computed here if it is too long for the leader: a transaction on strings.</summary>
-    /// <remarks>Released versions allow thousands of changes to one large string in it, which a long request does not.</remarks>
-    public static bool TakesLong(CommandCall call) => call is { IsTransaction: true, IsOnOneSlot: true, NeedsLeader: false }
-        && call.Commands.All(static one => one.Row.Group == CommandGroup.Strings);
-
     /// <summary>Executes the first steps: reads, or plain writes, or one other call.</summary>
     /// <remarks><paramref name="why"/> says how the leader has handed the first step back.</remarks>
     /// <returns>The results of these steps.</returns>
