@@ -1,9 +1,8 @@
-using System.Buffers;
 using System.Globalization;
 using System.Net;
-using System.Text.Json;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
+using Gache.Node.Json;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Replication.Node;
@@ -109,17 +108,9 @@ internal sealed class AccessKey(Router router, Func<IShard?> shard)
     private static Inspected<ForwardedAnswer> AnswerOf(HttpStatusCode status, ulong revision, byte[]? value = null) =>
         new(new((int)status, [new(ForwardedAnswer.RevisionHeader, revision.ToString(CultureInfo.InvariantCulture))], value), null);
 
-    private static ForwardedAnswer AnswerOf(Declined why)
+    private static ForwardedAnswer AnswerOf(Declined why) => new(why.Problem.Status, [], JsonText.ObjectLine(options: default, 256, json =>
     {
-        var body = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(body))
-        {
-            json.WriteStartObject();
-            json.WriteString("code", why.Problem.Code);
-            json.WriteString("detail", why.Detail);
-            json.WriteEndObject();
-        }
-
-        return new ForwardedAnswer(why.Problem.Status, [], body.WrittenMemory);
-    }
+        json.WriteString("code", why.Problem.Code);
+        json.WriteString("detail", why.Detail);
+    }).WrittenMemory);
 }

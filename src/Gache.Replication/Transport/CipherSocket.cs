@@ -5,7 +5,7 @@ namespace Gache.Replication.Transport;
 
 /// <summary>The encrypted side of a TLS connection. It reads from the socket. Once the handshake is over, it only keeps what is written, so that encrypting never
 /// waits for the network.</summary>
-internal sealed class CipherSocket(Socket socket) : Stream
+internal sealed class CipherSocket(Socket socket) : SequentialStream(FileAccess.ReadWrite)
 {
     /// <summary>The encrypted bytes that the owner of the connection must send.</summary>
     public ByteWriter Waiting { get; } = new(4 * 1024);
@@ -15,25 +15,6 @@ internal sealed class CipherSocket(Socket socket) : Stream
 
     /// <summary>True after the handshake.</summary>
     public bool IsEstablished { get; set; }
-
-    /// <inheritdoc/>
-    public override bool CanRead => true;
-
-    /// <inheritdoc/>
-    public override bool CanSeek => false;
-
-    /// <inheritdoc/>
-    public override bool CanWrite => true;
-
-    /// <inheritdoc/>
-    public override long Length => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     /// <inheritdoc/>
     public override int Read(Span<byte> buffer)
@@ -69,21 +50,6 @@ internal sealed class CipherSocket(Socket socket) : Stream
         Write(buffer.Span);
         return default;
     }
-
-    /// <inheritdoc/>
-    public override void Flush()
-    {
-        // Nothing is kept back.
-    }
-
-    /// <inheritdoc/>
-    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <inheritdoc/>
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     private static IOException Failed(SocketError error) => new("the connection ended", new SocketException((int)error));
 }

@@ -45,9 +45,6 @@ public sealed class SlotExport : IDisposable
     /// <summary>True if so few records are left that a short pause for them is not noticed while the slot is handed over.</summary>
     public bool IsNearlyCaughtUp => IsWalked && changed.Count <= FewKeys;
 
-    /// <summary>The number of keys that wait to be read again.</summary>
-    public int ChangedKeys => changed.Count;
-
     /// <summary>True if the export must start again: too many keys changed, the state was replaced, or a newer export of the slot started.</summary>
     public bool HasFailed { get; private set; }
 

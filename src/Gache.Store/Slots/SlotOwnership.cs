@@ -35,9 +35,6 @@ internal sealed class SlotOwnership
     /// <summary>Called after an applied entry has changed a slot.</summary>
     public SlotChange? Changed { get; set; }
 
-    /// <summary>The number of slots that are part of a move.</summary>
-    public int InMotion => transfers.Count;
-
     /// <summary>The slots that are part of a move.</summary>
     public IEnumerable<int> Moving => transfers.Keys;
 

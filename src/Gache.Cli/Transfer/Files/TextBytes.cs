@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Text;
 using Gache.Cli.Transfer.Model;
+using Gache.Primitives;
 
 namespace Gache.Cli.Transfer.Files;
 
@@ -41,18 +42,8 @@ internal static class TextBytes
     };
 
     /// <summary>A stream whose first bytes were read already.</summary>
-    private sealed class Rejoined(ReadOnlyMemory<byte> head, Stream rest) : Stream
+    private sealed class Rejoined(ReadOnlyMemory<byte> head, Stream rest) : SequentialStream(FileAccess.Read)
     {
-        public override bool CanRead => true;
-
-        public override bool CanSeek => false;
-
-        public override bool CanWrite => false;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
-
         public override int Read(byte[] buffer, int offset, int count)
         {
             if (head.IsEmpty) return rest.Read(buffer, offset, count);
@@ -61,15 +52,5 @@ internal static class TextBytes
             head = head[count..];
             return count;
         }
-
-        public override void Flush()
-        {
-        }
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
     }
 }

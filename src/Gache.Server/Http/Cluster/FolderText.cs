@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text.Json;
+using Gache.Node.Json;
 using Gache.Primitives;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
@@ -11,12 +12,9 @@ namespace Gache.Server.Http.Cluster;
 internal static class FolderText
 {
     /// <summary>Writes a report.</summary>
-    public static ReadOnlyMemory<byte> Write(FolderReport report)
-    {
-        var body = new ArrayBufferWriter<byte>(256);
-        using (var json = new Utf8JsonWriter(body))
+    public static ReadOnlyMemory<byte> Write(FolderReport report) =>
+        JsonText.ObjectLine(options: default, 256, json =>
         {
-            json.WriteStartObject();
             json.WriteString("id", report.Node.ToString());
             json.WriteString("api", report.ApiAddress);
             json.WriteBoolean("empty", report.IsEmpty);
@@ -59,13 +57,7 @@ internal static class FolderText
                 foreach (ShardId shard in report.Outlived) json.WriteStringValue(shard.ToString());
                 json.WriteEndArray();
             }
-
-            json.WriteEndObject();
-        }
-
-        body.Write("\n"u8);
-        return body.WrittenMemory;
-    }
+        }).WrittenMemory;
 
     /// <summary>Writes the founding that another node is asked to agree to.</summary>
     public static byte[] Write(FoundingConsent wanted)

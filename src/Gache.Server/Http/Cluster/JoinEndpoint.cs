@@ -1,6 +1,5 @@
-using System.Buffers;
 using System.Text;
-using System.Text.Json;
+using Gache.Node.Json;
 using Gache.Node.Problems;
 using Gache.Replication;
 using Gache.Replication.Membership;
@@ -86,20 +85,15 @@ internal sealed class JoinEndpoint(JoinHop hop)
 
     private static Task AcceptAsync(HttpContext context, JoinAnswer answer)
     {
-        var body = new ArrayBufferWriter<byte>(512);
-        using (var json = new Utf8JsonWriter(body))
+        ReadOnlyMemory<byte> body = JsonText.ObjectLine(options: default, 512, json =>
         {
-            json.WriteStartObject();
             json.WriteString("cluster", answer.Cluster.ToString());
             json.WriteString("shard", answer.Shard.ToString());
             json.WriteString("id", answer.Node.ToString());
             json.WritePropertyName("slots");
             ClusterPage.WriteSlots(json, answer.Slots.Ranges);
-            json.WriteEndObject();
-        }
-
-        body.Write("\n"u8);
+        }).WrittenMemory;
         context.Response.StatusCode = StatusCodes.Status202Accepted;
-        return Page.SendAsync(context, Headers.Json, body.WrittenMemory);
+        return Page.SendAsync(context, Headers.Json, body);
     }
 }

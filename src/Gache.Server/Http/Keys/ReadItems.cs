@@ -43,24 +43,16 @@ internal sealed class ReadItems(ItemPages pages, ByteBudget answers, SlowClients
             await clients.SendAsync(context, body.WrittenMemory, answers).ConfigureAwait(false);
     }
 
-    private static ByteWriter Write(byte[] key, ItemPage page)
-    {
-        var body = new ByteWriter(4_096);
-        using (var json = new Utf8JsonWriter(body, JsonText.Options))
+    private static ByteWriter Write(byte[] key, ItemPage page) =>
+        JsonText.ObjectLine(JsonText.Options, 4_096, json =>
         {
-            json.WriteStartObject();
             JsonBytes.Write(json, "key"u8, key);
             JsonSize.Write(json, page.Size);
             json.WriteStartArray("items"u8);
             foreach (ReadOnlyMemory<byte>[] item in page.Items) Write(json, page.Size.Kind, item);
             json.WriteEndArray();
             if (page.Next is { } next) json.WriteString("next"u8, next.Encode());
-            json.WriteEndObject();
-        }
-
-        body.WriteByte((byte)'\n');
-        return body;
-    }
+        });
 
     private static void Write(Utf8JsonWriter json, ValueKind kind, ReadOnlySpan<ReadOnlyMemory<byte>> parts)
     {

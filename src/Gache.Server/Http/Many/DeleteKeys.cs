@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Gache.Node.Json;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
@@ -66,12 +65,9 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
     /// <summary>Returns the problem for an unknown outcome. It is retryable, because a deletion may be repeated without harm.</summary>
     private static Problem ProblemOf(Refusal unknown) => ProblemTable.Of(unknown.Code) with { IsRetryable = true };
 
-    private static ByteWriter Write(long deleted, bool isDryRun, ScanPosition? next, RequestFailure? stop)
-    {
-        var body = new ByteWriter();
-        using (var json = new Utf8JsonWriter(body, JsonText.Options))
+    private static ByteWriter Write(long deleted, bool isDryRun, ScanPosition? next, RequestFailure? stop) =>
+        JsonText.ObjectLine(JsonText.Options, 256, json =>
         {
-            json.WriteStartObject();
             json.WriteNumber("deleted"u8, deleted);
             if (isDryRun) json.WriteBoolean("dry_run"u8, true);
             if (next is { } position) json.WriteString("cursor"u8, ScanCursor.Encode(position));
@@ -82,11 +78,5 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
                 json.WritePropertyName("error"u8);
                 ProblemAnswer.Write(json, problem, declined.Detail);
             }
-
-            json.WriteEndObject();
-        }
-
-        body.WriteByte((byte)'\n');
-        return body;
-    }
+        });
 }

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Gache.Cluster.Watches;
 using Gache.Node.Clients;
 using Gache.Node.Json;
@@ -135,12 +134,9 @@ internal sealed class ListKeys(
         }
     }
 
-    private static ByteWriter Write(Permit permit, IShard own, IReadOnlyList<ScannedKey> keys, string? cursor, string? watch)
-    {
-        var body = new ByteWriter(4_096);
-        using (var json = new Utf8JsonWriter(body, JsonText.Options))
+    private static ByteWriter Write(Permit permit, IShard own, IReadOnlyList<ScannedKey> keys, string? cursor, string? watch) =>
+        JsonText.ObjectLine(JsonText.Options, 4_096, json =>
         {
-            json.WriteStartObject();
             json.WriteStartArray("keys"u8);
             foreach (ScannedKey key in keys)
             {
@@ -157,12 +153,7 @@ internal sealed class ListKeys(
             json.WriteEndArray();
             if (cursor is not null) json.WriteString("cursor"u8, cursor);
             if (watch is not null) json.WriteString("watch"u8, watch);
-            json.WriteEndObject();
-        }
-
-        body.WriteByte((byte)'\n');
-        return body;
-    }
+        });
 
     /// <summary>A page, or the reason why there is none.</summary>
     /// <param name="Keys">The keys.</param>

@@ -90,22 +90,8 @@ internal sealed class ForwardedReply(ByteBudget budget, bool mayBeRefused) : Htt
         return bytes;
     }
 
-    private sealed class BodyWriter(ForwardedReply reply) : Stream
+    private sealed class BodyWriter(ForwardedReply reply) : SequentialStream(FileAccess.Write)
     {
-        public override bool CanRead => false;
-
-        public override bool CanSeek => false;
-
-        public override bool CanWrite => true;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position
-        {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
-        }
-
         public override void Write(ReadOnlySpan<byte> buffer) => reply.Write(buffer);
 
         public override void Write(byte[] buffer, int offset, int count) => reply.Write(buffer.AsSpan(offset, count));
@@ -121,18 +107,5 @@ internal sealed class ForwardedReply(ByteBudget budget, bool mayBeRefused) : Htt
             reply.Write(buffer.Span);
             return ValueTask.CompletedTask;
         }
-
-        public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public override void Flush()
-        {
-            // Nothing to do: the bytes are already in the answer.
-        }
-
-        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
     }
 }

@@ -1,5 +1,5 @@
-using System.Buffers;
 using System.Text.Json;
+using Gache.Node.Json;
 using Gache.Primitives;
 using Gache.Replication.Proposals;
 using Gache.Server.Http.Parameters;
@@ -34,17 +34,5 @@ internal static class OperatorText
     });
 
     /// <summary>Writes an object and a line end.</summary>
-    public static byte[] Write(Action<Utf8JsonWriter> fields)
-    {
-        var body = new ArrayBufferWriter<byte>(256);
-        using (var json = new Utf8JsonWriter(body))
-        {
-            json.WriteStartObject();
-            fields(json);
-            json.WriteEndObject();
-        }
-
-        body.Write("\n"u8);
-        return body.WrittenSpan.ToArray();
-    }
+    public static byte[] Write(Action<Utf8JsonWriter> fields) => JsonText.ObjectLine(options: default, 256, fields).Written.ToArray();
 }
