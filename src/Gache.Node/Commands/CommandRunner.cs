@@ -79,7 +79,7 @@ internal sealed class CommandRunner
         for (int i = 0; i < ends.Length; i++)
         {
             // A request goes on after a call only if that call has ended for good. So the first one that has not is the last to look at.
-            bool needsRunner = ends[i].IsHandedBack || ends[i].Answer.Refusal is { Code: RefusalCode.MemberTooOld };
+            bool needsRunner = ends[i].IsHandedBack || ends[i].NeedsCompat;
             if (needsRunner || (ends[i].MayGoElsewhere && !ends.Skip(i).Any(static end => end.IsUnknown))) return;
             steps[i].End(ends[i]);
         }

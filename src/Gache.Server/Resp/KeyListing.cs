@@ -101,7 +101,7 @@ internal sealed class KeyListing
         };
 
         // A leader may have been silent for longer than the wait for a leader lasts.
-        long latest = Environment.TickCount64 + (long)(server.Settings.RedisPatience.TotalMilliseconds * 3 / 4);
+        (long began, TimeSpan longest) = (server.Router.Time.GetTimestamp(), server.Settings.RedisPatience * 3 / 4);
         return await server.Router.Loop.RunAsync<(Page, string?)>(async _ =>
         {
             SlotLeader leader = isOfAllShards ? server.Router.Find(own, begin.Slot) : OwnLeader(own);
@@ -115,7 +115,8 @@ internal sealed class KeyListing
                 return new((new Page(page.Keys, isLast ? ScanPosition.End : page.Next, leader.Peer is not null), null));
             }
 
-            bool wantsRetry = (refusal is null || StepEnd.Refused(refusal).MayGoElsewhere) && Environment.TickCount64 <= latest;
+            bool wantsRetry = (refusal is null || StepEnd.Refused(refusal).MayGoElsewhere)
+                && server.Router.Time.GetElapsedTime(began) <= longest;
             return new((empty, RedisErrors.Of(leader.Nowhere ?? Declined.Of(refusal!))), wantsRetry);
         }, CancellationToken.None).ConfigureAwait(false);
     }

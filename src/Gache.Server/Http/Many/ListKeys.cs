@@ -38,9 +38,9 @@ internal sealed class ListKeys(
         CancellationToken gone = context.RequestAborted;
         string? watch = query.From is null ? await PointAsync(permit, query.Prefix ?? [], gone).ConfigureAwait(false) : null;
         using var share = new BudgetShare(answers);
-        Listed listed = await (query.IsInKeyOrder
-            ? ReadInKeyOrderAsync(permit, shard, query, share, gone)
-            : ReadBySlotAsync(permit, shard, query, share, gone)).ConfigureAwait(false);
+        Listed listed = query.IsInKeyOrder
+            ? await ReadInKeyOrderAsync(permit, shard, query, share, gone).ConfigureAwait(false)
+            : await ReadBySlotAsync(permit, shard, query, share, gone).ConfigureAwait(false);
         if (gone.IsCancellationRequested) return;
         if (listed.Stop is { } stop)
         {
