@@ -371,8 +371,9 @@ public sealed class Replica : ITransportEvents
         Inspect(new InspectOperation<T>((store, _) => look(store), continuesInline));
 
     /// <summary>Runs code on the latest state in the same way. The code also gets the present, to compute times to live.</summary>
-    public Task<Inspected<T>> InspectLatestAsync<T>(Func<KeyValueStore, Moment, T> look, bool continuesInline = false) =>
-        Inspect(new InspectOperation<T>((store, now) => look(store, now()), continuesInline));
+    public Task<Inspected<T>> InspectLatestAsync<T>(
+        Func<KeyValueStore, Moment, T> look, bool continuesInline = false, ReadLevel level = ReadLevel.Linearizable) =>
+        Inspect(new InspectOperation<T>((store, now) => look(store, now()), continuesInline) { Level = level });
 
     private Task<Inspected<T>> Inspect<T>(InspectOperation<T> operation)
     {

@@ -326,7 +326,7 @@ internal sealed class MemoryShard : IShard, IDisposable
     /// <summary>If set, chooses the state for each inspection of this member. Null means the usual one.</summary>
     public Func<KeyValueStore?>? OwnStore { get; set; }
 
-    public Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, Moment, T> look) =>
+    public Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, Moment, T> look, ReadLevel level) =>
         InspectLatestAsync(permit, store => look(store, Now));
 
     public async Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, T> look)

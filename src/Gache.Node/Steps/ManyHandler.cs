@@ -89,7 +89,8 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
     {
         SlotSet? old = outdated();
         List<Step> served = old is null ? steps : steps.FindAll(step => !old.Contains(step.Slot));
-        StepEnd[] ends = served.Count > 0 ? await ShardWork.RunAsync(router, here, served, share, abandoned).ConfigureAwait(false) : [];
+        StepEnd[] ends = served.Count == 0 ? []
+            : await ShardWork.RunAsync(router, here, served, share, abandoned: abandoned).ConfigureAwait(false);
         if (served.Count == steps.Count) return ends;
         int next = 0;
         return [.. steps.Select(step => old!.Contains(step.Slot) ? StepEnd.Refused(StartedFromOldData) : ends[next++])];

@@ -1,4 +1,5 @@
 using Gache.Cluster.Calls;
+using Gache.Cluster.Routing;
 using Gache.Cluster.Slots;
 using Gache.Node.Requests;
 using Gache.Replication;
@@ -10,6 +11,7 @@ using Gache.Store.Scans;
 namespace Gache.Node.Steps;
 
 /// <summary>Executes pages and steps at one leader: at a peer, or on this node if the peer is null.</summary>
+/// <remarks>A follower first tries the reads for its own leader itself.</remarks>
 internal sealed class ManyWork(Router router, TimeSpan timeout)
 {
     /// <summary>Returns the refusal of a shard that does not serve a slot.</summary>
@@ -18,9 +20,9 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
     /// <summary>Reads the next keys. Returns a refusal if the shard does not serve the first slot.</summary>
     public async Task<Inspected<ScanPage>> ScanAsync(Permit permit, IShard own, ClusterPeer? peer, ScanQuery query)
     {
-        Inspected<ScanPage> answer = peer is null
-            ? await ShardWork.ScanAsync(router, permit, own, query, router.Cluster?.Outdated).ConfigureAwait(false)
-            : await ForwardAsync(peer, query).ConfigureAwait(false);
+        Inspected<ScanPage> answer = await ReadHereOrAtLeaderAsync(
+            own, peer, level => ShardWork.ScanAsync(router, permit, own, query, router.Cluster?.Outdated, level),
+            leader => ForwardAsync(leader, query)).ConfigureAwait(false);
 
         // Skipped slots do not end a page.
         bool isOthers = answer.Seen is { End: ScanEnd.NotServed, Keys.Count: 0 } page && page.Next.Slot == query.From.Slot;
@@ -30,9 +32,9 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
     /// <summary>Reads the least keys of the wanted slots, at the shard of one of them. Returns a refusal if it serves none.</summary>
     public async Task<Inspected<OrderedPage>> ScanAsync(Permit permit, IShard own, ClusterPeer? peer, int slot, OrderedQuery query)
     {
-        Inspected<OrderedPage> answer = await (peer is null
-            ? ShardWork.ScanAsync(router, permit, own, query, router.Cluster?.Outdated)
-            : ReadAsync(peer, slot, CallKind.ScanInOrder, OrderedWire.Encode(query), OrderedWire.ReadPage)).ConfigureAwait(false);
+        Inspected<OrderedPage> answer = await ReadHereOrAtLeaderAsync(
+            own, peer, level => ShardWork.ScanAsync(router, permit, own, query, router.Cluster?.Outdated, level),
+            leader => ReadAsync(leader, slot, CallKind.ScanInOrder, OrderedWire.Encode(query), OrderedWire.ReadPage)).ConfigureAwait(false);
         return answer.Seen?.Slots.Overlaps(query.Slots) is false ? new(null, NotServed(slot)) : answer;
     }
 
@@ -47,8 +49,26 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
     }
 
     /// <summary>Executes steps, and returns a result for each. Begins none after the client has gone.</summary>
-    public Task<StepEnd[]> RunAsync(IShard own, ClusterPeer? peer, IReadOnlyList<Step> steps, CancellationToken gone) =>
-        peer is null ? ShardWork.RunAsync(router, own, steps, abandoned: gone) : ForwardAsync(peer, steps, gone);
+    public async Task<StepEnd[]> RunAsync(IShard own, ClusterPeer? peer, IReadOnlyList<Step> steps, CancellationToken gone)
+    {
+        if (peer is null) return await ShardWork.RunAsync(router, own, steps, abandoned: gone).ConfigureAwait(false);
+        if (ReadsInsteadOf(peer, own) && steps.All(step => step.IsRead && router.RouteOf(step.Slot).Kind == RouteKind.Here))
+        {
+            StepEnd[] ends =
+                await ShardWork.RunAsync(router, own, steps, share: null, ReadLevel.LinearizableAtAnyMember, gone).ConfigureAwait(false);
+            if (!Array.Exists(ends, static end => end.Kind == StepEndKind.Refused)) return ends;
+        }
+
+        return await ForwardAsync(peer, steps, gone).ConfigureAwait(false);
+    }
+
+    private bool ReadsInsteadOf(ClusterPeer leader, IShard own) => leader.Node == own.Status.Leader && router.ReadsAsFollower(own);
+
+    private async Task<Inspected<T>> ReadHereOrAtLeaderAsync<T>(
+        IShard own, ClusterPeer? peer, Func<ReadLevel, Task<Inspected<T>>> here, Func<ClusterPeer, Task<Inspected<T>>> forward) =>
+        peer is null ? await here(ReadLevel.Linearizable).ConfigureAwait(false)
+        : ReadsInsteadOf(peer, own) && await here(ReadLevel.LinearizableAtAnyMember).ConfigureAwait(false) is { Refusal: null } read ? read
+        : await forward(peer).ConfigureAwait(false);
 
     private async Task<Inspected<T>> ReadAsync<T>(
         ClusterPeer peer, int slot, CallKind kind, ReadOnlyMemory<byte> body, Func<ReadOnlyMemory<byte>, Inspected<T>?> parse)

@@ -9,7 +9,7 @@ using Gache.Store.Slots;
 
 namespace Gache.Node.Steps;
 
-/// <summary>Carries out pages and steps at the shard that this node leads.</summary>
+/// <summary>Carries out pages and steps at this node's replica.</summary>
 internal static class ShardWork
 {
     /// <summary>Says that other nodes must ask later.</summary>
@@ -21,15 +21,17 @@ internal static class ShardWork
     /// <param name="shard">The shard.</param>
     /// <param name="query">The keys to read.</param>
     /// <param name="outdated">See <see cref="Gache.Cluster.ClusterNode.Outdated"/>.</param>
-    public static Task<Inspected<ScanPage>> ScanAsync(Router router, Permit permit, IShard shard, ScanQuery query, SlotSet? outdated) =>
+    /// <param name="level">Says whether a follower may answer.</param>
+    public static Task<Inspected<ScanPage>> ScanAsync(
+        Router router, Permit permit, IShard shard, ScanQuery query, SlotSet? outdated, ReadLevel level = ReadLevel.Linearizable) =>
         shard.InspectLatestAsync(
-            permit, (store, now) => store.Scan(query with { Without = outdated, MaxPackedBytes = router.MaxPackedBytes }, now));
+            permit, (store, now) => store.Scan(query with { Without = outdated, MaxPackedBytes = router.MaxPackedBytes }, now), level);
 
     /// <summary>Reads the least keys of some slots, at a linearizable point.</summary>
     public static Task<Inspected<OrderedPage>> ScanAsync(
-        Router router, Permit permit, IShard shard, OrderedQuery query, SlotSet? outdated) =>
+        Router router, Permit permit, IShard shard, OrderedQuery query, SlotSet? outdated, ReadLevel level = ReadLevel.Linearizable) =>
         shard.InspectLatestAsync(
-            permit, (store, now) => store.Scan(query with { Without = outdated, MaxPackedBytes = router.MaxPackedBytes }, now));
+            permit, (store, now) => store.Scan(query with { Without = outdated, MaxPackedBytes = router.MaxPackedBytes }, now), level);
 
     /// <summary>Counts keys, at a linearizable point.</summary>
     public static Task<Inspected<CountedKeys>> CountAsync(Permit permit, IShard shard, CountQuery query, SlotSet? outdated) =>
@@ -40,12 +42,14 @@ internal static class ShardWork
     /// <param name="shard">The shard.</param>
     /// <param name="steps">The steps.</param>
     /// <param name="share">Grows for a value before it is copied. If it cannot, the read is refused. Null needs no room.</param>
+    /// <param name="level">Says whether a follower may answer the reads.</param>
     /// <param name="abandoned">Cancelled when nobody takes the results any more. Then no further step begins, because the client may have gone on: an old write
     /// would overwrite a newer one.</param>
     /// <returns>One result for each step. Once the values fill the answer, or the steps take too long, the rest is deferred: it was not carried out, and the caller
     /// asks for it again.</returns>
     public static async Task<StepEnd[]> RunAsync(
-        Router router, IShard shard, IReadOnlyList<Step> steps, BudgetShare? share = null, CancellationToken abandoned = default)
+        Router router, IShard shard, IReadOnlyList<Step> steps, BudgetShare? share = null, ReadLevel level = ReadLevel.Linearizable,
+        CancellationToken abandoned = default)
     {
         var ends = new StepEnd[steps.Count]; // all are deferred at first
         long bytes = 0;
@@ -70,7 +74,7 @@ internal static class ShardWork
                     else reads.Add(steps[i].Key, Slot.Of(steps[i].Key.Span), steps[i].SkipsValue);
                 }
 
-                if (reads.Count > 0) reading = shard.ReadAsync(steps[from].Permit, reads, ReadLevel.Linearizable).AsTask();
+                if (reads.Count > 0) reading = shard.ReadAsync(steps[from].Permit, reads, level).AsTask();
             }
 
             await reading.ConfigureAwait(false);

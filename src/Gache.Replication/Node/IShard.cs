@@ -77,7 +77,7 @@ public interface IShard
     Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, T> look);
 
     /// <summary>Runs a function on the latest state in the same way. It also gets the present, to compute times to live.</summary>
-    Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, Moment, T> look);
+    Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, Moment, T> look, ReadLevel level);
 
     /// <summary>Runs a function on the state that is applied here, also at a follower (see <see cref="Replica.InspectAsync"/>). It also gets the store time, in milliseconds.</summary>
     /// <returns>The result, or the refusal that a stale read would get.</returns>

@@ -29,6 +29,7 @@ internal sealed class FollowerReads(StepState state, MemberKeeper members, Fresh
     public void Confirm(CoreMessage answer)
     {
         if (answer.Message.Round != core.ReadIndex.Round) return;
+        state.Counters.ReadRounds++;
         LeadersTime = new Moment(answer.StoreTimeMilliseconds, answer.Date);
         Pending.Confirm(core.ReadIndex);
     }

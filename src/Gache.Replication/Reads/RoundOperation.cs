@@ -11,7 +11,7 @@ internal abstract class RoundOperation : Operation
     public ulong Round { get; set; }
 
     /// <summary>The promise of the read. A stale one needs no round.</summary>
-    public ReadLevel Level { get; protected set; }
+    public ReadLevel Level { get; set; }
 
     /// <summary>Frees what the operation has read, because it will read again.</summary>
     public virtual void DropAnswer()

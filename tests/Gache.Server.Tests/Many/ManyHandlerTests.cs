@@ -81,7 +81,8 @@ public sealed class ManyHandlerTests
         var budget = new ByteBudget(budgetBytes);
         using var share = new BudgetShare(budget);
         Step[] steps = [.. Enumerable.Range(0, 400).Select(i => new Step(TestNode.Free, null, "k"u8.ToArray()) { IsJoined = i > 0 })];
-        StepEnd[] ends = await ShardWork.RunAsync(TestNode.LoneRouter, shard, steps, share, TestContext.Current.CancellationToken);
+        StepEnd[] ends = await ShardWork.RunAsync(
+            TestNode.LoneRouter, shard, steps, share, abandoned: TestContext.Current.CancellationToken);
         Assert.All(ends, end => Assert.Equal(refusal, end.Answer.Refusal?.Detail));
         Assert.Equal(refusal is null ? 400 * 2_000 : 0, budget.Taken);
     }
