@@ -74,7 +74,7 @@ public record CommandRow(string Name, CommandGroup Group, string Syntax, int Ari
     public bool IsWrite => (Access & KeyAccess.Write) != 0;
 
     /// <summary>True if the command uses what only a leader has: the rising time of scripts, or the counts of subscribers.</summary>
-    public bool NeedsLeader => Script != ScriptArgument.None || Group == CommandGroup.Channels;
+    public bool UsesLeadersState => Script != ScriptArgument.None || Group == CommandGroup.Channels;
 
     /// <summary>The error for too few or too many arguments. If a subcommand precedes the key, it names the forms that gache has.</summary>
     public string WrongCount =>

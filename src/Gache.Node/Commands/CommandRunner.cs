@@ -67,7 +67,7 @@ internal sealed class CommandRunner
         for (int i = 0; i < calls.Length; i++)
         {
             if (router.RouteOf(steps[i].Slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return;
-            if (level == ReadLevel.LinearizableAtAnyMember && steps[i].Command.Row is { NeedsLeader: true }) return;
+            if (level == ReadLevel.LinearizableAtAnyMember && steps[i].Command.Row is { UsesLeadersState: true }) return;
             steps[i].MakeCall();
             calls[i] = steps[i].Call!;
         }
