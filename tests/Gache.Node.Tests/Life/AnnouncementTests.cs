@@ -23,8 +23,8 @@ public sealed class AnnouncementTests
         (ShardId shard, ShardId strange) = (world.ShardOf(2), world.ShardOf(3));
 
         world.Start(2, "n3:8000", "n1:8000", "n2:8000");
-        await world.UntilAsync("it is logged", () => world.Said.Count($"does not ask them: n3:8000 belongs to shard {strange}") > 0);
-        await world.PassAsync(Long);
+        world.Until("it is logged", () => world.Said.Count($"does not ask them: n3:8000 belongs to shard {strange}") > 0);
+        world.Pass(Long);
 
         Assert.False(world.Node(2).Ended.IsCompleted);
         Assert.Equal(shard, world.ShardOf(2));
@@ -38,10 +38,10 @@ public sealed class AnnouncementTests
         await using var world = new ListedWorld(3, seed: 1);
         world.Put(1, OldMember.Disk(3, 3, keys: 10));
         world.Start(1, world.List);
-        await world.PassAsync(Long);
+        world.Pass(Long);
         world.Put(3, OldMember.Disk(3, 3));
         world.Start(3, world.List);
-        await world.UntilAsync("one of them ends", () => world.Node(1).Ended.IsCompleted || world.Node(3).Ended.IsCompleted);
+        world.Until("one of them ends", () => world.Node(1).Ended.IsCompleted || world.Node(3).Ended.IsCompleted);
         Assert.False(world.Node(3).Ended.IsCompleted);
         Assert.Equal(NodeEndReason.FolderNotUsable, (await world.Node(1).Ended).Reason);
     }
@@ -55,12 +55,12 @@ public sealed class AnnouncementTests
         string[] list = ["n1:8000", "n2:8000"];
         world.Put(1, OldMember.Disk(2, 2, configuration: alone));
         world.Start(1, list);
-        await world.UntilAsync("the copy leads", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(Long);
+        world.Until("the copy leads", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(Long);
         world.Put(2, OldMember.Disk(2, 2, configuration: alone));
         world.Start(2, list);
-        await world.UntilAsync("one of them ends", () => world.Node(1).Ended.IsCompleted || world.Node(2).Ended.IsCompleted);
-        await world.PassAsync(Long);
+        world.Until("one of them ends", () => world.Node(1).Ended.IsCompleted || world.Node(2).Ended.IsCompleted);
+        world.Pass(Long);
         Assert.NotEqual(world.Node(1).Ended.IsCompleted, world.Node(2).Ended.IsCompleted);
     }
 
@@ -72,10 +72,10 @@ public sealed class AnnouncementTests
         world.Cut.Add((2, 1));
 
         world.Start(2, "n3:8000", "n1:8000", "n2:8000");
-        await world.PassAsync(Long);
+        world.Pass(Long);
 
         Assert.False(world.Node(2).Ended.IsCompleted);
-        await world.SaysAsync(2, "n1:8000: nobody answers");
+        world.UntilSays(2, "n1:8000: nobody answers");
     }
 
     [Fact]
@@ -86,9 +86,9 @@ public sealed class AnnouncementTests
 
         await world.CrashAsync(1);
         world.Start(2, "n3:8000", "n2:8000");
-        await world.PassAsync(Announcement.LongestWaitForOwnShard / 2); // the others may be started soon
+        world.Pass(Announcement.LongestWaitForOwnShard / 2); // the others may be started soon
         Assert.False(world.Node(2).Ended.IsCompleted);
-        await world.UntilAsync("it ended", () => world.Node(2).Ended.IsCompleted);
+        world.Until("it ended", () => world.Node(2).Ended.IsCompleted);
 
         NodeEnd end = await world.Node(2).Ended;
         Assert.Equal(NodeEndReason.FolderNotUsable, end.Reason);
@@ -139,19 +139,19 @@ public sealed class AnnouncementTests
         world.JoinAnswers = _ => new JoinAnswer(null, JoinRefusal.NotReachable, Reason);
 
         world.Start(2, "n1:8000", "n2:8000");
-        await world.UntilAsync(
+        world.Until(
             "it says so", () => world.Words(2).Contains($"at n2:7000 (API n2:8000): n1:8000: {Reason}", StringComparison.Ordinal));
-        await world.PassAsync(Long);
+        world.Pass(Long);
         Assert.Equal(1, world.Said.Count($"n1:8000: {Reason}"));
 
         await world.CrashAsync(1);
-        await world.UntilAsync(
+        world.Until(
             "it says that nobody answers", () => world.Words(2).Contains("n1:8000: nobody answers", StringComparison.Ordinal));
         Assert.Equal(1, world.Said.Count("that this member is at n2:7000 (API n2:8000): n1:8000: nobody answers"));
 
         world.Start(1, "n1:8000", "n2:8000");
         world.JoinAnswers = _ => null;
-        await world.UntilAsync("it was told", () => world.Words(2).Contains("n1:8000: it received the address", StringComparison.Ordinal));
+        world.Until("it was told", () => world.Words(2).Contains("n1:8000: it received the address", StringComparison.Ordinal));
     }
 
     /// <summary>Machines were made from one image that holds a node's folder, and told to join the first.</summary>
@@ -162,7 +162,7 @@ public sealed class AnnouncementTests
     {
         await using var world = new ListedWorld(3, 1);
         world.Start(1);
-        await world.UntilAsync("n1 is of a shard", () => !world.ShardOf(1).IsNone);
+        world.Until("n1 is of a shard", () => !world.ShardOf(1).IsNone);
         await world.CrashAsync(1);
         world.Copy(1, 2);
         world.Copy(1, 3);
@@ -170,8 +170,8 @@ public sealed class AnnouncementTests
         world.Start(1, list.Length > 1 ? list : []);
         world.Start(2, list);
         world.Start(3, list);
-        await world.UntilAsync("the copies ended", () => world.Node(2).Ended.IsCompleted && world.Node(3).Ended.IsCompleted);
-        await world.PassAsync(Long);
+        world.Until("the copies ended", () => world.Node(2).Ended.IsCompleted && world.Node(3).Ended.IsCompleted);
+        world.Pass(Long);
 
         NodeEnd end = await world.Node(2).Ended;
         Assert.Equal(NodeEndReason.FolderNotUsable, end.Reason);
@@ -191,21 +191,21 @@ public sealed class AnnouncementTests
     {
         await using var world = new ListedWorld(4, 1);
         world.Start(4);
-        await world.UntilAsync("n4 is of a shard", () => !world.ShardOf(4).IsNone);
+        world.Until("n4 is of a shard", () => !world.ShardOf(4).IsNone);
         await world.CrashAsync(4);
         for (int copy = 1; copy <= 3; copy++) world.Copy(4, copy);
 
         world.Start(2, list);
         world.Start(3, list);
-        await world.UntilAsync(
+        world.Until(
             "they wait", () => world.Words(2).Contains("was told to join n1:8000, which does not answer yet", StringComparison.Ordinal));
-        await world.PassAsync(Long);
+        world.Pass(Long);
         Assert.All([2, 3], copy => Assert.False(world.Node(copy).Status.MayServe));
 
         world.Start(1, list.Length > 1 ? list : []);
-        await world.UntilAsync("the copies ended", () => world.Node(2).Ended.IsCompleted && world.Node(3).Ended.IsCompleted);
+        world.Until("the copies ended", () => world.Node(2).Ended.IsCompleted && world.Node(3).Ended.IsCompleted);
         Assert.Contains("already runs at n1:8000", (await world.Node(2).Ended).Detail, StringComparison.Ordinal);
-        await world.UntilAsync("the first one serves", () => world.Node(1).Status.MayServe);
+        world.Until("the first one serves", () => world.Node(1).Status.MayServe);
     }
 
     /// <summary>One machine has an old folder of the member at the other one. The list names only the other one.</summary>
@@ -221,10 +221,10 @@ public sealed class AnnouncementTests
         world.Put(4, OldMember.Disk(2, 2, OldMember.Keys + 9, isOlder ? moved : OldMember.LedByTwo));
         world.Put(2, OldMember.Disk(2, 2, configuration: OldMember.LedByTwo));
         world.Start(4, "n1:8000", "n4:8000");
-        await world.PassAsync(TimeSpan.FromSeconds(1));
+        world.Pass(TimeSpan.FromSeconds(1));
         world.Start(2, "n1:8000", "n4:8000");
-        await world.UntilAsync("n2 leads or has ended", () => world.Node(2).Ended.IsCompleted || world.Node(2).Status.IsLeaderHeard);
-        await world.PassAsync(Long);
+        world.Until("n2 leads or has ended", () => world.Node(2).Ended.IsCompleted || world.Node(2).Status.IsLeaderHeard);
+        world.Pass(Long);
         Assert.Equal(isOlder, world.Node(2).Ended.IsCompleted);
     }
 
@@ -235,7 +235,7 @@ public sealed class AnnouncementTests
         await world.CrashAsync(1);
 
         world.Start(1, "n1:8000", "n2:8000");
-        await world.PassAsync(Long);
+        world.Pass(Long);
 
         Assert.False(world.Has(1, AlarmCode.AddressNotAnnounced));
         Assert.Equal(0, world.Said.Count("that this member is at n1:7000"));
@@ -248,7 +248,7 @@ public sealed class AnnouncementTests
         world.Start(1, "n1:8000", "n2:8000");
         world.Start(2, "n1:8000", "n2:8000");
         world.Start(3);
-        await world.UntilAsync("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+        world.Until("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
         Assert.Equal(2, world.Shards.Length);
         await world.CrashAsync(2);
         return world;

@@ -23,7 +23,7 @@ public sealed class DeletedIdentityTests
             try
             {
                 world.Start(1);
-                await world.UntilAsync("n1 leads or ends", () => world.Node(1).Ended.IsCompleted || world.Node(1).Status.IsLeaderHeard);
+                world.Until("n1 leads or ends", () => world.Node(1).Ended.IsCompleted || world.Node(1).Status.IsLeaderHeard);
                 if (!world.Node(1).Ended.IsCompleted)
                 {
                     Assert.True(operation > 20, $"a founding has ended before operation {operation}");
@@ -40,7 +40,7 @@ public sealed class DeletedIdentityTests
 
             world.Disk(1).Faults.Clear();
             world.Start(1);
-            await world.UntilAsync($"n1 leads after a crash at operation {operation}", () => world.Node(1).Status.IsLeaderHeard);
+            world.Until($"n1 leads after a crash at operation {operation}", () => world.Node(1).Status.IsLeaderHeard);
         }
     }
 
@@ -52,7 +52,7 @@ public sealed class DeletedIdentityTests
         try
         {
             world.Start(1);
-            await world.UntilAsync("n1 has decided", () => world.Node(1).Ended.IsCompleted || world.Node(1).Status.IsLeaderHeard);
+            world.Until("n1 has decided", () => world.Node(1).Ended.IsCompleted || world.Node(1).Status.IsLeaderHeard);
         }
         catch (LogDamagedException)
         {
@@ -72,8 +72,8 @@ public sealed class DeletedIdentityTests
         await using var world = new ListedWorld(2, seed: 1);
         await LeaveOnlyDataAsync(world, withData);
         foreach (int node in world.All) world.Start(node, world.List);
-        await world.SaysAsync(1, "without an identity file");
-        await world.PassAsync(TimeSpan.FromSeconds(5));
+        world.UntilSays(1, "without an identity file");
+        world.Pass(TimeSpan.FromSeconds(5));
         Assert.Empty(world.Shards);
     }
 
@@ -92,8 +92,8 @@ public sealed class DeletedIdentityTests
     private static async Task LeaveOnlyDataAsync(ListedWorld world, int node)
     {
         world.Start(node);
-        await world.UntilAsync($"n{node} leads", () => world.Node(node).Status.IsLeaderHeard);
-        Assert.Null(await world.WriteAsync(node));
+        world.Until($"n{node} leads", () => world.Node(node).Status.IsLeaderHeard);
+        Assert.Null(world.Write(node));
         await world.CrashAsync(node);
         foreach (string name in world.Disk(node).List("/data").Where(name => world.Disk(node).Exists($"/data/{name}")).ToArray())
             world.Disk(node).Delete($"/data/{name}");

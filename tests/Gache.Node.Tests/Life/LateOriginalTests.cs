@@ -21,16 +21,14 @@ public sealed class LateOriginalTests
         world.Put(1, OldMember.Disk(2, 2, configuration: configuration));
         world.Put(2, OldMember.Disk(2, 2, configuration: configuration));
         world.Start(2);
-        await world.UntilAsync("the member runs", () => world.Node(2).Replica is { Status: var status } && status.IsLeaderHeard == isAlone);
+        world.Until("the member runs", () => world.Node(2).Replica is { Status: var status } && status.IsLeaderHeard == isAlone);
         world.Cut.Add((1, 2));
         world.Start(1);
-
-        // It searches for one minute only, and an election may take real time.
-        await world.UntilAsync("the copy runs", () => world.Node(1).Replica is not null);
-        await world.PassAsync(TimeSpan.FromSeconds(5));
+        world.Until("the copy runs", () => world.Node(1).Replica is not null);
+        world.Pass(TimeSpan.FromSeconds(5));
         world.Cut.Clear();
 
-        await world.UntilAsync("one of them ends", () => world.Node(1).Ended.IsCompleted || world.Node(2).Ended.IsCompleted);
+        world.Until("one of them ends", () => world.Node(1).Ended.IsCompleted || world.Node(2).Ended.IsCompleted);
         Assert.False(world.Node(2).Ended.IsCompleted);
         NodeEnd end = await world.Node(1).Ended;
         Assert.Equal(NodeEndReason.FolderNotUsable, end.Reason);
@@ -49,9 +47,9 @@ public sealed class LateOriginalTests
         world.Put(1, OldMember.Disk(1, 3, configuration: now));
         world.Put(3, OldMember.Disk(3, 3, configuration: old));
         foreach (int node in new[] { 2, 1, 3 }) world.Start(node);
-        await world.UntilAsync("the old folder ends", () => world.Node(3).Ended.IsCompleted);
+        world.Until("the old folder ends", () => world.Node(3).Ended.IsCompleted);
         Assert.Contains("already runs at n1:8000, and /data is a copy", (await world.Node(3).Ended).Detail, StringComparison.Ordinal);
-        await world.PassAsync(TimeSpan.FromSeconds(10));
+        world.Pass(TimeSpan.FromSeconds(10));
         Assert.False(world.Node(1).Ended.IsCompleted || world.Node(2).Ended.IsCompleted);
     }
 
@@ -66,11 +64,11 @@ public sealed class LateOriginalTests
         world.Put(1, OldMember.Disk(2, 2, configuration: alone));
         world.Put(2, OldMember.Disk(2, 2, configuration: alone));
         world.Start(1);
-        await world.UntilAsync("it leads at its new address", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(5));
+        world.Until("it leads at its new address", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(5));
         world.Start(2);
-        await world.UntilAsync("the old one leads, too", () => world.Node(2).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromMinutes(1));
+        world.Until("the old one leads, too", () => world.Node(2).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromMinutes(1));
         Assert.False(world.Node(1).Ended.IsCompleted);
     }
 }

@@ -25,25 +25,26 @@ public sealed class NewAddressTests
         var alone = new Configuration([OldMember.Three.Members[0]], [new(1)]);
         world.Put(4, isToRecover ? OldMember.DiskToRecover(configuration: alone) : OldMember.Disk(1, configuration: alone));
         Start();
-        if (!isToRecover) await world.SaysAsync(4, "listening whether this address belongs to another shard");
+        if (!isToRecover) world.UntilSays(4, "listening whether this address belongs to another shard");
         for (int starts = 0; starts < 2; starts++)
         {
             Assert.Null(world.Node(4).Replica);
             world.Node(4)
                 .Judge(new PeerIdentity(new NodeId(77), new ShardId(78), new ClusterId(79), 7, "n3:7000", "n3:8000"), new NodeId(76));
-            await world.UntilAsync("it has listened", () => world.Node(4).Replica is not null);
-            Assert.Equal(RefusalCode.NotServing, await world.WriteAsync(4));
-            await world.UntilAsync("it leads", () => world.Node(4).Status.IsLeaderHeard);
-            JoinAnswer joining = await world.Node(4).JoinAsync(new JoinRequest("n2:7000", new NodeId(50), "n2:8000", default, default));
-            Assert.Equal(RefusalCode.NotServing, joining.Refusal?.Code);
+            world.Until("it has listened", () => world.Node(4).Replica is not null);
+            Assert.Equal(RefusalCode.NotServing, world.Write(4));
+            world.Until("it leads", () => world.Node(4).Status.IsLeaderHeard);
+            Task<JoinAnswer> join = world.Node(4).JoinAsync(new JoinRequest("n2:7000", new NodeId(50), "n2:8000", default, default));
+            world.Until("it answers", () => join.IsCompleted);
+            Assert.Equal(RefusalCode.NotServing, (await join).Refusal?.Code);
             if (starts > 0) break;
             await world.CrashAsync(4);
             Start(); // the address is still new
         }
 
-        for (int seconds = 0; seconds < 600 && await world.WriteAsync(4) is not null; seconds++)
-            await world.PassAsync(TimeSpan.FromSeconds(1));
-        Assert.Null(await world.WriteAsync(4)); // nobody has called again
+        for (int seconds = 0; seconds < 600 && world.Write(4) is not null; seconds++)
+            world.Pass(TimeSpan.FromSeconds(1));
+        Assert.Null(world.Write(4)); // nobody has called again
 
         void Start()
         {
@@ -59,19 +60,18 @@ public sealed class NewAddressTests
         await using var world = new ListedWorld(4, seed: 1);
         world.Put(4, OldMember.Disk(1, configuration: new Configuration([OldMember.Three.Members[0]], [new(1)])));
         world.Start(4);
-        await world.SaysAsync(4, "listening whether this address belongs to another shard");
+        world.UntilSays(4, "listening whether this address belongs to another shard");
         world.Node(4).Judge(new PeerIdentity(new NodeId(77), new ShardId(78), new ClusterId(79), 7, "n3:7000", "n3:8000"), new NodeId(76));
 
-        var first = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task<ReadAnswer>? first = null;
         bool mayServe = true;
         world.Identified = () =>
         {
             mayServe = world.Node(4).Status.MayServe;
-            if (world.Node(4).Replica?.ReadAsync("key"u8.ToArray(), ReadLevel.Stale).AsTask() is { } read)
-                _ = read.ContinueWith(done => first.TrySetResult(done.Result.Refusal?.Detail), TaskScheduler.Default);
+            first ??= world.Node(4).Replica?.ReadAsync("key"u8.ToArray(), ReadLevel.Stale).AsTask();
         };
-        await world.UntilAsync("the read is answered", () => first.Task.IsCompleted);
-        Assert.Contains("looks for another member here", await first.Task, StringComparison.Ordinal);
+        world.Until("the read is answered", () => first is { IsCompleted: true });
+        Assert.Contains("looks for another member here", (await first!).Refusal?.Detail, StringComparison.Ordinal);
         Assert.False(mayServe);
     }
 
@@ -87,15 +87,15 @@ public sealed class NewAddressTests
         await using var world = new ListedWorld(4, seed: 1);
         world.Put(at, OldMember.DiskToRecover(configuration: OldMember.LedByTwo));
         world.Start(at);
-        await world.UntilAsync("the new shard leads", () => world.Node(at).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(200)); // stands for weeks
-        Assert.Null(await world.WriteAsync(at));
+        world.Until("the new shard leads", () => world.Node(at).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(200)); // stands for weeks
+        Assert.Null(world.Write(at));
 
         world.Put(2, OldMember.Disk(2, 2, configuration: OldMember.LedByTwo));
         world.Start(2);
-        await world.SaysAsync(2, "To join it");
-        await world.PassAsync(TimeSpan.FromSeconds(120));
-        Assert.Equal("new: , old: NotServing", $"new: {await world.WriteAsync(at)}, old: {await world.WriteAsync(2)}");
+        world.UntilSays(2, "To join it");
+        world.Pass(TimeSpan.FromSeconds(120));
+        Assert.Equal("new: , old: NotServing", $"new: {world.Write(at)}, old: {world.Write(2)}");
     }
 
     /// <summary>
@@ -111,19 +111,19 @@ public sealed class NewAddressTests
         await using var world = new ListedWorld(4, seed);
         world.Put(1, OldMember.DiskToRecover());
         world.Start(1);
-        await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(80));
+        world.Until("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(80));
         await world.CrashAsync(1);
         world.Put(4, OldMember.DiskToRecover());
         if (!hasRaft) world.WithoutRaft.Add(4);
         world.Start(4);
-        await world.UntilAsync("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(80));
+        world.Until("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(80));
         world.Start(1);
-        await world.UntilAsync("n1 leads again", () => world.Node(1).Status.IsLeaderHeard);
-        await world.UntilAsync("one of them gives way", () => world.Node(1).HasGivenWay || world.Node(4).HasGivenWay);
-        await world.PassAsync(TimeSpan.FromSeconds(120));
-        Assert.Equal("n1: NotServing, n4: ", $"n1: {await world.WriteAsync(1)}, n4: {await world.WriteAsync(4)}");
+        world.Until("n1 leads again", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("one of them gives way", () => world.Node(1).HasGivenWay || world.Node(4).HasGivenWay);
+        world.Pass(TimeSpan.FromSeconds(120));
+        Assert.Equal("n1: NotServing, n4: ", $"n1: {world.Write(1)}, n4: {world.Write(4)}");
     }
 
     /// <summary>
@@ -136,14 +136,14 @@ public sealed class NewAddressTests
         await using var world = new ListedWorld(5, seed: 1);
         world.Put(5, OldMember.Disk(2, 2, configuration: OldMember.LedByTwo));
         world.Start(5);
-        await world.UntilAsync("n5 leads alone", () => world.Node(5).Status.IsLeaderHeard);
+        world.Until("n5 leads alone", () => world.Node(5).Status.IsLeaderHeard);
         for (int other = 1; other <= 4; other++) world.Cut.UnionWith([(5, other), (other, 5)]);
         world.Put(1, OldMember.DiskToRecover());
         world.Start(1);
-        await world.UntilAsync("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
         for (int joiner = 2; joiner <= 4; joiner++) world.Start(joiner, "n1:8000");
-        await world.UntilAsync("they have joined it", () => Enumerable.Range(2, 3).All(node => world.ShardOf(node) == world.ShardOf(1)));
-        await world.PassAsync(TimeSpan.FromSeconds(70));
+        world.Until("they have joined it", () => Enumerable.Range(2, 3).All(node => world.ShardOf(node) == world.ShardOf(1)));
+        world.Pass(TimeSpan.FromSeconds(70));
 
         world.Cut.Clear();
         for (int dialled = 1; dialled <= 3; dialled++)
@@ -154,7 +154,7 @@ public sealed class NewAddressTests
                     new NodeId((ulong)dialled));
         }
 
-        await world.UntilAsync("n1 to n4 hear that it gave way", () => Enumerable.Range(1, 4).All(node => world.Node(node).HasGivenWay));
+        world.Until("n1 to n4 hear that it gave way", () => Enumerable.Range(1, 4).All(node => world.Node(node).HasGivenWay));
     }
 
     /// <summary>
@@ -166,24 +166,24 @@ public sealed class NewAddressTests
         await using var world = new ListedWorld(4, seed: 1);
         world.Put(1, OldMember.DiskToRecover(configuration: OldMember.LedByTwo));
         world.Start(1);
-        await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(80));
+        world.Until("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(80));
         world.Put(3, OldMember.Disk(3, 3, configuration: OldMember.LedByTwo));
         world.Start(3);
-        await world.SaysAsync(3, "To join it");
+        world.UntilSays(3, "To join it");
         await world.CrashAsync(1);
         world.Cut.UnionWith([(3, 4), (4, 3)]);
         world.Put(4, OldMember.DiskToRecover(configuration: OldMember.LedByTwo));
         world.Start(4);
-        await world.UntilAsync("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(80));
+        world.Until("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(80));
         world.Start(1);
-        await world.UntilAsync("n1 gives way to n4", () => world.Node(1).HasGivenWay);
+        world.Until("n1 gives way to n4", () => world.Node(1).HasGivenWay);
         Assert.False(world.Node(4).HasGivenWay);
 
         world.Put(2, OldMember.Disk(2, 2, configuration: OldMember.LedByTwo));
         world.Start(2);
-        await world.PassAsync(TimeSpan.FromSeconds(60));
+        world.Pass(TimeSpan.FromSeconds(60));
         Assert.Equal("n2 False, n3 False", $"n2 {world.Node(2).Replica is not null}, n3 {world.Node(3).Replica is not null}");
     }
 }

@@ -19,13 +19,13 @@ public sealed class RecoveryStartTests
         await using var world = new ListedWorld(2, seed: 1);
         world.Put(1, OldMember.DiskToRecover(member: 1));
         world.Start(1);
-        await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
         ShardId made = world.ShardOf(1);
         Assert.NotEqual(OldMember.Old.Shard, made);
         Assert.Equal(OldMember.Keys, world.Node(1).Status.KeyCount);
 
         world.Start(2, "n1:8000");
-        await world.UntilAsync("n2 has joined", () => world.ShardOf(2) == made);
+        world.Until("n2 has joined", () => world.ShardOf(2) == made);
         foreach (int node in world.All) Assert.Equal(OldMember.Old.Shard, Assert.Single(world.Node(node).Report().Succeeds).Shard);
     }
 
@@ -40,10 +40,10 @@ public sealed class RecoveryStartTests
         await using var world = new ListedWorld(2, seed: 1) { Distance = TimeSpan.FromSeconds(2) };
         world.Put(1, OldMember.DiskToRecover(member: 1));
         world.Start(1);
-        await world.PassAsync(TimeSpan.FromSeconds(secondsLater));
+        world.Pass(TimeSpan.FromSeconds(secondsLater));
         world.Start(2, "n1:8000");
 
-        await world.UntilAsync("n2 has joined", () => !world.ShardOf(2).IsNone);
+        world.Until("n2 has joined", () => !world.ShardOf(2).IsNone);
 
         Assert.Equal(OldMember.Old.Shard, Assert.Single(world.Node(2).Report().Succeeds).Shard);
     }
@@ -54,7 +54,7 @@ public sealed class RecoveryStartTests
         await using var world = new ListedWorld(1, seed: 1);
         world.Put(1, OldMember.DiskToRecover(member: 1));
         world.Start(1);
-        await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
         ShardId made = world.ShardOf(1);
         await world.CrashAsync(1);
         new RecoveryFiles(new DataFolder(world.Disk(1), "/data"))
@@ -78,7 +78,7 @@ public sealed class RecoveryStartTests
 
         world.Put(3, OldMember.DiskToRecover(member: 3));
         world.Start(3);
-        await world.UntilAsync("n3 ends", () => world.Node(3).Ended.IsCompleted);
+        world.Until("n3 ends", () => world.Node(3).Ended.IsCompleted);
 
         NodeEnd end = await world.Node(3).Ended;
         Assert.Equal(NodeEndReason.FolderNotUsable, end.Reason);
@@ -102,7 +102,7 @@ public sealed class RecoveryStartTests
 
         world.Put(3, OldMember.DiskToRecover(member: 3));
         world.Start(3);
-        await world.UntilAsync("n3 has decided", () => world.Node(3).Ended.IsCompleted || world.Node(3).Status.IsLeaderHeard);
+        world.Until("n3 has decided", () => world.Node(3).Ended.IsCompleted || world.Node(3).Status.IsLeaderHeard);
         Assert.False(world.Node(3).Ended.IsCompleted, world.Node(3).Ended.IsCompleted ? (await world.Node(3).Ended).Detail : "");
     }
 
@@ -139,11 +139,11 @@ public sealed class RecoveryStartTests
         var alone = new Configuration([OldMember.Three.Members[0]], [new NodeId(1)]);
         world.Put(1, OldMember.Disk(1, configuration: alone));
         world.Start(1);
-        await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
 
         world.Put(2, OldMember.DiskToRecover(member: 1, configuration: alone));
         world.Start(2);
-        await world.UntilAsync("n2 ends", () => world.Node(2).Ended.IsCompleted);
+        world.Until("n2 ends", () => world.Node(2).Ended.IsCompleted);
         Assert.Contains("hears its leader", (await world.Node(2).Ended).Detail, StringComparison.Ordinal);
     }
 
@@ -157,7 +157,7 @@ public sealed class RecoveryStartTests
         await using var world = new ListedWorld(3, seed);
         foreach (int node in world.All) world.Put(node, OldMember.DiskToRecover(member: 3));
         foreach (int node in world.All) world.Start(node);
-        await world.UntilAsync(
+        world.Until(
             "all have decided", () => world.All.All(node => world.Node(node).Ended.IsCompleted || world.Node(node).Status.IsLeaderHeard));
 
         int made = Assert.Single(world.All, node => !world.Node(node).Ended.IsCompleted);
@@ -175,9 +175,11 @@ public sealed class RecoveryStartTests
         world.Put(1, OldMember.DiskToRecover(member: 1));
         world.Start(1);
         ShardNode node = world.Node(1);
+        using var isAsking = new ManualResetEventSlim();
         Task<FolderReport> first = Task.Factory.StartNew(
             () =>
             {
+                isAsking.Set();
                 FolderReport report;
                 do report = node.Report();
                 while (report is { Shard.IsNone: true, Succeeds: [] } && !node.Ended.IsCompleted);
@@ -185,7 +187,8 @@ public sealed class RecoveryStartTests
             },
             TestContext.Current.CancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-        await world.UntilAsync("n1 reports its recovery", () => first.IsCompleted);
+        isAsking.Wait(TestContext.Current.CancellationToken);
+        world.Until("n1 has recovered", () => !world.ShardOf(1).IsNone);
 
         Assert.False((await first).Shard.IsNone);
         Assert.Single((await first).Succeeds);
@@ -199,12 +202,11 @@ public sealed class RecoveryStartTests
         world.Put(2, OldMember.DiskToRecover(member: 2, keys: OldMember.Keys + 5));
         foreach (int node in world.All) world.Start(node);
 
-        // While the clock stands still.
-        await LoneNode.UntilAsync(
-            "both have read their folders", () => world.All.All(node => world.Node(node).Report().Recovers is not null));
+        world.Pass(TimeSpan.Zero);
+        Assert.All(world.All, node => Assert.NotNull(world.Node(node).Report().Recovers));
 
-        await world.UntilAsync("n1 ends", () => world.Node(1).Ended.IsCompleted);
-        await world.UntilAsync("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
+        world.Until("n1 ends", () => world.Node(1).Ended.IsCompleted);
+        world.Until("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
         Assert.Equal(OldMember.Keys + 5, world.Node(2).Status.KeyCount);
     }
 }

@@ -27,31 +27,31 @@ public sealed class RivalShardsTests
         await using var world = new ListedWorld(3, seed: 1);
         world.Put(1, OldMember.DiskToRecover(configuration: OldMember.LedByTwo));
         world.Start(1);
-        await world.UntilAsync("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(10));
+        world.Until("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(10));
         world.Put(3, OldMember.Disk(3, 3, configuration: OldMember.LedByTwo));
         world.Start(3);
-        await world.UntilAsync("n3 gives up", () => world.Node(3).State == NodeState.Retired);
+        world.Until("n3 gives up", () => world.Node(3).State == NodeState.Retired);
 
         world.Cut.UnionWith([(1, 2), (2, 1), (2, 3), (3, 2)]);
         world.Put(2, OldMember.Disk(2, 2, configuration: OldMember.LedByTwo));
         world.Start(2);
-        await world.UntilAsync("n2 leads the old shard", () => world.Node(2).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(120));
+        world.Until("n2 leads the old shard", () => world.Node(2).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(120));
         world.Cut.Clear();
-        await world.UntilAsync("n1 gives way, and n2 says so", () => world.Node(1).HasGivenWay && world.Has(2, AlarmCode.ShardDuplicated));
-        await world.PassAsync(TimeSpan.FromSeconds(30));
+        world.Until("n1 gives way, and n2 says so", () => world.Node(1).HasGivenWay && world.Has(2, AlarmCode.ShardDuplicated));
+        world.Pass(TimeSpan.FromSeconds(30));
         Assert.NotNull(world.Node(2).Replica);
 
         await world.CrashAsync(1); // "Then stop the nodes of shard S and move their data folders away"
-        await world.PassAsync(TimeSpan.FromSeconds(30));
+        world.Pass(TimeSpan.FromSeconds(30));
         Assert.True(world.Node(2).Replica is not null, world.Words(2));
-        await world.UntilAsync("n3 takes part again", () => world.Node(3).Replica is not null);
+        world.Until("n3 takes part again", () => world.Node(3).Replica is not null);
 
         await world.CrashAsync(2);
         world.Start(2);
-        await world.UntilAsync("n2 leads again", () => world.Node(2).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(30));
+        world.Until("n2 leads again", () => world.Node(2).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(30));
         Assert.NotNull(world.Node(2).Replica);
     }
 
@@ -64,7 +64,7 @@ public sealed class RivalShardsTests
         world.Put(2, OldMember.Disk(2, 2, configuration: OldMember.LedByTwo));
         new RecoveryFiles(new DataFolder(world.Disk(2), "/data")).WriteOutlived(OldMember.Old.Shard, [gone.Shard]);
         world.Start(2);
-        await world.UntilAsync("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
+        world.Until("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
         world.Put(1, OldMember.Disk(1, 1, configuration: OldMember.LedByTwo));
         var folder = new DataFolder(world.Disk(1), "/data");
         MembersFile.Write(folder, new NodeId(1), new KnownMembers(1, OldMember.LedByTwo));
@@ -73,12 +73,12 @@ public sealed class RivalShardsTests
         world.Cut.UnionWith([(1, 2), (2, 1)]);
         world.Start(1);
         world.Start(3);
-        await world.PassAsync(TimeSpan.FromSeconds(30));
+        world.Pass(TimeSpan.FromSeconds(30));
         Assert.Null(world.Node(1).Replica);
         Assert.NotNull(world.Node(3).Replica);
 
         world.Cut.Clear();
-        await world.UntilAsync("n1 hears it, too, and takes part again", () => world.Node(1).Replica is not null);
+        world.Until("n1 hears it, too, and takes part again", () => world.Node(1).Replica is not null);
     }
 
     /// <summary>Both judged at the same moment, and each saw less or more of the minute in which both had served.</summary>
@@ -86,16 +86,16 @@ public sealed class RivalShardsTests
     public async Task A_member_returns_if_the_shard_for_which_it_gave_up_has_given_way_to_its_own()
     {
         await using var world = new ListedWorld(2, seed: 1);
-        await RunBesideAsync(world, old: 2, recovered: 1);
-        await world.UntilAsync("n1 gives way", () => world.Node(1).HasGivenWay);
+        RunBeside(world, old: 2, recovered: 1);
+        world.Until("n1 gives way", () => world.Node(1).HasGivenWay);
         var taken = new Successor(world.ShardOf(1), DateTimeOffset.UnixEpoch.AddYears(50), "n1:8000");
         await world.CrashAsync(2);
         new RecoveryFiles(new DataFolder(world.Disk(2), "/data")).WriteSuccessor(OldMember.Old.Shard, taken);
         world.Start(2);
-        await world.UntilAsync("n2 takes part again", () => world.Node(2).Replica is not null);
-        await world.PassAsync(TimeSpan.FromSeconds(30));
-        await world.UntilAsync("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
-        Assert.Null(await world.WriteAsync(2));
+        world.Until("n2 takes part again", () => world.Node(2).Replica is not null);
+        world.Pass(TimeSpan.FromSeconds(30));
+        world.Until("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
+        Assert.Null(world.Write(2));
     }
 
     /// <summary>A server without a raft port has no other node to ask. Its backup was recovered while nobody could reach it.</summary>
@@ -104,10 +104,10 @@ public sealed class RivalShardsTests
     {
         await using var world = new ListedWorld(2, seed: 1);
         world.WithoutRaft.UnionWith([1, 2]);
-        await RunBesideAsync(world, old: 1, recovered: 2);
-        await world.UntilAsync("one of them gives way", () => world.Node(1).HasGivenWay || world.Node(2).HasGivenWay);
-        await world.PassAsync(TimeSpan.FromSeconds(60));
-        Assert.Equal((null, RefusalCode.NotServing), (await world.WriteAsync(1), await world.WriteAsync(2)));
+        RunBeside(world, old: 1, recovered: 2);
+        world.Until("one of them gives way", () => world.Node(1).HasGivenWay || world.Node(2).HasGivenWay);
+        world.Pass(TimeSpan.FromSeconds(60));
+        Assert.Equal((null, RefusalCode.NotServing), (world.Write(1), world.Write(2)));
     }
 
     /// <summary>The second copy is restored at an address that the folder does not know, while the first recovered shard is down.</summary>
@@ -117,18 +117,18 @@ public sealed class RivalShardsTests
         await using var world = new ListedWorld(4, seed: 1);
         world.Put(1, OldMember.DiskToRecover());
         world.Start(1);
-        await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(80));
+        world.Until("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(80));
         await world.CrashAsync(1);
         world.Put(4, OldMember.DiskToRecover());
         world.Start(4);
-        await world.UntilAsync("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(80));
+        world.Until("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(80));
         world.Start(1);
-        await world.UntilAsync("n1 leads again", () => world.Node(1).Status.IsLeaderHeard);
-        await world.UntilAsync("one of them gives way", () => world.Node(1).HasGivenWay || world.Node(4).HasGivenWay);
-        await world.PassAsync(TimeSpan.FromSeconds(120));
-        RefusalCode?[] refusals = [await world.WriteAsync(1), await world.WriteAsync(4)];
+        world.Until("n1 leads again", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("one of them gives way", () => world.Node(1).HasGivenWay || world.Node(4).HasGivenWay);
+        world.Pass(TimeSpan.FromSeconds(120));
+        RefusalCode?[] refusals = [world.Write(1), world.Write(4)];
         Assert.Single(refusals, code => code is null);
     }
 
@@ -141,13 +141,13 @@ public sealed class RivalShardsTests
         await using var world = new ListedWorld(4, seed: 1);
         world.Put(4, OldMember.DiskToRecover());
         world.Start(4);
-        await world.UntilAsync("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(100));
+        world.Until("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(100));
         world.Put(2, OldMember.DiskToRecover(2));
         world.Start(2);
-        await world.UntilAsync("one of them gives way", () => world.Node(2).HasGivenWay || world.Node(4).HasGivenWay);
-        await world.PassAsync(TimeSpan.FromSeconds(70));
-        Assert.Equal((RefusalCode.NotServing, null), (await world.WriteAsync(2), await world.WriteAsync(4)));
+        world.Until("one of them gives way", () => world.Node(2).HasGivenWay || world.Node(4).HasGivenWay);
+        world.Pass(TimeSpan.FromSeconds(70));
+        Assert.Equal((RefusalCode.NotServing, null), (world.Write(2), world.Write(4)));
     }
 
     /// <summary>n2 had given up for the shard at n4. Nobody else knows that shard's address.</summary>
@@ -157,12 +157,12 @@ public sealed class RivalShardsTests
         await using var world = new ListedWorld(4, seed: 1);
         world.Put(4, OldMember.DiskToRecover());
         world.Start(4);
-        await world.UntilAsync("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
+        world.Until("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
         world.Put(2, OldMember.DiskToRecover(2));
         new RecoveryFiles(new DataFolder(world.Disk(2), "/data"))
             .WriteSuccessor(OldMember.Old.Shard, new Successor(world.ShardOf(4), world.Time.GetUtcNow(), "n4:8000"));
         world.Start(2);
-        await world.UntilAsync("n2 refuses", () => world.Node(2).Ended.IsCompleted);
+        world.Until("n2 refuses", () => world.Node(2).Ended.IsCompleted);
         Assert.Contains("continues as shard", (await world.Node(2).Ended).Detail, StringComparison.Ordinal);
     }
 
@@ -179,13 +179,13 @@ public sealed class RivalShardsTests
         world.Start(1);
         if (!gaveWay)
         {
-            await world.SaysAsync(1, $"cluster forget {known.Node}");
-            await world.PassAsync(TimeSpan.FromSeconds(40));
+            world.UntilSays(1, $"cluster forget {known.Node}");
+            world.Pass(TimeSpan.FromSeconds(40));
             Assert.False(world.Node(1).Status.IsLeaderHeard);
             known = null; // an operator did so
         }
 
-        await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
     }
 
     /// <summary>
@@ -202,11 +202,11 @@ public sealed class RivalShardsTests
             .WriteLeaderTimes(OldMember.Old.Shard, new LeaderTimes([new LedTime(founded, founded + served)]));
         world.Start(1);
 
-        // While the clock stands still.
-        await LoneNode.UntilAsync("n1 says so", () => world.Words(1).Contains("Set the clock right", StringComparison.Ordinal));
-        await world.PassAsync(TimeSpan.FromSeconds(40));
+        world.Pass(TimeSpan.Zero);
+        Assert.Contains("Set the clock right", world.Words(1), StringComparison.Ordinal);
+        world.Pass(TimeSpan.FromSeconds(40));
         Assert.False(world.Node(1).Status.IsLeaderHeard);
-        await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
     }
 
     /// <summary>The clock was ahead during the recovery, while the old shard served elsewhere. The two judge by the same time.</summary>
@@ -222,18 +222,18 @@ public sealed class RivalShardsTests
         var alone = new Configuration([OldMember.Three.Members[0]], [new NodeId(1)]);
         world.Put(1, OldMember.Disk(1, configuration: alone));
         world.Start(1);
-        await world.UntilAsync("the old shard leads", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("the old shard leads", () => world.Node(1).Status.IsLeaderHeard);
         world.Cut.UnionWith([(1, 2), (2, 1)]);
         world.Put(2, OldMember.DiskToRecover(configuration: alone));
         world.Start(2);
-        await world.UntilAsync("the new shard leads", () => world.Node(2).Status.IsLeaderHeard);
+        world.Until("the new shard leads", () => world.Node(2).Status.IsLeaderHeard);
         await world.CrashAsync(2);
         world.ClockError = static _ => TimeSpan.Zero;
         world.Start(2);
-        await world.UntilAsync("the new shard leads again", () => world.Node(2).Status.IsLeaderHeard);
+        world.Until("the new shard leads again", () => world.Node(2).Status.IsLeaderHeard);
         world.Cut.Clear();
-        await world.UntilAsync("it gives way", () => world.Node(2).HasGivenWay);
-        Assert.Null(await world.WriteAsync(1));
+        world.Until("it gives way", () => world.Node(2).HasGivenWay);
+        Assert.Null(world.Write(1));
     }
 
     /// <summary>
@@ -245,21 +245,21 @@ public sealed class RivalShardsTests
         await using var world = new ListedWorld(4, seed: 1);
         world.Put(4, OldMember.DiskToRecover());
         world.Start(4);
-        await world.UntilAsync("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(130));
+        world.Until("n4 leads", () => world.Node(4).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(130));
         world.Cut.UnionWith([(4, 2), (2, 4)]);
         world.Put(2, OldMember.DiskToRecover(2));
         world.Start(2);
-        await world.UntilAsync("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(130));
+        world.Until("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(130));
         await world.CrashAsync(4);
         var folder = new DataFolder(world.Disk(4), "/data");
         new RecoveryFiles(folder).WriteWish(folder.ReadIdentity()!);
         world.Start(4);
-        await world.UntilAsync("n4 leads again", () => world.Node(4).Status.IsLeaderHeard);
+        world.Until("n4 leads again", () => world.Node(4).Status.IsLeaderHeard);
         world.Cut.Clear();
-        await world.UntilAsync("one of them gives way", () => world.Node(2).HasGivenWay || world.Node(4).HasGivenWay);
-        await world.PassAsync(TimeSpan.FromSeconds(20));
+        world.Until("one of them gives way", () => world.Node(2).HasGivenWay || world.Node(4).HasGivenWay);
+        world.Pass(TimeSpan.FromSeconds(20));
         Assert.Equal((true, false), (world.Node(2).HasGivenWay, world.Node(4).HasGivenWay));
     }
 
@@ -276,11 +276,11 @@ public sealed class RivalShardsTests
             world.Start(node);
         }
 
-        await world.UntilAsync("both lead", () => world.Node(1).Status.IsLeaderHeard && world.Node(2).Status.IsLeaderHeard);
+        world.Until("both lead", () => world.Node(1).Status.IsLeaderHeard && world.Node(2).Status.IsLeaderHeard);
         world.Cut.Clear();
-        await world.UntilAsync("one of them gives way", () => world.Node(1).HasGivenWay || world.Node(2).HasGivenWay);
-        await world.PassAsync(TimeSpan.FromSeconds(120));
-        RefusalCode?[] refusals = [await world.WriteAsync(1), await world.WriteAsync(2)];
+        world.Until("one of them gives way", () => world.Node(1).HasGivenWay || world.Node(2).HasGivenWay);
+        world.Pass(TimeSpan.FromSeconds(120));
+        RefusalCode?[] refusals = [world.Write(1), world.Write(2)];
         Assert.Single(refusals, code => code is null);
     }
 
@@ -338,51 +338,44 @@ public sealed class RivalShardsTests
     [Fact]
     public async Task Old_members_that_serve_before_the_new_shard_exists_keep_their_writes()
     {
-        using var written = new ManualResetEventSlim();
-        using var waits = new ManualResetEventSlim();
-        await using var world = new ListedWorld(3, seed: 1) { Around = (node, disk) => node == 1 ? SlowDisk(disk, waits, written) : disk };
+        await using var world = new ListedWorld(3, seed: 1);
+        bool hasWaited = false;
+        world.Around = (node, disk) => node == 1 ? new WatchedDisk(disk) { BeforeCreate = ServeBeforeSnapshot } : disk;
         world.Put(1, OldMember.DiskToRecover(configuration: OldMember.LedByTwo));
         world.Start(1);
-        await world.UntilAsync("n1 writes its snapshot", () => written.IsSet || waits.IsSet);
-        world.Put(2, OldMember.Disk(2, 2, configuration: OldMember.LedByTwo));
-        world.Start(2);
-        await world.UntilAsync("n2 leads the old shard", () => world.Node(2).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(50));
-        Assert.Null(await world.WriteAsync(2)); // acknowledged, and the new shard does not exist yet
-        Assert.Equal(default, world.Node(1).Report().Shard);
-
-        written.Set();
-        await world.UntilAsync("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(30));
+        world.Until("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(30));
         Assert.True(world.Node(2).Replica is not null, world.Words(2));
-    }
 
-    /// <summary>Waits before the first file of a snapshot.</summary>
-    private static WatchedDisk SlowDisk(IFileSystem disk, ManualResetEventSlim waits, ManualResetEventSlim goesOn) => new(disk)
-    {
-        BeforeCreate = path =>
+        // The world goes on while n1 waits for its disk. A failed assertion ends n1 with its text.
+        void ServeBeforeSnapshot(string path)
         {
-            if (!path.Contains("/snapshots/", StringComparison.Ordinal)) return;
-            waits.Set();
-            goesOn.Wait(TimeSpan.FromMinutes(5)); // a test that fails never sets it
-        },
-    };
+            if (hasWaited || !path.Contains("/snapshots/", StringComparison.Ordinal)) return;
+            hasWaited = true;
+            world.Put(2, OldMember.Disk(2, 2, configuration: OldMember.LedByTwo));
+            world.Start(2);
+            world.Until("n2 leads the old shard", () => world.Node(2).Status.IsLeaderHeard);
+            world.Pass(TimeSpan.FromSeconds(50));
+            Assert.Null(world.Write(2)); // acknowledged, and the new shard does not exist yet
+            Assert.Equal(default, world.Node(1).Report().Shard);
+        }
+    }
 
     /// <summary>
     /// Lets a lone member serve, and recovers a copy of its folder elsewhere while the two cannot reach each other. Then they can.
     /// </summary>
-    private static async Task RunBesideAsync(ListedWorld world, int old, int recovered)
+    private static void RunBeside(ListedWorld world, int old, int recovered)
     {
         var alone = new Configuration([OldMember.Three.Members[old - 1]], [new NodeId((ulong)old)]);
         world.Put(old, OldMember.Disk(old, old, configuration: alone));
         world.Start(old);
-        await world.UntilAsync("the old shard leads", () => world.Node(old).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(5));
+        world.Until("the old shard leads", () => world.Node(old).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(5));
         world.Cut.UnionWith([(old, recovered), (recovered, old)]);
         world.Put(recovered, OldMember.DiskToRecover(old, configuration: alone));
         world.Start(recovered);
-        await world.UntilAsync("the new shard leads", () => world.Node(recovered).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(15));
+        world.Until("the new shard leads", () => world.Node(recovered).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(15));
         world.Cut.Clear();
     }
 }

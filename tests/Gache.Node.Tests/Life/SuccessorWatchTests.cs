@@ -31,7 +31,7 @@ public sealed class SuccessorWatchTests
         await using ListedWorld world = await RecoveredAsync();
         world.Put(2, OldMember.Disk(2, 2));
         world.Start(2);
-        await world.UntilAsync("n2 says what to type", () => world.Words(2).Contains(
+        world.Until("n2 says what to type", () => world.Words(2).Contains(
             $"continues as shard {world.ShardOf(1)} at n1:8000. To join it, move /data away and start this node with --raft-join n1:8000",
             StringComparison.Ordinal));
         Assert.Null(world.Node(2).Replica);
@@ -40,7 +40,7 @@ public sealed class SuccessorWatchTests
         await world.CrashAsync(1);
         world.Put(3, OldMember.Disk(3, 3));
         world.Start(3);
-        await world.UntilAsync("n3 knows it as well", () => world.Node(3).State == NodeState.Retired);
+        world.Until("n3 knows it as well", () => world.Node(3).State == NodeState.Retired);
 
         // Both remember it, even if no other node answers.
         await world.CrashAsync(2);
@@ -57,13 +57,13 @@ public sealed class SuccessorWatchTests
     {
         await using var world = new ListedWorld(2, seed: 1);
         StartN2AsOnlyVoter(world);
-        await world.UntilAsync("n2 leads alone", () => world.Node(2).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromMinutes(2));
+        world.Until("n2 leads alone", () => world.Node(2).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromMinutes(2));
         ulong before = world.Node(2).Status.CommitIndex;
-        Assert.Null(await world.WriteAsync(2));
-        await world.UntilAsync("the status has the write", () => world.Node(2).Status.CommitIndex > before);
+        Assert.Null(world.Write(2));
+        world.Until("the status has the write", () => world.Node(2).Status.CommitIndex > before);
         ulong acknowledged = world.Node(2).Status.CommitIndex;
-        await world.PassAsync(TimeSpan.FromSeconds(11));
+        world.Pass(TimeSpan.FromSeconds(11));
 
         // A member that stops writes a last note, and a killed one does not.
         world.Disk(2).Faults.FailRandomly(FileOperation.Create, 1, NoSpace);
@@ -79,10 +79,10 @@ public sealed class SuccessorWatchTests
         await using var world = new ListedWorld(3, seed: 1);
         world.Put(2, OldMember.Disk(2, 2));
         world.Start(2);
-        await world.UntilAsync("n2 runs", () => world.Node(2).Replica is not null);
+        world.Until("n2 runs", () => world.Node(2).Replica is not null);
         world.Put(1, OldMember.DiskToRecover());
         world.Start(1);
-        await world.UntilAsync("n2 has stopped", () => world.Node(2).State == NodeState.Retired);
+        world.Until("n2 has stopped", () => world.Node(2).State == NodeState.Retired);
     }
 
     /// <summary>The shards were cut off from each other, and both acknowledged writes.</summary>
@@ -92,30 +92,30 @@ public sealed class SuccessorWatchTests
         await using var world = new ListedWorld(3, seed: 1);
         world.Put(2, OldMember.Disk(2, 2, configuration: new Configuration([OldMember.Three.Members[1]], [new NodeId(2)])));
         world.Start(2);
-        await world.UntilAsync("n2 leads alone", () => world.Node(2).Status.IsLeaderHeard);
+        world.Until("n2 leads alone", () => world.Node(2).Status.IsLeaderHeard);
         world.Cut.Add((1, 2));
         world.Put(1, OldMember.DiskToRecover());
         world.Start(1);
-        await world.UntilAsync("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(10));
+        world.Until("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(10));
         Assert.Equal([OldMember.Old.Shard], world.Node(1).Succeeds);
-        Assert.Null(await world.WriteAsync(1));
+        Assert.Null(world.Write(1));
 
         world.Cut.Clear();
-        await world.UntilAsync("n1 takes no more writes", () => world.Node(1).State == NodeState.ReadOnly);
+        world.Until("n1 takes no more writes", () => world.Node(1).State == NodeState.ReadOnly);
         Assert.Contains(
             $"shard {OldMember.Old.Shard}, which was still serving and is at n2:8000", world.Words(1), StringComparison.Ordinal);
-        Assert.Equal((RefusalCode.NotServing, null), (await world.WriteAsync(1), await world.WriteAsync(2)));
+        Assert.Equal((RefusalCode.NotServing, null), (world.Write(1), world.Write(2)));
         Assert.Empty(world.Node(1).Succeeds);
 
         // This holds after a restart, and with no other node to ask. A node that joins the shard learns it, too.
         await world.CrashAsync(2);
         await world.CrashAsync(1);
         world.Start(1);
-        await world.UntilAsync("n1 leads again", () => world.Node(1).Status.IsLeaderHeard);
-        Assert.Equal(RefusalCode.NotServing, await world.WriteAsync(1));
+        world.Until("n1 leads again", () => world.Node(1).Status.IsLeaderHeard);
+        Assert.Equal(RefusalCode.NotServing, world.Write(1));
         world.Start(3, "n1:8000");
-        await world.UntilAsync("n3 knows it as well", () => world.IsRunning(3) && world.Node(3).HasGivenWay);
+        world.Until("n3 knows it as well", () => world.IsRunning(3) && world.Node(3).HasGivenWay);
     }
 
     /// <summary>
@@ -132,21 +132,21 @@ public sealed class SuccessorWatchTests
                 2, 2,
                 configuration: new Configuration(OldMember.Three.Members, [new NodeId(2)], learners: [new NodeId(1), new NodeId(3)])));
         world.Start(4);
-        await world.UntilAsync("n4 leads alone", () => world.Node(4).Status.IsLeaderHeard);
+        world.Until("n4 leads alone", () => world.Node(4).Status.IsLeaderHeard);
         for (int other = 1; other <= 3; other++) world.Cut.UnionWith([(4, other), (other, 4)]);
         world.Put(1, OldMember.DiskToRecover());
         world.Start(1);
-        await world.UntilAsync("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
         for (int joiner = 2; joiner <= 3; joiner++) world.Start(joiner, "n1:8000");
-        await world.UntilAsync("they have joined it", () => world.ShardOf(2) == world.ShardOf(1) && world.ShardOf(3) == world.ShardOf(1));
-        await world.PassAsync(TimeSpan.FromSeconds(70));
+        world.Until("they have joined it", () => world.ShardOf(2) == world.ShardOf(1) && world.ShardOf(3) == world.ShardOf(1));
+        world.Pass(TimeSpan.FromSeconds(70));
 
         world.Cut.Clear();
         world.Node(1)
             .Judge(
                 new PeerIdentity(new NodeId(2), OldMember.Old.Shard, OldMember.Old.Cluster, 7, "n4:7000", "n4:8000"), OldMember.Old.Node);
-        await world.SaysAsync(4, "takes no more writes");
-        await world.UntilAsync("n1 gives way", () => world.Node(1).HasGivenWay);
+        world.UntilSays(4, "takes no more writes");
+        world.Until("n1 gives way", () => world.Node(1).HasGivenWay);
     }
 
     /// <summary>P1, P6: writes that the old shard acknowledged must not be lost because the recovered shard's clock was wrong.</summary>
@@ -159,16 +159,16 @@ public sealed class SuccessorWatchTests
         await using var world =
             new ListedWorld(3, seed: 1) { ClockError = node => node == 1 ? TimeSpan.FromSeconds(secondsAhead) : TimeSpan.Zero };
         StartN2AsOnlyVoter(world);
-        await world.UntilAsync("n2 leads alone", () => world.Node(2).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(70));
+        world.Until("n2 leads alone", () => world.Node(2).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(70));
         world.Cut.UnionWith([(1, 2), (2, 1)]);
         world.Put(1, OldMember.DiskToRecover());
         world.Start(1);
-        await world.UntilAsync("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(10));
+        world.Until("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(10));
 
         world.Cut.Clear();
-        await world.UntilAsync(
+        world.Until(
             "they have met", () => world.Node(2).Replica is null || (world.Node(1).HasGivenWay && world.Has(2, AlarmCode.ShardDuplicated)));
         Assert.NotNull(world.Node(2).Replica);
     }
@@ -183,17 +183,17 @@ public sealed class SuccessorWatchTests
         await using var world =
             new ListedWorld(3, seed: 1) { ClockError = node => node == 1 ? TimeSpan.FromSeconds(secondsAhead) : TimeSpan.Zero };
         StartN2AsOnlyVoter(world);
-        await world.UntilAsync("n2 leads alone", () => world.Node(2).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(70));
+        world.Until("n2 leads alone", () => world.Node(2).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(70));
         await world.CrashAsync(2);
-        await world.PassAsync(TimeSpan.FromSeconds(30));
+        world.Pass(TimeSpan.FromSeconds(30));
         world.Put(1, OldMember.DiskToRecover());
         world.Start(1);
-        await world.UntilAsync("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(10));
+        world.Until("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(10));
 
         world.Start(2);
-        await world.UntilAsync("n2 has given up, or n1 has", () => world.Node(1).HasGivenWay || world.Node(2).State == NodeState.Retired);
+        world.Until("n2 has given up, or n1 has", () => world.Node(1).HasGivenWay || world.Node(2).State == NodeState.Retired);
         Assert.False(world.Node(1).HasGivenWay);
     }
 
@@ -223,8 +223,8 @@ public sealed class SuccessorWatchTests
         await using var world = new ListedWorld(3, seed: 1) { ClockError = static _ => TimeSpan.FromDays(20) };
         world.Put(1, OldMember.DiskToRecover());
         world.Start(1);
-        await world.UntilAsync("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(100));
+        world.Until("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(100));
         await world.CrashAsync(1);
 
         world.ClockError = static node => node == 1 ? TimeSpan.Zero : TimeSpan.FromDays(20);
@@ -234,11 +234,11 @@ public sealed class SuccessorWatchTests
                 2, 2,
                 configuration: new Configuration(OldMember.Three.Members, [new NodeId(2)], learners: [new NodeId(1), new NodeId(3)])));
         if (isOldFirst) world.Start(2);
-        if (isOldFirst) await world.UntilAsync("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
+        if (isOldFirst) world.Until("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
         world.Start(1);
-        await world.UntilAsync("n1 leads again", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("n1 leads again", () => world.Node(1).Status.IsLeaderHeard);
         if (!isOldFirst) world.Start(2);
-        await world.UntilAsync("n2 has given up, or n1 has", () => world.Node(1).HasGivenWay || world.Node(2).State == NodeState.Retired);
+        world.Until("n2 has given up, or n1 has", () => world.Node(1).HasGivenWay || world.Node(2).State == NodeState.Retired);
         Assert.False(world.Node(1).HasGivenWay);
     }
 
@@ -249,12 +249,12 @@ public sealed class SuccessorWatchTests
         await using var world = new ListedWorld(2, seed: 1);
         world.Put(2, OldMember.Disk(2, 2, configuration: OldMember.LedByTwo));
         world.Start(2);
-        await world.UntilAsync("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
+        world.Until("n2 leads", () => world.Node(2).Status.IsLeaderHeard);
         world.Disk(2).Faults.FailRandomly(FileOperation.Create, 1, NoSpace);
-        Assert.Null(await world.WriteAsync(2));
-        await world.PassAsync(TimeSpan.FromSeconds(100));
+        Assert.Null(world.Write(2));
+        world.Pass(TimeSpan.FromSeconds(100));
         Assert.False(world.Node(2).Ended.IsCompleted);
-        Assert.Null(await world.WriteAsync(2));
+        Assert.Null(world.Write(2));
     }
 
     [Theory]
@@ -306,13 +306,11 @@ public sealed class SuccessorWatchTests
             world.Start(node);
         }
 
-        await world.UntilAsync("both lead", () => world.Node(1).Status.IsLeaderHeard && world.Node(2).Status.IsLeaderHeard);
+        world.Until("both lead", () => world.Node(1).Status.IsLeaderHeard && world.Node(2).Status.IsLeaderHeard);
         world.Cut.Clear();
-        await world.UntilAsync("one of them gives way", () => world.Node(1).HasGivenWay || world.Node(2).HasGivenWay);
-        await world.PassAsync(TimeSpan.FromSeconds(30));
-        RefusalCode?[] refusals = [.. await Task.WhenAll(Enumerable.Range(1, 2)
-            .Select(async node =>
-                (await world.Node(node).WriteAsync(TestPermit.Instance, Command.EncodeSet("key"u8, "v"u8))).Refusal?.Code))];
+        world.Until("one of them gives way", () => world.Node(1).HasGivenWay || world.Node(2).HasGivenWay);
+        world.Pass(TimeSpan.FromSeconds(30));
+        RefusalCode?[] refusals = [world.Write(1), world.Write(2)];
         Assert.Single(refusals, code => code is null);
     }
 
@@ -323,14 +321,14 @@ public sealed class SuccessorWatchTests
         await using var world = new ListedWorld(3, seed: 1);
         world.Put(1, OldMember.DiskToRecover());
         world.Start(1);
-        await world.UntilAsync("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
-        await world.PassAsync(TimeSpan.FromSeconds(200)); // stands for weeks
+        world.Until("n1 leads a new shard", () => world.Node(1).Status.IsLeaderHeard);
+        world.Pass(TimeSpan.FromSeconds(200)); // stands for weeks
         await world.CrashAsync(1);
 
         StartN2AsOnlyVoter(world);
-        await world.PassAsync(TimeSpan.FromSeconds(80));
+        world.Pass(TimeSpan.FromSeconds(80));
         world.Start(1);
-        await world.PassAsync(TimeSpan.FromSeconds(30));
+        world.Pass(TimeSpan.FromSeconds(30));
         Assert.False(world.Node(1).HasGivenWay, world.Words(1));
     }
 
@@ -346,7 +344,7 @@ public sealed class SuccessorWatchTests
         var world = new ListedWorld(3, seed: 1);
         world.Put(1, OldMember.DiskToRecover());
         world.Start(1);
-        await world.UntilAsync("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
+        world.Until("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
         return world;
     }
 }

@@ -18,7 +18,7 @@ public sealed class ListedNodesTests
         await using var world = new ListedWorld(3, 1);
         foreach (int node in world.All) world.Start(node, world.List);
 
-        await world.UntilAsync("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+        world.Until("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
 
         Assert.Single(world.Shards);
         Assert.False(new DataFolder(world.Disk(1), "/data").IsEmpty);
@@ -31,14 +31,14 @@ public sealed class ListedNodesTests
         world.Start(1, world.List);
         world.Start(2, world.List);
 
-        await world.PassAsync(Long);
+        world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        foreach (int node in (int[])[1, 2]) await world.SaysAsync(node, "n3:8000: nobody answers");
-        await world.SaysAsync(2, "waiting for n1:8000, the first address in --raft-join");
+        foreach (int node in (int[])[1, 2]) world.UntilSays(node, "n3:8000: nobody answers");
+        world.UntilSays(2, "waiting for n1:8000, the first address in --raft-join");
 
         world.Start(3, world.List);
-        await world.UntilAsync("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+        world.Until("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
         Assert.Single(world.Shards);
     }
 
@@ -48,11 +48,11 @@ public sealed class ListedNodesTests
     {
         await using var world = new ListedWorld(3, 1);
         world.Start(1, world.List);
-        await world.PassAsync(Long);
+        world.Pass(Long);
         await world.CrashAsync(1);
         world.Start(1);
 
-        await world.PassAsync(Long);
+        world.Pass(Long);
 
         Assert.Empty(world.Shards);
     }
@@ -62,7 +62,7 @@ public sealed class ListedNodesTests
     {
         await using var world = new ListedWorld(3, 1);
         foreach (int node in world.All) world.Start(node, world.List);
-        await world.UntilAsync("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+        world.Until("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
         ShardId shard = world.ShardOf(2);
         await world.CrashAsync(1);
         await world.CrashAsync(2);
@@ -70,12 +70,12 @@ public sealed class ListedNodesTests
         world.Cut.Add((1, 3));
 
         world.Start(1, world.List);
-        await world.PassAsync(Long);
+        world.Pass(Long);
         Assert.Equal([shard], world.Shards);
         Assert.True(world.ShardOf(1).IsNone);
 
         world.Start(2, world.List);
-        await world.UntilAsync("it joined", () => world.ShardOf(1) == shard);
+        world.Until("it joined", () => world.ShardOf(1) == shard);
     }
 
     [Fact]
@@ -87,11 +87,11 @@ public sealed class ListedNodesTests
         world.Start(2, "n1:8000", "n2:8000");
         world.Node(1).Judge(new PeerIdentity(new NodeId(33), new ShardId(7), new ClusterId(3), 5, "n3:7000", "n3:8000"), new NodeId(44));
 
-        await world.PassAsync(Long);
+        world.Pass(Long);
 
         Assert.True(world.ShardOf(1).IsNone && world.ShardOf(2).IsNone);
-        await world.SaysAsync(1, "of shard 00000000000000000000000000000007 looks for another member at this address");
-        await world.SaysAsync(1, "n3:8000: nobody answers");
+        world.UntilSays(1, "of shard 00000000000000000000000000000007 looks for another member at this address");
+        world.UntilSays(1, "n3:8000: nobody answers");
     }
 
     /// <summary>A member that lost its data answers that its folder is not empty, because its shard may still exist elsewhere.</summary>
@@ -104,10 +104,10 @@ public sealed class ListedNodesTests
         folder.BeginAnew(new FolderJoining(new NodeId(34), ["n1:8000"]));
 
         foreach (int node in world.All) world.Start(node, world.List);
-        await world.PassAsync(Long);
+        world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        await world.SaysAsync(1, "n2:8000: it does not report an empty data folder");
+        world.UntilSays(1, "n2:8000: it does not report an empty data folder");
     }
 
     /// <summary>
@@ -123,7 +123,7 @@ public sealed class ListedNodesTests
         world.Names = (from, name) => name == "all:8000" ? given[from - 1] : [name];
         foreach (int node in world.All) world.Start(node, list);
 
-        await world.UntilAsync("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+        world.Until("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
 
         Assert.Single(world.Shards);
     }
@@ -135,10 +135,10 @@ public sealed class ListedNodesTests
         world.Names = (_, name) => name == "all:8000" ? world.List : [name];
         foreach (int node in world.All) world.Start(node, "all:8000");
 
-        await world.PassAsync(Long);
+        world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        await world.SaysAsync(1, "its own address is n2:8000 (--advertise), not all:8000");
+        world.UntilSays(1, "its own address is n2:8000 (--advertise), not all:8000");
     }
 
     /// <summary>The members are n2, n3 and n4. n2 and n3 have lost their folders. n4 lives and looks for them, and not for n1.</summary>
@@ -152,11 +152,11 @@ public sealed class ListedNodesTests
         var member = new PeerIdentity(new NodeId(44), new ShardId(7), new ClusterId(3), 5, "n4:7000", "n4:8000");
         foreach (int node in (int[])[2, 3]) world.Node(node).Judge(member, new NodeId((ulong)node));
 
-        await world.PassAsync(Long);
+        world.Pass(Long);
 
         Assert.Empty(world.Shards);
         Assert.False(world.Node(2).Report().IsEmpty);
-        await world.SaysAsync(1, "n2:8000: it does not report an empty data folder: member 0000000000000000000000000000002c of shard");
+        world.UntilSays(1, "n2:8000: it does not report an empty data folder: member 0000000000000000000000000000002c of shard");
     }
 
     [Fact]
@@ -170,13 +170,13 @@ public sealed class ListedNodesTests
         world.Start(2, "n1:8000", "n2:8000", "n3:8000");
         world.Start(3, "n1:8000");
 
-        await world.PassAsync(Long);
+        world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        await world.SaysAsync(1, "n2:8000: its data folder is empty, but the data folder of the node at n3:8000 may have data");
+        world.UntilSays(1, "n2:8000: its data folder is empty, but the data folder of the node at n3:8000 may have data");
 
         await world.CrashAsync(3); // which clears what was only heard
-        await world.UntilAsync("both belong to a shard", () => !world.ShardOf(1).IsNone && world.ShardOf(2) == world.ShardOf(1));
+        world.Until("both belong to a shard", () => !world.ShardOf(1).IsNone && world.ShardOf(2) == world.ShardOf(1));
     }
 
     [Fact]
@@ -184,14 +184,14 @@ public sealed class ListedNodesTests
     {
         await using var world = new ListedWorld(2, 1);
         world.Start(1, world.List);
-        await world.PassAsync(Long);
+        world.Pass(Long);
         world.Start(2, world.List);
 
-        await world.SaysAsync(1, "n2:8000: its data folder is empty, but it first waits for calls from an existing shard");
+        world.UntilSays(1, "n2:8000: its data folder is empty, but it first waits for calls from an existing shard");
         Assert.Empty(world.Shards);
 
         world.Node(2).Judge(new PeerIdentity(new NodeId(44), new ShardId(7), new ClusterId(3), 5, "n4:7000", ""), new NodeId(22));
-        await world.PassAsync(Long);
+        world.Pass(Long);
         Assert.Empty(world.Shards);
     }
 
@@ -204,19 +204,19 @@ public sealed class ListedNodesTests
         await using var world = new ListedWorld(3, 1);
         world.Cut.UnionWith([(2, 1), (3, 1)]);
         foreach (int node in world.All) world.Start(node, world.List);
-        await world.UntilAsync("n1 founded", () => !world.ShardOf(1).IsNone);
+        world.Until("n1 founded", () => !world.ShardOf(1).IsNone);
         (ShardId shard, NodeId founder) = (world.ShardOf(1), world.Node(1).Report().Node);
 
         await world.CrashAsync(1); // to the others, n1 may still run where nobody can reach it
         world.Wipe(1);
         world.Start(1, world.List);
-        await world.PassAsync(Long);
+        world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        await world.SaysAsync(
+        world.UntilSays(
             1, $"n2:8000: its data folder is empty, but it agreed earlier that node {founder} at n1:8000 founds shard {shard}");
-        await world.SaysAsync(1, "stop the nodes that agreed, empty their data folders and start them again");
-        await world.SaysAsync(2, $"this node agreed that node {founder} at n1:8000 founds shard {shard}");
+        world.UntilSays(1, "stop the nodes that agreed, empty their data folders and start them again");
+        world.UntilSays(2, $"this node agreed that node {founder} at n1:8000 founds shard {shard}");
         Assert.Equal(1, world.Said.Count($"n2:8000: its data folder is empty, but it agreed earlier that node {founder}"));
 
         // An operator who knows that the first node is gone for good follows the message.
@@ -228,7 +228,7 @@ public sealed class ListedNodesTests
             world.Start(node, world.List);
         }
 
-        await world.UntilAsync("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+        world.Until("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
         Assert.NotEqual(shard, Assert.Single(world.Shards));
     }
 
@@ -241,9 +241,9 @@ public sealed class ListedNodesTests
         await using var world = new ListedWorld(3, 1);
         world.Deaf.Add(3);
         foreach (int node in world.All) world.Start(node, world.List);
-        await world.UntilAsync("n2 agreed", () => world.Node(2).Report().Consent is not null);
+        world.Until("n2 agreed", () => world.Node(2).Report().Consent is not null);
         FoundingConsent consent = world.Node(2).Report().Consent!;
-        await world.PassAsync(Long);
+        world.Pass(Long);
         Assert.Empty(world.Shards);
         await world.CrashAsync(1);
         if (isFolderLost) world.Wipe(1);
@@ -252,15 +252,15 @@ public sealed class ListedNodesTests
         world.Start(1, world.List);
         if (isFolderLost)
         {
-            await world.PassAsync(Long);
+            world.Pass(Long);
             Assert.Empty(world.Shards);
-            await world.SaysAsync(1, $"it agreed earlier that node {consent.Founder}");
+            world.UntilSays(1, $"it agreed earlier that node {consent.Founder}");
             await world.CrashAsync(2);
             world.Wipe(2);
             world.Start(2, world.List);
         }
 
-        await world.UntilAsync("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+        world.Until("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
         Assert.Equal(isFolderLost, consent.Shard != Assert.Single(world.Shards));
     }
 
@@ -275,7 +275,7 @@ public sealed class ListedNodesTests
         {
             await using var world = new ListedWorld(2, operation);
             world.Start(2, world.List);
-            await MayAgreeAsync(world, 2);
+            UntilMayAgree(world, 2);
             world.Disk(2).Faults.CrashAtOperation = world.Disk(2).Operations + operation;
             bool isAgreed = world.Node(2).Agree(first).Consent == first;
             if (isAgreed) answered++;
@@ -284,7 +284,7 @@ public sealed class ListedNodesTests
             world.Disk(2).Faults.CrashAtOperation = 0;
 
             world.Start(2, world.List);
-            await MayAgreeAsync(world, 2);
+            UntilMayAgree(world, 2);
             FoundingConsent? now = world.Node(2).Agree(second).Consent;
             if (isAgreed) Assert.Equal(first, now);
             else Assert.True(now == first || now == second, $"operation {operation}: {now}");
@@ -299,7 +299,7 @@ public sealed class ListedNodesTests
         await using var world = new ListedWorld(3, 1);
         world.Start(1, world.List);
         world.Start(2, world.List);
-        foreach (int node in (int[])[1, 2]) await MayAgreeAsync(world, node);
+        foreach (int node in (int[])[1, 2]) UntilMayAgree(world, node);
 
         Assert.Null(world.Node(2).Agree(new FoundingConsent(new ShardId(5), new NodeId(15), "n3:8000")).Consent);
         Assert.Null(world.Node(1).Agree(new FoundingConsent(new ShardId(5), new NodeId(15), "n1:8000")).Consent);
@@ -315,15 +315,15 @@ public sealed class ListedNodesTests
     {
         await using var world = new ListedWorld(2, 1);
         world.Start(2, world.List);
-        await MayAgreeAsync(world, 2);
+        UntilMayAgree(world, 2);
         Assert.NotNull(world.Node(2).Agree(new FoundingConsent(new ShardId(5), new NodeId(15), "n1:8000")).Consent);
         await world.CrashAsync(2);
 
         foreach (int node in world.All) world.Start(node, "n2:8000", "n1:8000");
-        await world.PassAsync(Long);
+        world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        await world.SaysAsync(2, "not founding one: this node agreed that node");
+        world.UntilSays(2, "not founding one: this node agreed that node");
     }
 
     /// <summary>
@@ -339,7 +339,7 @@ public sealed class ListedNodesTests
             await using var world = new ListedWorld(2, operation);
             world.Disk(1).Faults.CrashAtOperation = world.Disk(1).Operations + operation;
             world.Start(2, world.List);
-            bool isThrough = await TryAsync(world);
+            bool isThrough = TryBootstrap(world);
             if (isThrough) founded++;
             else failed++;
             if (world.IsRunning(1)) await world.CrashAsync(1);
@@ -348,7 +348,7 @@ public sealed class ListedNodesTests
             if (world.ShardOf(1).IsNone && world.Node(2).Report().Consent is not null) between++;
 
             world.Start(1, world.List);
-            await world.UntilAsync("both belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+            world.Until("both belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
             Assert.Single(world.Shards);
         }
 
@@ -380,14 +380,14 @@ public sealed class ListedNodesTests
                     default: world.Cut.Clear(); break;
                 }
 
-                await world.PassAsync(TimeSpan.FromMilliseconds(random.Next(1_000)));
+                world.Pass(TimeSpan.FromMilliseconds(random.Next(1_000)));
                 Assert.True(world.Shards.Length <= 1, $"seed {seed}, step {step}: shards {string.Join(", ", world.Shards)}");
                 if (world.Shards.Length == 1) founded++;
             }
 
             world.Cut.Clear();
             foreach (int node in world.All) if (!world.IsRunning(node)) world.Start(node, world.List);
-            await world.PassAsync(Long);
+            world.Pass(Long);
 
             // The first node was lost after the others had given their consent; an operator who knows that no shard exists takes action.
             if (world.Shards.Length == 0)
@@ -401,7 +401,7 @@ public sealed class ListedNodesTests
                 }
             }
 
-            await world.UntilAsync("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+            world.Until("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
             Assert.Single(world.Shards);
         }
 
@@ -409,10 +409,10 @@ public sealed class ListedNodesTests
         Assert.True(emptied < 6, $"{emptied} times no node could found a shard any more");
     }
 
-    private static Task MayAgreeAsync(ListedWorld world, int node) =>
-        world.UntilAsync($"n{node} may agree to a founding", () => world.Node(node).Report().Objection is null);
+    private static void UntilMayAgree(ListedWorld world, int node) =>
+        world.Until($"n{node} may agree to a founding", () => world.Node(node).Report().Objection is null);
 
-    private static async Task<bool> TryAsync(ListedWorld world)
+    private static bool TryBootstrap(ListedWorld world)
     {
         try
         {
@@ -423,7 +423,7 @@ public sealed class ListedNodesTests
             return false;
         }
 
-        await world.UntilAsync("it founded or failed", () => !world.ShardOf(1).IsNone || world.Node(1).Ended.IsCompleted);
+        world.Until("it founded or failed", () => !world.ShardOf(1).IsNone || world.Node(1).Ended.IsCompleted);
         return !world.Node(1).Ended.IsCompleted;
     }
 }

@@ -19,6 +19,7 @@ namespace Gache.Node.Tests.Life.Bootstrap;
 /// Runs real <see cref="ShardNode"/>s n1, n2, ... on simulated disks and with a clock that the test moves. They ask each other over
 /// connections that can be cut. A member accepts every node that asks to join, unless it belongs to another shard. There are no raft ports.
 /// </summary>
+/// <remarks>The nodes work only while the test lets time pass, and on its thread. A busy machine changes no result.</remarks>
 internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
 {
     private static readonly LogOptions SmallLog = new()
@@ -28,12 +29,13 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     };
 
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestWait = TimeSpan.FromHours(1);
 
     private readonly SimulatedFileSystem[] disks =
         [.. Enumerable.Range(0, count).Select(i => new SimulatedFileSystem(new Random((seed * 100) + i)))];
     private readonly ShardNode?[] nodes = new ShardNode?[count];
+    private readonly SteppedThreads threads = new(seed);
     private int starts;
-    private int asking; // questions between nodes whose answers the asking nodes have not acted on
 
     public SteppedTime Time { get; } = new();
 
@@ -57,15 +59,14 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
 
     /// <summary>Writes a key at a node. Returns null if the node acknowledged it, else the refusal's code.</summary>
     /// <remarks>A write that waits for a leader needs time to pass. The clock stands still for all others.</remarks>
-    public async Task<RefusalCode?> WriteAsync(int node)
+    public RefusalCode? Write(int node)
     {
         Task<WriteAnswer> answer = Node(node).WriteAsync(TestPermit.Instance, Command.EncodeSet("key"u8, "v"u8)).AsTask();
-        await ((Task)answer).WaitAsync(TimeSpan.FromSeconds(30)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await UntilAsync($"n{node} answers a write", () => answer.IsCompleted);
-        return (await answer).Refusal?.Code;
+        Until($"n{node} answers a write", () => answer.IsCompleted);
+        return answer.Result.Refusal?.Code;
     }
 
-    /// <summary>Called by the thread of a node when it tells its transport who it is.</summary>
+    /// <summary>Called when a node tells its transport who it is.</summary>
     public Action Identified { get; set; } = static () => { };
 
     /// <summary>Nodes that do not get requests for consent.</summary>
@@ -114,29 +115,24 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
 
     public void Start(int node, params string[] list)
     {
-        lock (nodes)
+        nodes[node - 1] = new ShardNode(new ShardNodeOptions
         {
-            nodes[node - 1] = new ShardNode(new ShardNodeOptions
-            {
-                Folder = "/data", RaftAddress = WithoutRaft.Contains(node) ? null : $"n{node}:7000", ApiAddress = Api(node),
-                JoinAddresses = list, Log = SmallLog, Files = Around(node, Disk(node)), Time = new WrongTime(Time, ClockError(node)),
-                Random = new Random((seed * 1_000) + ++starts), Transport = (_, _) => new NoTransport(this),
-                JoinClient = new Line(this, node), Loggers = Said,
-                Founding = Permit is { } permit ? (_, _) => Task.FromResult(permit) : null,
-                FindSuccessor = FindSuccessor is { } find ? (shard, _) => Task.FromResult(find(shard)) : null,
-            });
-        }
-
+            Folder = "/data", RaftAddress = WithoutRaft.Contains(node) ? null : $"n{node}:7000", ApiAddress = Api(node),
+            JoinAddresses = list, Log = SmallLog, Files = Around(node, Disk(node)), Time = new WrongTime(Time, ClockError(node)),
+            Random = new Random((seed * 1_000) + ++starts), Transport = (_, _) => new NoTransport(this),
+            JoinClient = new Line(this, node), Loggers = Said, Threads = threads,
+            Founding = Permit is { } permit ? (_, _) => Task.FromResult(permit) : null,
+            FindSuccessor = FindSuccessor is { } find ? (shard, _) => Task.FromResult(find(shard)) : null,
+        });
         Node(node).Start();
     }
 
     /// <summary>Stops a node and drops its unsynced data.</summary>
     public async Task CrashAsync(int node)
     {
-        // The thread of the node's log may have answered the test, and goes on with it. It cannot wait for its own end.
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        threads.RunUntilIdle(); // the end of a node waits for its work
         ShardNode gone = Node(node);
-        lock (nodes) nodes[node - 1] = null;
+        nodes[node - 1] = null;
         try
         {
             await gone.DisposeAsync();
@@ -178,34 +174,29 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     }
 
     /// <summary>Advances the time until a condition is true.</summary>
-    public async Task UntilAsync(string what, Func<bool> isSo)
+    public void Until(string what, Func<bool> isSo)
     {
-        DateTime deadline = DateTime.UtcNow.AddMinutes(2);
-        while (!isSo())
+        threads.RunUntilIdle();
+        for (long began = Time.GetTimestamp(); !isSo(); Pass(Step))
         {
-            Assert.True(
-                DateTime.UtcNow < deadline,
-                $"timed out after 2 minutes, waiting until {what}; "
+            if (Time.GetElapsedTime(began) < LongestWait) continue;
+            Assert.Fail($"timed out, waiting until {what}; "
                 + string.Join("; ", All.Where(IsRunning).Select(node => $"n{node} is {Node(node).State}: {WordsOrEnd(node)}")));
-            await PassAsync(Step);
         }
     }
 
     /// <summary>Advances the time until a node says this about why it is not ready.</summary>
-    public Task SaysAsync(int node, string words) =>
-        UntilAsync($"n{node} says \"{words}\"", () => Words(node).Contains(words, StringComparison.Ordinal));
+    public void UntilSays(int node, string words) =>
+        Until($"n{node} says \"{words}\"", () => Words(node).Contains(words, StringComparison.Ordinal));
 
-    /// <summary>
-    /// Advances the time in steps. After each step the nodes ask each other and act on the answers, however busy the machine is.
-    /// </summary>
-    public async Task PassAsync(TimeSpan span)
+    /// <summary>Advances the time in steps. After each step the nodes do all work that is due.</summary>
+    public void Pass(TimeSpan span)
     {
-        await AnsweredAsync();
+        threads.RunUntilIdle();
         for (; span > TimeSpan.Zero; span -= Step)
         {
             Time.Advance(Step);
-            await PauseAsync(); // gives the nodes' own threads some real time; a test that needs their work must wait for it
-            await AnsweredAsync();
+            threads.RunUntilIdle();
         }
     }
 
@@ -214,25 +205,10 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
         foreach (int node in All.Where(IsRunning).ToArray()) await CrashAsync(node);
     }
 
-    private async Task AnsweredAsync()
-    {
-        while (Volatile.Read(ref asking) > 0) await PauseAsync();
-    }
-
-    /// <summary>
-    /// Pauses for a millisecond. <c>Task.Delay</c> waits for the kernel's next tick, which takes up to ten times as long.
-    /// </summary>
-    private static async Task PauseAsync()
-    {
-        TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
-        Thread.Sleep(1);
-        await Task.Yield(); // work that waits for this thread of the pool goes first
-    }
-
     private ShardNode? At(int from, string address)
     {
         int to = NumberOf(address);
-        lock (nodes) return to <= count && !Cut.Contains((from, to)) && nodes[to - 1] is { Ended.IsCompleted: false } node ? node : null;
+        return to <= count && !Cut.Contains((from, to)) && nodes[to - 1] is { Ended.IsCompleted: false } node ? node : null;
     }
 
     private static int NumberOf(string address) =>
@@ -256,9 +232,9 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
 
         public async Task<FolderReport?> ReportAsync(string apiAddress, CancellationToken cancel)
         {
-            if (world.Distance > TimeSpan.Zero) await Task.Delay(world.Distance, world.Time, cancel);
+            await TravelAsync(cancel);
             FolderReport? report = await AskAsync(() => world.At(from, apiAddress)?.Report());
-            if (world.Distance > TimeSpan.Zero) await Task.Delay(world.Distance, world.Time, cancel);
+            await TravelAsync(cancel);
             return report;
         }
 
@@ -268,30 +244,12 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
         public Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, CancellationToken cancel) =>
             Task.FromResult(world.Names(from, apiAddress));
 
-        /// <summary>
-        /// Asks on another thread. The question counts until the asking node waits for something else, because it acts on the answer within
-        /// SetResult.
-        /// </summary>
-        private Task<T> AskAsync<T>(Func<T> question)
+        private Task<T> AskAsync<T>(Func<T> question) => world.threads.RunAsync(question);
+
+        /// <summary>Waits for the distance. A cancelled <c>Task.Delay</c> would continue on the thread pool.</summary>
+        private async Task TravelAsync(CancellationToken cancel)
         {
-            var answer = new TaskCompletionSource<T>();
-            Interlocked.Increment(ref world.asking);
-            ThreadPool.QueueUserWorkItem(_ =>
-            {
-                try
-                {
-                    answer.SetResult(question());
-                }
-                catch (Exception failure)
-                {
-                    answer.SetException(failure);
-                }
-                finally
-                {
-                    Interlocked.Decrement(ref world.asking);
-                }
-            });
-            return answer.Task;
+            if (world.Distance > TimeSpan.Zero) await Task.Delay(world.Distance, world.Time, CancellationToken.None).WaitAsync(cancel);
         }
     }
 
