@@ -89,7 +89,7 @@ public sealed class RedisFailoverTests
         yield return [.. python, "RedisCluster"];
         yield return [.. node, "createCluster"];
 
-        static string Built(string project) => ServerBinary.BuiltWithThis($"tests/{project}", project);
+        static string Built(string project) => ServerBinary.BuiltWithThis($"tests/programs/{project}", project);
     }
 
     private sealed record Writer(string Kind, ChildProcess Process)

@@ -62,7 +62,7 @@ public sealed partial class DesignPagesTests
     {
         string folder = Path.GetDirectoryName(page)!;
         if (Packages.Contains(name) || name.StartsWith("System.", StringComparison.Ordinal)) return true;
-        if (ProjectName().IsMatch(name)) return Array.Exists(["src", "tests", "bench"], root => Directory.Exists(Path.Combine(Repository.Root, root, name)));
+        if (ProjectName().IsMatch(name)) return Project.All.Any(project => project.Name == name);
         if (FileName().IsMatch(name)) return Repository.Files(name, folder.Length == 0 ? "." : folder).Any() || File.Exists(Path.Combine(Repository.Root, name));
         if (RelativePath().IsMatch(name)) return Array.Exists([folder, ""], from => Path.Exists(Path.Combine(Repository.Root, from, name)));
         if (TypeAndMember().Match(name) is { Success: true } member)

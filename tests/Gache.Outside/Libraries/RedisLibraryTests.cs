@@ -54,7 +54,8 @@ public sealed class RedisLibraryTests
         };
         await using ChildProcess python = Start("python", "/usr/bin/python3", Path.Combine(Sources, "python/main.py"));
         await using ChildProcess node = Start("node", "node", Path.Combine(Sources, "node/main.js"));
-        await using ChildProcess dotnet = Start("dotnet", ServerBinary.BuiltWithThis("tests/Gache.RedisLibraries", "Gache.RedisLibraries"));
+        await using ChildProcess dotnet =
+            Start("dotnet", ServerBinary.BuiltWithThis("tests/programs/Gache.RedisLibraries", "Gache.RedisLibraries"));
         ChildProcess[] programs = [python, node, dotnet];
 
         await Wait.UntilAsync("all scenarios have started", () => Task.FromResult(programs.All(HasStarted)), Long);

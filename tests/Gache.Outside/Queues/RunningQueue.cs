@@ -40,7 +40,7 @@ internal sealed class RunningQueue : IAsyncDisposable
             ["NO_COLOR"] = "1", // Celery refuses the value that xunit may set
         };
         string ruby = Path.Combine(Sources, "sidekiq/jobs.rb");
-        string dotnet = ServerBinary.BuiltWithThis("tests/Gache.RedisLibraries", "Gache.RedisLibraries");
+        string dotnet = ServerBinary.BuiltWithThis("tests/programs/Gache.RedisLibraries", "Gache.RedisLibraries");
         return
         [
             new("Sidekiq", environment, ["/usr/bin/sidekiq", "-r", ruby], ["/usr/bin/ruby", ruby]),
