@@ -48,13 +48,14 @@ internal sealed class Announcement(
     /// Tells everybody until the shard knows the member's addresses. Repeats this while the member hears no leader, because its address may
     /// have been lost.
     /// </summary>
+    /// <param name="loaded">The status before the member ran. An only voter elects itself, and then an old folder looks new.</param>
     /// <param name="status">Returns the member's present status, or null once this node is another member.</param>
     /// <param name="cancel">Ends the announcement at once.</param>
     /// <exception cref="ForeignFolderException">The list belongs to another shard, or this folder is a copy.</exception>
-    public async Task RunAsync(Func<ReplicaStatus?> status, CancellationToken cancel)
+    public async Task RunAsync(ReplicaStatus loaded, Func<ReplicaStatus?> status, CancellationToken cancel)
     {
         bool isTold = false;
-        while (status() is { } now)
+        for (ReplicaStatus? now = loaded; now is not null; now = status())
         {
             if (!isTold || !now.IsLeaderHeard) isTold = await AnnounceAsync(now, cancel, isLost: isTold).ConfigureAwait(false);
             await Task.Delay(isTold ? CheckEvery : AnnounceEvery, options.Time, cancel).ConfigureAwait(false);

@@ -227,8 +227,7 @@ internal sealed class NodeLife : IAsyncDisposable
     private async Task RecoverAsync(RecoveryRun recovery)
     {
         RunningMember member = Open(await recovery.RunAsync(stopping.Token).ConfigureAwait(false));
-        Begin(member);
-        await AnnounceAsync(member).ConfigureAwait(false);
+        await BeginAndAnnounceAsync(member).ConfigureAwait(false);
     }
 
     /// <summary>Continues with the data in the folder.</summary>
@@ -254,8 +253,7 @@ internal sealed class NodeLife : IAsyncDisposable
             return;
         }
 
-        Begin(member);
-        Run(AnnounceAsync(member));
+        Run(BeginAndAnnounceAsync(member));
     }
 
     /// <summary>Begins the member, unless another shard replaced its own while the node was away.</summary>
@@ -277,8 +275,7 @@ internal sealed class NodeLife : IAsyncDisposable
 
         if (successor is null)
         {
-            Begin(member);
-            await AnnounceAsync(member).ConfigureAwait(false);
+            await BeginAndAnnounceAsync(member).ConfigureAwait(false);
             return;
         }
 
@@ -350,13 +347,15 @@ internal sealed class NodeLife : IAsyncDisposable
     /// <summary>Returns a member's replica; null once the member has left.</summary>
     private Replica? ReplicaOf(RunningMember member) => Phase.Member == member ? member.Replica : null;
 
-    private Task AnnounceAsync(RunningMember member)
+    private Task BeginAndAnnounceAsync(RunningMember member)
     {
+        ReplicaStatus loaded = member.Replica.Status;
+        Begin(member);
         FolderIdentity who = member.Who;
         var request = new JoinRequest(Identity.RaftAddress, who.Node, Identity.ApiAddress, who.Cluster, who.Shard);
         var listed = new ListedNodes(options.JoinClient);
         member.Announcement = new Announcement(options, listed, who, Identity.Nonce, request, logger) { Succeeded = Succeeded };
-        return member.Announcement.RunAsync(() => ReplicaOf(member)?.Status, stopping.Token);
+        return member.Announcement.RunAsync(loaded, () => ReplicaOf(member)?.Status, stopping.Token);
     }
 
     private async Task WatchForSuccessorAsync(RunningMember member)

@@ -212,9 +212,11 @@ public sealed class AnnouncementTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)] // the member moved there
-    public async Task Of_two_machines_with_a_members_folder_the_one_with_the_old_folder_ends(bool isOlder)
+    [InlineData(true, 100)] // the old folder elects itself before it asks, and its term is then the higher one
+    public async Task Of_two_machines_with_a_members_folder_the_one_with_the_old_folder_ends(bool isOlder, int headStartTicks = 0)
     {
         await using var world = new ListedWorld(4, 1);
+        world.Threads.HeadStartTicks = headStartTicks;
         var moved = new Configuration(
             [OldMember.Three.Members[0], new Member(new NodeId(2), "n4:7000", "n4:8000"), OldMember.Three.Members[2]], [new(2)],
             learners: [new(1), new(3)]);

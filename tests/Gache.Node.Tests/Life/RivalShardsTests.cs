@@ -1,4 +1,3 @@
-using Gache.Log.Files;
 using Gache.Node.Life;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;

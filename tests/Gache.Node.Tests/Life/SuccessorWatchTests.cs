@@ -7,9 +7,7 @@ using Gache.Replication;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
 using Gache.Node.Tests.Life.Bootstrap;
-using Gache.Replication.Tests.Node;
 using Gache.Replication.Transport;
-using Gache.Store.Commands;
 using Gache.Tests;
 using Xunit;
 

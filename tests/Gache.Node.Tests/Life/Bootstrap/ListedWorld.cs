@@ -34,10 +34,11 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     private readonly SimulatedFileSystem[] disks =
         [.. Enumerable.Range(0, count).Select(i => new SimulatedFileSystem(new Random((seed * 100) + i)))];
     private readonly ShardNode?[] nodes = new ShardNode?[count];
-    private readonly SteppedThreads threads = new(seed);
     private int starts;
 
     public SteppedTime Time { get; } = new();
+
+    public SteppedThreads Threads { get; } = new(seed);
 
     /// <summary>How far a node's wall clock is ahead.</summary>
     public Func<int, TimeSpan> ClockError { get; set; } = static _ => TimeSpan.Zero;
@@ -120,7 +121,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
             Folder = "/data", RaftAddress = WithoutRaft.Contains(node) ? null : $"n{node}:7000", ApiAddress = Api(node),
             JoinAddresses = list, Log = SmallLog, Files = Around(node, Disk(node)), Time = new WrongTime(Time, ClockError(node)),
             Random = new Random((seed * 1_000) + ++starts), Transport = (_, _) => new NoTransport(this),
-            JoinClient = new Line(this, node), Loggers = Said, Threads = threads,
+            JoinClient = new Line(this, node), Loggers = Said, Threads = Threads,
             Founding = Permit is { } permit ? (_, _) => Task.FromResult(permit) : null,
             FindSuccessor = FindSuccessor is { } find ? (shard, _) => Task.FromResult(find(shard)) : null,
         });
@@ -130,7 +131,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     /// <summary>Stops a node and drops its unsynced data.</summary>
     public async Task CrashAsync(int node)
     {
-        threads.RunUntilIdle(); // the end of a node waits for its work
+        Threads.RunUntilIdle(); // the end of a node waits for its work
         ShardNode gone = Node(node);
         nodes[node - 1] = null;
         try
@@ -176,7 +177,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     /// <summary>Advances the time until a condition is true.</summary>
     public void Until(string what, Func<bool> isSo)
     {
-        threads.RunUntilIdle();
+        Threads.RunUntilIdle();
         for (long began = Time.GetTimestamp(); !isSo(); Pass(Step))
         {
             if (Time.GetElapsedTime(began) < LongestWait) continue;
@@ -192,11 +193,11 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     /// <summary>Advances the time in steps. After each step the nodes do all work that is due.</summary>
     public void Pass(TimeSpan span)
     {
-        threads.RunUntilIdle();
+        Threads.RunUntilIdle();
         for (; span > TimeSpan.Zero; span -= Step)
         {
             Time.Advance(Step);
-            threads.RunUntilIdle();
+            Threads.RunUntilIdle();
         }
     }
 
@@ -244,7 +245,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
         public Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, CancellationToken cancel) =>
             Task.FromResult(world.Names(from, apiAddress));
 
-        private Task<T> AskAsync<T>(Func<T> question) => world.threads.RunAsync(question);
+        private Task<T> AskAsync<T>(Func<T> question) => world.Threads.RunAsync(question);
 
         /// <summary>Waits for the distance. A cancelled <c>Task.Delay</c> would continue on the thread pool.</summary>
         private async Task TravelAsync(CancellationToken cancel)

@@ -16,6 +16,9 @@ internal sealed class SteppedThreads(int seed) : TaskScheduler, INodeThreads
 
     public TaskScheduler Scheduler => this;
 
+    /// <summary>For how many ticks the threads of a member run before the thread that started them goes on.</summary>
+    public int HeadStartTicks { get; set; }
+
     public void Run(Action work) => arrived.Enqueue(work);
 
     /// <summary>Runs work until all nodes wait for a later time.</summary>
@@ -78,6 +81,11 @@ internal sealed class SteppedThreads(int seed) : TaskScheduler, INodeThreads
             (driven, started) = (replica, time.GetTimestamp());
             ticker = time.CreateTimer(_ => threads.Run(Tick), null, ReplicaOptions.Tick, Timeout.InfiniteTimeSpan);
             threads.Run(Sync);
+            for (int tick = 0; tick < threads.HeadStartTicks; tick++)
+            {
+                replica.TickBriefly(1);
+                Sync();
+            }
         }
 
         public void Dispose()
