@@ -87,13 +87,6 @@ public sealed class Gossiper
         remove => alarms.Raised -= value;
     }
 
-    /// <summary>Raised for each exchange that failed, with the address and the result, on the owner's thread. Failures are normal while nodes are down.</summary>
-    public event Action<string, CallResult>? ExchangeFailed
-    {
-        add => exchanges.Failed += value;
-        remove => exchanges.Failed -= value;
-    }
-
     /// <summary>The present view. Any thread may read it.</summary>
     public GossipView View => view;
 

@@ -297,12 +297,8 @@ public sealed class DataFolder
     /// <summary>Returns the lines of a small file, of which the first is <see cref="Format"/>; null if there is no such file.</summary>
     internal string[]? ReadLines(string name)
     {
-        string path = Path.Combine(folder, name);
-        if (!files.Exists(path)) return null;
-        using IFile file = files.Open(path);
-        var bytes = new byte[file.Length];
-        int read = file.Read(0, bytes);
-        string[] lines = Encoding.UTF8.GetString(bytes, 0, read).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        if (Read(name) is not { } bytes) return null;
+        string[] lines = Encoding.UTF8.GetString(bytes).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         if (lines.Length == 0 || lines[0] != Format) throw Damaged(name);
         if (!lines[^1].StartsWith(SumWord, StringComparison.Ordinal)) return lines; // written by an earlier version, without a checksum
         return lines[^1] == SumOf(lines[..^1]) ? lines[..^1] : throw Damaged(name);

@@ -17,10 +17,4 @@ internal readonly struct Deadline
     public TimeSpan Remaining => span - time.GetElapsedTime(begin);
 
     public static Deadline In(TimeProvider time, TimeSpan span) => new(time, span);
-
-    public Deadline AtMost(TimeSpan limit)
-    {
-        TimeSpan remaining = Remaining;
-        return new Deadline(time, remaining < limit ? remaining : limit);
-    }
 }

@@ -54,9 +54,6 @@ internal sealed class Exchanges
         (this.rumors, this.book, this.choice, this.counters, this.search, this.isOfOurs) = (rumors, book, choice, counters, search, isOfOurs);
     }
 
-    /// <summary>Raised for each exchange that failed, with the address and the result.</summary>
-    public event Action<string, CallResult>? Failed;
-
     /// <summary>True if more peers are asked than in a quiet cluster: this node is alone or seeks its cluster, or something has just changed.</summary>
     public bool IsBusy { get; private set; } = true;
 
@@ -120,7 +117,6 @@ internal sealed class Exchanges
             counters.Failures++;
             if (end.Result.Cluster.IsNone) search.Missed(end.Address, end.Result.Detail);
             else search.Heard(end.Address, end.Result.Cluster);
-            Failed?.Invoke(end.Address, end.Result);
         }
     }
 

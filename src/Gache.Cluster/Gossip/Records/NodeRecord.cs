@@ -57,9 +57,6 @@ public sealed record NodeRecord
     /// <summary>The feature level that the node has applied. Its shard has at least this level. 0 from an earlier version.</summary>
     public uint FeatureLevel { get; init; }
 
-    /// <summary>Returns true if this record comes after another one of the same node.</summary>
-    public bool IsNewerThan(NodeRecord other) => (Generation, Version).CompareTo((other.Generation, other.Version)) > 0;
-
     /// <summary>True if the record is within the limits that every node checks before it believes a record.</summary>
     public bool IsValid =>
         !Node.IsNone && Generation < GossipLimits.MaxCounter && Version < GossipLimits.MaxCounter && Role <= NodeRole.Leader
