@@ -17,7 +17,7 @@ using Xunit;
 
 namespace Gache.Server.Tests;
 
-/// <summary>The HTTP layer on a real port, with a shard in memory.</summary>
+/// <summary>The protocols on a real port, with a shard in memory or a real one.</summary>
 internal sealed class TestNode : IAsyncDisposable
 {
     public const string LeaderElsewhere = "127.0.0.1:8999";
@@ -26,16 +26,21 @@ internal sealed class TestNode : IAsyncDisposable
     public static readonly Permit Free = Grant.Open.For(Rights.None)!;
 
     private readonly ApiHost host;
+    private readonly RealShard? real;
 
-    private TestNode(ApiHost host, MemoryShard shard)
+    private TestNode(ApiHost host, RealShard? real)
     {
-        this.host = host;
-        Shard = shard;
+        (this.host, this.real) = (host, real);
+        Served = real is null ? new MemoryShard() : real.Node;
         Uri address = new(host.Addresses.First());
         EndPoint = new IPEndPoint(IPAddress.Loopback, address.Port);
     }
 
-    public MemoryShard Shard { get; }
+    /// <summary>The node's shard, of either kind.</summary>
+    public IShard Served { get; }
+
+    /// <summary>The shard in memory, whose answers a test can force. A real node has none.</summary>
+    public MemoryShard Shard => (MemoryShard)Served;
 
     /// <summary>The header with which <see cref="AskAsync"/> logs in; empty for none.</summary>
     public string Login { get; set; } = "";
@@ -61,13 +66,19 @@ internal sealed class TestNode : IAsyncDisposable
         return router;
     }
 
-    public static async Task<TestNode> StartAsync(Func<ApiSettings, ApiSettings>? change = null, bool isServing = true, ILoggerFactory? log = null, Func<long>? microseconds = null, ApiSecurity? security = null)
+    /// <summary>Starts a node that leads a <see cref="RealShard"/>.</summary>
+    public static async Task<TestNode> StartRealAsync(Func<ApiSettings, ApiSettings>? change = null, ILoggerFactory? log = null) =>
+        await StartAsync(RealShard.WithLongTimeout(change), log: log, real: await RealShard.StartAsync());
+
+    public static async Task<TestNode> StartAsync(
+        Func<ApiSettings, ApiSettings>? change = null, bool isServing = true, ILoggerFactory? log = null,
+        Func<long>? microseconds = null, ApiSecurity? security = null, RealShard? real = null)
     {
         var settings = new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3", LastSpansTimeout = TimeSpan.FromSeconds(30), RedisPatience = TimeSpan.FromMinutes(1) };
         ApiHost host = await ApiHost.StartAsync(
             change?.Invoke(settings) ?? settings, [IPAddress.Loopback], 0, log ?? NullLoggerFactory.Instance, microseconds, security: security);
-        var node = new TestNode(host, new MemoryShard());
-        if (isServing) host.Serve(node.Shard);
+        var node = new TestNode(host, real);
+        if (isServing) host.Serve(node.Served);
         host.KeepAccess(null);
         for (int looks = 0; isServing && host.Parts.Access is { Rules: null } && looks < 2_000; looks++)
             await Task.Delay(5, TestContext.Current.CancellationToken); // until it knows who may do what
@@ -97,7 +108,8 @@ internal sealed class TestNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await host.DisposeAsync();
-        Shard.Dispose();
+        if (real is null) Shard.Dispose();
+        else await real.DisposeAsync();
     }
 }
 

@@ -2,7 +2,6 @@ using Gache.Cluster.Watches;
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
 using Gache.Store;
-using Gache.Store.Commands;
 using Xunit;
 
 namespace Gache.Server.Tests.Access;
@@ -29,9 +28,15 @@ internal static class SecuredNode
     }
 
     /// <summary>Starts a node that knows these users, and the administrator <c>root</c>.</summary>
-    public static async Task<TestNode> StartAsync(params (string Name, AccessUser User)[] users)
+    public static Task<TestNode> StartAsync(params (string Name, AccessUser User)[] users) => StartOnAsync(null, users);
+
+    /// <summary>Starts such a node with a <see cref="RealShard"/>.</summary>
+    public static async Task<TestNode> StartRealAsync(params (string Name, AccessUser User)[] users) =>
+        await StartOnAsync(await RealShard.StartAsync(), users);
+
+    private static async Task<TestNode> StartOnAsync(RealShard? real, (string Name, AccessUser User)[] users)
     {
-        TestNode node = await TestNode.StartAsync(settings => settings with { Access = new AccessOptions(() => Key) });
+        TestNode node = await TestNode.StartAsync(settings => settings with { Access = new AccessOptions(() => Key) }, real: real);
         await StoreAsync(node, With([("root", new AccessUser { Roles = Rights.Admin }), .. users]));
         return node;
     }
@@ -48,7 +53,7 @@ internal static class SecuredNode
     {
         AccessKeeper keeper = node.Host.Parts.Access!;
         while (keeper.Rules?.Document.Number >= document.Number) document = document.With("nobody", null); // a later document has a higher number
-        ulong revision = (await node.Shard.WriteAsync(TestNode.Free, Command.EncodeSet(ReservedKeys.Access, document.Write(Key)))).Revision;
+        ulong revision = await node.Served.SetAsync(ReservedKeys.Access.ToArray(), document.Write(Key));
         DateTime end = DateTime.UtcNow.AddSeconds(30);
         while (keeper.Revision < revision)
         {

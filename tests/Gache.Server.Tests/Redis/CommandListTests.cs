@@ -26,7 +26,7 @@ public sealed class CommandListTests
     [Fact]
     public async Task A_command_is_described_with_its_flags_categories_and_keys()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal(
             """[["mset" :-3 [write denyoom] :1 :-1 :2 [@write @string @slow] [] [["flags" [OW update] """
@@ -80,7 +80,7 @@ public sealed class CommandListTests
     [Fact]
     public async Task Commands_and_subcommands_are_listed_by_pattern_and_category()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal(
             """["config" "config|get" "config|set" "config|help"]""", await client.AskLineAsync("COMMAND LIST FILTERBY PATTERN conf*"));

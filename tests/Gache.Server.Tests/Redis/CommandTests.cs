@@ -40,7 +40,7 @@ public sealed class CommandTests
     [MemberData(nameof(Stories))]
     public async Task Commands_answer_as_Redis_does(string story)
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         foreach ((string command, string reply) in Read(story)) Assert.Equal((command, reply), (command, await client.AskLineAsync(command)));
     }
@@ -49,7 +49,7 @@ public sealed class CommandTests
     [MemberData(nameof(Stories))]
     public async Task They_answer_the_same_in_a_transaction(string story)
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         (string Command, string Reply)[] lines = [.. Read(story)];
         string[] replies = await client.AskLinesAsync(["MULTI", .. lines.Select(static line => line.Command), "EXEC"]);
@@ -59,7 +59,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Pipelined_commands_are_answered_in_order_and_see_each_other()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         var bytes = new List<byte>();
         for (int i = 0; i < 2_000; i++)
@@ -83,7 +83,7 @@ public sealed class CommandTests
     [Fact]
     public async Task A_transaction_does_nothing_if_a_watched_key_was_changed()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         using RespClient other = await RespClient.OpenAsync(node.EndPoint);
         foreach (bool isChanged in new[] { true, false })
@@ -158,9 +158,8 @@ public sealed class CommandTests
     [Fact]
     public async Task A_scan_returns_each_key_once()
     {
-        await using TestNode node = await TestNode.StartAsync();
-        node.Shard.LooksAtKeys = true;
-        node.Shard.Fill(Enumerable.Range(0, 500).Select(i => $"k{i}").Append("other"));
+        await using TestNode node = await TestNode.StartRealAsync();
+        await node.Served.FillAsync(Enumerable.Range(0, 500).Select(i => $"k{i}").Append("other"));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         var found = new List<string>();
         string cursor = "0";
@@ -186,14 +185,13 @@ public sealed class CommandTests
     [Fact]
     public async Task A_scan_ends_and_returns_each_key_once_even_if_its_calls_go_to_different_nodes()
     {
-        await using TestNode one = await TestNode.StartAsync();
-        await using TestNode other = await TestNode.StartAsync();
+        await using TestNode one = await TestNode.StartRealAsync();
+        await using TestNode other = await TestNode.StartRealAsync();
         string[] keys = [.. Enumerable.Range(0, 20_000).Select(i => $"{{t}}{i}"), "a", "b"];
         var clients = new List<RespClient>();
         foreach (TestNode node in new[] { one, other })
         {
-            node.Shard.LooksAtKeys = true;
-            node.Shard.Fill(keys);
+            await node.Served.FillAsync(keys);
             clients.Add(await RespClient.OpenAsync(node.EndPoint));
         }
 
@@ -235,7 +233,7 @@ public sealed class CommandTests
     [InlineData("CLIENT LIST")]
     public async Task The_description_of_a_connection_has_all_fields_of_Redis_7(string command)
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         var fields = (await client.AskLineAsync(command)).Trim('"', '\n').Split(' ').Select(field => field.Split('=', 2)).ToDictionary(field => field[0], field => field[1]);
         Assert.All("id fd age idle db sub psub ssub multi qbuf qbuf-free argv-mem multi-mem rbs rbp obl oll omem tot-mem redir resp".Split(' '), name => Assert.Matches(@"^-?\d+$", fields.GetValueOrDefault(name)));
@@ -245,7 +243,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Replies_have_the_form_that_the_client_asked_for()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.StartsWith("[\"server\" \"gache\" \"version\" \"7.2.0\" \"proto\" :2", await client.AskAsync("HELLO"), StringComparison.Ordinal);
         Assert.StartsWith("{\"server\" \"gache\" \"version\" \"7.2.0\" \"proto\" :3", await client.AskLineAsync("HELLO 3 SETNAME me"), StringComparison.Ordinal);
@@ -262,7 +260,7 @@ public sealed class CommandTests
     [Fact]
     public async Task The_list_of_clients_can_be_filtered()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient one = await RespClient.OpenAsync(node.EndPoint);
         using RespClient other = await RespClient.OpenAsync(node.EndPoint);
         string id = (await one.AskLineAsync("CLIENT ID"))[1..];
@@ -281,7 +279,7 @@ public sealed class CommandTests
     [Fact]
     public async Task The_description_of_a_command_has_its_arguments()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string docs = await client.AskLineAsync("COMMAND DOCS expire time");
         Assert.Contains("\"since\" \"7.2.0\"", docs, StringComparison.Ordinal);

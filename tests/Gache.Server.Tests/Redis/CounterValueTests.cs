@@ -16,7 +16,7 @@ public sealed class CounterValueTests
     [InlineData("7 ", "-ERR value is not an integer or out of range", "7 ")]
     public async Task A_transaction_reads_a_counter_as_the_command_alone_does(string value, string reply, string after)
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal(200, (await node.AskAsync("POST", "/key/n", body: value)).Status);
         Assert.Equal(reply, await client.AskLineAsync("INCR n"));

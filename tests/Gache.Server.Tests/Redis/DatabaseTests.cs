@@ -3,6 +3,7 @@ using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Replication;
+using Gache.Replication.Node;
 using Gache.Server.Tests.Access;
 using Gache.Store;
 using Gache.Store.Commands;
@@ -45,9 +46,8 @@ public sealed class DatabaseTests
     [InlineData("\0gache/*")]
     public async Task Database_0_shows_no_reserved_key_also_before_the_upgrade(string pattern)
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.OldLeader);
-        node.First.LooksAtKeys = true;
-        node.First.Fill([OwnKey, "\0gache/1/a"]);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.OldLeader);
+        await node.Shards[0].FillAsync([OwnKey, "\0gache/1/a"]);
         using RespClient client = await node.ConnectAsync();
         Assert.Equal(["[]", ":0", "nil"], await client.AskLinesAsync($"KEYS {pattern}", "DBSIZE", "RANDOMKEY"));
     }
@@ -56,7 +56,7 @@ public sealed class DatabaseTests
     public async Task A_random_key_may_be_any_key()
     {
         await using RedisNode node = await StartAsync(Way.Leader);
-        node.First.Fill(["{a}1", "{a}2", "b"]);
+        await node.Shards[0].FillAsync(["{a}1", "{a}2", "b"]);
         using RespClient client = await node.ConnectAsync();
         Assert.Equal(3, (await client.AskLinesAsync([.. Enumerable.Repeat("RANDOMKEY", 300)])).Distinct().Count());
     }
@@ -68,14 +68,14 @@ public sealed class DatabaseTests
         await using RedisNode node = await StartAsync(way);
         using RespClient client = await node.ConnectAsync();
         foreach (string prefix in (string[])["", "\0gache/1/", "\0gache/2/", "\0gache/15/"])
-            Fill(node, way, Enumerable.Range(0, prefix.Length > 0 ? 20 : 2_500).Select(i => $"{prefix}k{i}"));
+            await FillAsync(node, way, Enumerable.Range(0, prefix.Length > 0 ? 20 : 2_500).Select(i => $"{prefix}k{i}"));
 
         Assert.Equal(["OK", "OK", ":0"], await client.AskLinesAsync("SELECT 1", "FLUSHDB", "DBSIZE"));
         Assert.Equal(["OK", ":2500", "OK", ":0"], await client.AskLinesAsync("SELECT 0", "DBSIZE", "FLUSHDB ASYNC", "DBSIZE"));
         Assert.Equal(["OK", "OK", ":20"], await client.AskLinesAsync("SET a 1", "SELECT 2", "DBSIZE"));
         Assert.Equal(["OK", ":0"], await client.AskLinesAsync("FLUSHALL sync", "DBSIZE"));
         Assert.Equal(["OK", ":0", "OK", ":0"], await client.AskLinesAsync("SELECT 15", "DBSIZE", "SELECT 0", "DBSIZE"));
-        Assert.NotNull(ShardOf(node, way, OwnKey).Stored(Encoding.UTF8.GetBytes(OwnKey)));
+        Assert.NotNull(await ShardOf(node, way, OwnKey).StoredAsync(Encoding.UTF8.GetBytes(OwnKey)));
     }
 
     [Theory]
@@ -84,11 +84,11 @@ public sealed class DatabaseTests
     public async Task Database_0_is_flushed_only_with_the_option(params string[] lines)
     {
         await using RedisNode node = await StartAsync(Way.Leader, static settings => settings);
-        node.First.Fill(["a", "\0gache/1/a"]);
+        await node.Shards[0].FillAsync(["a", "\0gache/1/a"]);
         using RespClient client = await node.ConnectAsync();
         Assert.Matches("^-ERR .*--redis-flush", (await client.AskLinesAsync(lines))[^1]);
         Assert.Equal(["OK", ":1", "OK", ":0"], await client.AskLinesAsync("SELECT 1", "DBSIZE", "FLUSHDB", "DBSIZE"));
-        Assert.NotNull(node.First.Stored("a"u8));
+        Assert.NotNull(await node.Shards[0].StoredAsync("a"u8.ToArray()));
     }
 
     [Theory]
@@ -100,10 +100,10 @@ public sealed class DatabaseTests
     public async Task A_bad_command_is_refused_and_changes_nothing(string error, params string[] lines)
     {
         await using RedisNode node = await StartAsync(Way.Leader);
-        node.First.Fill(["a"]);
+        await node.Shards[0].FillAsync(["a"]);
         using RespClient client = await node.ConnectAsync();
         Assert.StartsWith(error, (await client.AskLinesAsync(lines))[^1], StringComparison.Ordinal);
-        Assert.NotNull(node.First.Stored("a"u8));
+        Assert.NotNull(await node.Shards[0].StoredAsync("a"u8.ToArray()));
     }
 
     [Theory]
@@ -121,7 +121,7 @@ public sealed class DatabaseTests
     [Fact]
     public async Task A_flush_that_stops_says_that_nothing_was_changed_only_if_that_is_true()
     {
-        await using RedisNode node = await StartAsync(Way.TwoShards);
+        await using RedisNode node = await StartInMemoryAsync(Way.TwoShards, WithFlush);
         using RespClient client = await node.ConnectAsync();
         await client.AskLinesAsync("SET a 1", "SET b 1");
         node.Second.RefusalOf = _ => new Refusal(RefusalCode.NoQuorum, "the reason");
@@ -134,7 +134,7 @@ public sealed class DatabaseTests
     public async Task A_long_flush_is_answered_at_its_end()
     {
         var patience = TimeSpan.FromSeconds(1);
-        await using RedisNode node = await StartAsync(Way.Leader, settings => WithFlush(settings) with { RedisPatience = patience });
+        await using RedisNode node = await StartInMemoryAsync(Way.Leader, all => WithFlush(all) with { RedisPatience = patience });
         using RespClient client = await node.ConnectAsync();
         node.First.Fill(Enumerable.Range(0, 16).Select(database => $"{Encoding.UTF8.GetString(Databases.PrefixOf(database))}a"));
         node.First.GateOf = _ => Task.Delay(patience / 8, TestContext.Current.CancellationToken); // a slow leader
@@ -158,11 +158,10 @@ public sealed class DatabaseTests
     public async Task Rights_apply_to_keys_as_the_client_names_them()
     {
         byte[][] ofA = ["a"u8.ToArray()];
-        await using TestNode node = await SecuredNode.StartAsync(
+        await using TestNode node = await SecuredNode.StartRealAsync(
             ("app", new AccessUser { Read = ofA, Write = ofA }), ("reader", new AccessUser { Read = [[]] }),
             ("writer", new AccessUser { Write = [[]] }), ("zero", new AccessUser { Read = [[0]], Write = [[0]] }));
-        node.Shard.LooksAtKeys = true;
-        node.Shard.Fill(["\0gache/3/a1", "\0gache/3/b1"]);
+        await node.Served.FillAsync(["\0gache/3/a1", "\0gache/3/b1"]);
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string[] lines = ["KEYS a*", "KEYS b*", "DBSIZE", "RANDOMKEY", "FLUSHDB"];
         Assert.Equal("+----", await TryAsync("app"));
@@ -170,8 +169,8 @@ public sealed class DatabaseTests
         Assert.Equal("-----", await TryAsync("zero"));
         Assert.Equal("++++-", await TryAsync("reader"));
         Assert.Equal("----+", await TryAsync("writer"));
-        Assert.Null(node.Shard.Stored("\0gache/3/b1"u8));
-        Assert.NotNull(node.Shard.Stored(ReservedKeys.Access));
+        Assert.Null(await node.Served.StoredAsync("\0gache/3/b1"u8.ToArray()));
+        Assert.NotNull(await node.Served.StoredAsync(ReservedKeys.Access.ToArray()));
 
         async Task<string> TryAsync(string user)
         {
@@ -186,24 +185,28 @@ public sealed class DatabaseTests
 
     private static async Task<RedisNode> StartAsync(Way way, Func<ApiSettings, ApiSettings>? change = null)
     {
-        RedisNode node = await RedisNode.StartAsync(way, change ?? WithFlush);
+        RedisNode node = await RedisNode.StartRealAsync(way, change ?? WithFlush);
+        await FillAsync(node, way, [OwnKey]);
+        return node;
+    }
+
+    private static async Task<RedisNode> StartInMemoryAsync(Way way, Func<ApiSettings, ApiSettings> change)
+    {
+        RedisNode node = await RedisNode.StartAsync(way, change);
         foreach (MemoryShard shard in (MemoryShard[])[node.First, node.Second])
         {
             shard.LooksAtKeys = true;
             shard.Apply(FeatureLevels.Encode(FeatureLevels.Third));
         }
 
-        Fill(node, way, [OwnKey]);
+        await FillAsync(node, way, [OwnKey]);
         return node;
     }
 
-    private static MemoryShard ShardOf(RedisNode node, Way way, string key) =>
-        way == Way.TwoShards && RedisNode.ShardOf(key) == 1 ? node.Second : node.First;
+    private static IShard ShardOf(RedisNode node, Way way, string key) => node.Shards[way == Way.TwoShards ? RedisNode.ShardOf(key) : 0];
 
-    private static void Fill(RedisNode node, Way way, IEnumerable<string> keys)
-    {
-        foreach (string key in keys) ShardOf(node, way, key).Fill([key]);
-    }
+    private static Task FillAsync(RedisNode node, Way way, IEnumerable<string> keys) =>
+        Task.WhenAll(keys.GroupBy(key => ShardOf(node, way, key)).Select(static ofShard => ofShard.Key.FillAsync(ofShard)));
 
     private static string[] Words(string reply) => reply.Split(['[', ']', '"', ' '], StringSplitOptions.RemoveEmptyEntries);
 

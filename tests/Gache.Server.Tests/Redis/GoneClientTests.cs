@@ -119,7 +119,7 @@ public sealed class GoneClientTests
     [Fact]
     public async Task A_client_that_quits_and_reads_nothing_is_listed_and_can_be_killed()
     {
-        await using TestNode node = await TestNode.StartAsync(static settings => settings with { BufferBytes = 64 << 20 });
+        await using TestNode node = await TestNode.StartRealAsync(static settings => settings with { BufferBytes = 64 << 20 });
         using RespClient observer = await RespClient.OpenAsync(node.EndPoint), client = await ConnectAsync(node);
         Assert.Equal("OK", await observer.AskAsync("SET", "large", new string('x', 1_000_000)));
         string id = (await client.AskLineAsync("CLIENT ID"))[1..];

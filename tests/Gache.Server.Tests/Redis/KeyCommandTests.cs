@@ -23,7 +23,7 @@ public sealed class KeyCommandTests
     public async Task Each_key_needs_the_rights_for_what_the_command_does_with_it(string allowed, params string[] refused)
     {
         var user = new AccessUser { Read = [Bytes("r"), Bytes("b")], Write = [Bytes("w"), Bytes("b")] };
-        await using TestNode node = await SecuredNode.StartAsync(("app", user));
+        await using TestNode node = await SecuredNode.StartRealAsync(("app", user));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("AUTH", "app", SecuredNode.TokenOf("app"));
         Assert.Equal("OK", await client.AskLineAsync("SET b 1"));
@@ -39,7 +39,7 @@ public sealed class KeyCommandTests
     [InlineData("OBJECT IDLETIME k", "not tracked")]
     public async Task A_form_that_gache_does_not_have_gets_a_clear_error(string line, string error)
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.Follower);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
         using RespClient client = await node.ConnectAsync();
         Assert.Matches($"^-ERR .*{error}", (await client.AskLinesAsync("SET k 1", line))[^1]);
     }
@@ -50,7 +50,7 @@ public sealed class KeyCommandTests
     [InlineData(Way.OldLeader, "RENAME b c")]
     public async Task Keys_that_cannot_change_together_stay_as_they_are(Way way, string line)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way);
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
         Assert.StartsWith("-CROSSSLOT", (await client.AskLinesAsync("SET b 1", line))[^1], StringComparison.Ordinal);
         Assert.Equal("[nil \"1\" nil]", await client.AskLineAsync("MGET a b c"));
@@ -64,7 +64,7 @@ public sealed class KeyCommandTests
     [InlineData(Way.OldFollower, "MULTI", "SET k 2", "EXPIRE k 315360001", "SET k 3", "EXEC")]
     public async Task Below_level_3_an_expiry_beyond_ten_years_is_refused(Way way, params string[] lines)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way);
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
         Assert.Equal("OK", await client.AskLineAsync("SET k 1 EX 315360000"));
         Assert.Matches("^-ERR invalid expire time.* cluster upgrade", (await client.AskLinesAsync(lines))[^1]);

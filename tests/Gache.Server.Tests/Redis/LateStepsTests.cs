@@ -79,7 +79,7 @@ public sealed class LateStepsTests
     [InlineData("k", Resp.RedisConnection.MaxWordsForOneKey, "-ERR a command has at most")] // refused before it is read
     public async Task A_transaction_fails_if_one_of_its_watches_can_never_succeed(string key, int times, string refusal)
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.TwoShards);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards);
         using RespClient client = await node.ConnectAsync();
         Assert.Equal("OK", await client.AskAsync("WATCH", "k"));
         Assert.StartsWith(refusal, await client.AskAsync(["watch", .. Enumerable.Repeat(key, times)]), StringComparison.Ordinal);
@@ -148,7 +148,7 @@ public sealed class LateStepsTests
     [InlineData(Way.Leader, "of-another-slot", "-ERR these commands take too long together", 800)]
     public async Task A_long_transaction_is_executed_or_refused_for_good(Way way, string lastKey, string expected, int commands = 80)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way, static all => all with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
         Assert.Equal("OK", await client.AskAsync("SET", "l", new string('x', 900_000)));
         string[] changes = [.. Enumerable.Repeat("APPEND l x", commands), .. Enumerable.Repeat("BITOP OR l l", commands / 2)];
@@ -178,7 +178,7 @@ public sealed class LateStepsTests
     public async Task A_large_watched_value_does_not_count_for_a_transaction()
     {
         const int Bytes = 5 * 1024 * 1024;
-        await using RedisNode node = await RedisNode.StartAsync(Way.OldFollower, settings => settings with { MaxValueBytes = Bytes });
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.OldFollower, settings => settings with { MaxValueBytes = Bytes });
         using RespClient client = await node.ConnectAsync();
         Assert.Equal("OK", await client.AskAsync("SET", "{c}big", new string('x', Bytes)));
         Assert.Equal("[:1]", (await client.AskLinesAsync("WATCH {c}big", "MULTI", "INCR c", "EXEC"))[^1]);

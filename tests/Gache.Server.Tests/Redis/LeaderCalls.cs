@@ -4,6 +4,7 @@ using Gache.Node.Commands;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Node;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Gache.Server.Tests.Redis;
@@ -24,11 +25,12 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
     public bool IsReleased { get; set; }
 
     /// <summary>Makes a node the follower of a leader.</summary>
-    public static LeaderCalls Follow(TestNode node, MemoryShard leader, int answered = int.MaxValue)
+    public static LeaderCalls Follow(TestNode node, IShard leader, int answered = int.MaxValue)
     {
         node.Shard.Status = MemoryShard.Leading() with
         {
             Role = ReplicaRole.Follower,
+            Term = leader.Status.Term,
             Leader = new NodeId(9),
             LeaderApi = "leader:8001",
             Members = [new MemberStatus(new NodeId(9), "leader:7001", "leader:8001", "leader", 0, true)],

@@ -13,7 +13,7 @@ public sealed class ListTests
     [InlineData(Way.OldFollower)]
     public async Task Below_level_3_a_list_stays_one_value(Way way)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way, static settings => settings with { MaxValueBytes = 6_000 });
+        await using RedisNode node = await RedisNode.StartRealAsync(way, static settings => settings with { MaxValueBytes = 6_000 });
         using RespClient client = await node.ConnectAsync();
         Assert.Equal(":1000", await client.AskAsync(["RPUSH", "k", .. Enumerable.Range(0, 1_000).Select(static n => $"{n % 10}")]));
         Assert.EndsWith("a list is one value", await client.AskAsync("LPUSH", "k", new string('x', 1_000)), StringComparison.Ordinal);
@@ -28,7 +28,7 @@ public sealed class ListTests
     [InlineData(Way.Follower)]
     public async Task One_command_pushes_a_hundred_thousand_elements(Way way)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way);
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
         Assert.Equal(":100000", await client.AskAsync(["RPUSH", "k", .. Enumerable.Range(1, 100_000).Select(static n => $"{n}")]));
         Assert.Equal("\"100000\"", await client.AskLineAsync("LINDEX k -1"));
@@ -37,7 +37,7 @@ public sealed class ListTests
     [Fact]
     public async Task A_pattern_that_reaches_another_shard_is_refused()
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.TwoShards);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards);
         using RespClient client = await node.ConnectAsync();
         Assert.Equal("[\"1\" nil]", (await client.AskLinesAsync("RPUSH k b c", "SET b 1", "SORT k ALPHA GET *"))[^1]);
         Assert.StartsWith("-CROSSSLOT", (await client.AskLinesAsync("RPUSH k a", "SORT k ALPHA GET *"))[^1], StringComparison.Ordinal);

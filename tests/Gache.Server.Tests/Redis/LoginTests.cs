@@ -16,7 +16,7 @@ public sealed class LoginTests
     [Fact]
     public async Task Nothing_is_answered_before_a_login()
     {
-        await using TestNode node = await SecuredNode.StartAsync(("app", OfA));
+        await using TestNode node = await SecuredNode.StartRealAsync(("app", OfA));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         foreach (string line in new[] { "GET a", "SET a 1", "MSET a 1", "PING", "INFO", "DBSIZE", "SCAN 0", "KEYS *", "WATCH a", "MULTI", "CLIENT LIST", "APPEND a b", "HELLO 3", "CLUSTER NODES" })
             Assert.StartsWith("-NOAUTH", await client.AskLineAsync(line), StringComparison.Ordinal);
@@ -53,7 +53,7 @@ public sealed class LoginTests
     [Fact]
     public async Task The_name_default_stands_for_the_user_of_the_token()
     {
-        await using TestNode node = await SecuredNode.StartAsync(("app", OfA));
+        await using TestNode node = await SecuredNode.StartRealAsync(("app", OfA));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("AUTH", "default", SecuredNode.TokenOf("app")));
         Assert.Equal("OK", await client.AskLineAsync("SET a 1"));
@@ -69,8 +69,7 @@ public sealed class LoginTests
     [Fact]
     public async Task A_user_reaches_only_the_keys_that_it_may()
     {
-        await using TestNode node = await SecuredNode.StartAsync(("app", OfA), ("reader", new AccessUser { Read = [[]] }), ("writer", new AccessUser { Write = [[]] }));
-        node.Shard.LooksAtKeys = true;
+        await using TestNode node = await SecuredNode.StartRealAsync(("app", OfA), ("reader", new AccessUser { Read = [[]] }), ("writer", new AccessUser { Write = [[]] }));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("AUTH", SecuredNode.TokenOf("app"));
         foreach (string line in new[] { "GET b", "SET b 1", "MGET a b", "MSET {a}b 1", "APPEND b x", "DEL a b", "KEYS *", "SCAN 0 MATCH b*", "DBSIZE", "CLUSTER NODES", "CLIENT LIST", "WATCH b" })
@@ -97,7 +96,7 @@ public sealed class LoginTests
     [Fact]
     public async Task An_open_connection_keeps_its_login_when_the_user_loses_a_right()
     {
-        await using TestNode node = await SecuredNode.StartAsync(("app", new AccessUser { Read = [Bytes("a")], Write = [Bytes("a"), Bytes("b")] }));
+        await using TestNode node = await SecuredNode.StartRealAsync(("app", new AccessUser { Read = [Bytes("a")], Write = [Bytes("a"), Bytes("b")] }));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("AUTH", "app", SecuredNode.TokenOf("app"));
         Assert.Equal("OK", await client.AskLineAsync("SET b 1"));
@@ -107,14 +106,14 @@ public sealed class LoginTests
         Assert.StartsWith("-NOPERM", await client.AskAsync("EXEC"), StringComparison.Ordinal);
         Assert.StartsWith("-NOPERM", await client.AskLineAsync("SET b 2"), StringComparison.Ordinal);
         Assert.Equal("OK", await client.AskLineAsync("SET a 1"));
-        Assert.Equal("1", Encoding.UTF8.GetString(node.Shard.Stored(Bytes("b"))!));
+        Assert.Equal("1", Encoding.UTF8.GetString((await node.Served.StoredAsync(Bytes("b")))!));
     }
 
     /// <summary>The answer to EXEC tells whether the watched keys have changed.</summary>
     [Fact]
     public async Task A_transaction_needs_the_right_to_the_keys_that_it_watches()
     {
-        await using TestNode node = await SecuredNode.StartAsync(("app", new AccessUser { Read = [Bytes("a"), Bytes("b")] }));
+        await using TestNode node = await SecuredNode.StartRealAsync(("app", new AccessUser { Read = [Bytes("a"), Bytes("b")] }));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("AUTH", "app", SecuredNode.TokenOf("app"));
         Assert.Equal("OK", await client.AskLineAsync("WATCH b"));
@@ -128,7 +127,7 @@ public sealed class LoginTests
     [Fact]
     public async Task A_right_also_ends_for_open_connections()
     {
-        await using TestNode node = await SecuredNode.StartAsync(("app", OfA));
+        await using TestNode node = await SecuredNode.StartRealAsync(("app", OfA));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("AUTH", "app", SecuredNode.TokenOf("app"));
         await client.AskAsync("MULTI");
@@ -136,7 +135,7 @@ public sealed class LoginTests
         await SecuredNode.StoreAsync(node, SecuredNode.With(("root", new AccessUser { Roles = Rights.Admin })));
         Assert.StartsWith("-NOAUTH", await client.AskAsync("EXEC"), StringComparison.Ordinal);
         Assert.StartsWith("-NOAUTH", await client.AskLineAsync("GET a"), StringComparison.Ordinal);
-        Assert.Null(node.Shard.Stored(Bytes("a")));
+        Assert.Null(await node.Served.StoredAsync(Bytes("a")));
     }
 
     /// <summary>In a transaction a client cannot log in again.</summary>
@@ -145,7 +144,7 @@ public sealed class LoginTests
     [InlineData("DISCARD")]
     public async Task A_transaction_ends_even_if_its_end_is_refused(string end)
     {
-        await using TestNode node = await SecuredNode.StartAsync(("app", OfA));
+        await using TestNode node = await SecuredNode.StartRealAsync(("app", OfA));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("AUTH", "app", SecuredNode.TokenOf("app"));
         await client.AskAsync("MULTI");
@@ -159,7 +158,7 @@ public sealed class LoginTests
     [Fact]
     public async Task A_right_also_ends_within_a_pipeline_whose_client_reads_slowly()
     {
-        await using TestNode node = await SecuredNode.StartAsync(("app", OfA));
+        await using TestNode node = await SecuredNode.StartRealAsync(("app", OfA));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("AUTH", "app", SecuredNode.TokenOf("app"));
         Assert.Equal("OK", await client.AskAsync("SET", "a", new string('x', 512 * 1024)));
@@ -174,8 +173,7 @@ public sealed class LoginTests
     [Fact]
     public async Task No_command_reaches_the_keys_of_gache_itself()
     {
-        await using TestNode node = await SecuredNode.StartAsync();
-        node.Shard.LooksAtKeys = true;
+        await using TestNode node = await SecuredNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("AUTH", "root", SecuredNode.TokenOf("root"));
         Assert.StartsWith("-NOPERM", await client.AskAsync("GET", "\0gache/access"), StringComparison.Ordinal);

@@ -43,7 +43,7 @@ public sealed class ManyFieldsTests
     [InlineData(30)]
     public async Task A_field_may_be_named_again_in_one_command(int others)
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartRealAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string[] names = [.. Enumerable.Range(0, others).Select(i => $"o{i}")];
         Assert.Equal(":1", await client.AskLineAsync("HSET h old 0"));

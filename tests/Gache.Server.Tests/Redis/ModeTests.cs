@@ -16,7 +16,7 @@ public sealed class ModeTests
     public async Task In_standalone_mode_every_node_is_a_single_master(Way way)
     {
         await using RedisNode node =
-            await RedisNode.StartAsync(way, static settings => settings with { IsJoinable = true, RedisMode = RedisMode.Standalone });
+            await RedisNode.StartRealAsync(way, static settings => settings with { IsJoinable = true, RedisMode = RedisMode.Standalone });
         using RespClient client = await node.ConnectAsync();
         Assert.Contains("\"mode\" \"standalone\" \"role\" \"master\"", await client.AskAsync("HELLO"), StringComparison.Ordinal);
         Assert.Matches("(?s)redis_mode:standalone.*role:master.*cluster_enabled:0", await client.AskAsync("INFO"));
@@ -29,7 +29,7 @@ public sealed class ModeTests
     [Fact]
     public async Task By_default_a_follower_is_a_replica_of_a_cluster()
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.Follower, static settings => settings with { IsJoinable = true });
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower, static settings => settings with { IsJoinable = true });
         using RespClient client = await node.ConnectAsync();
         Assert.Contains("\"mode\" \"cluster\" \"role\" \"replica\"", await client.AskAsync("HELLO"), StringComparison.Ordinal);
         Assert.Equal("[\"slave\" \"leader\" :8001 \"connected\" :0]", await client.AskAsync("ROLE"));
@@ -39,7 +39,7 @@ public sealed class ModeTests
     public async Task A_connection_can_ask_for_standalone_mode_until_it_is_reset()
     {
         await using RedisNode node =
-            await RedisNode.StartAsync(Way.Follower, static settings => settings with { IsJoinable = true, MovesRedisClients = true });
+            await RedisNode.StartRealAsync(Way.Follower, static settings => settings with { IsJoinable = true, MovesRedisClients = true });
         using RespClient client = await node.ConnectAsync();
         Assert.Equal(
             ["OK", "OK", "[\"master\" :0 []]", "RESET"], await client.AskLinesAsync("CLIENT STANDALONE", "SET a 1", "ROLE", "RESET"));
@@ -49,7 +49,7 @@ public sealed class ModeTests
     [Fact]
     public async Task In_cluster_mode_a_lone_node_is_a_cluster_with_all_slots()
     {
-        await using TestNode node = await TestNode.StartAsync(static settings => settings with { RedisMode = RedisMode.Cluster });
+        await using TestNode node = await TestNode.StartRealAsync(static settings => settings with { RedisMode = RedisMode.Cluster });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Contains("\"mode\" \"cluster\" \"role\" \"master\"", await client.AskAsync("HELLO"), StringComparison.Ordinal);
         Assert.StartsWith("[[:0 :16383 [", await client.AskLineAsync("CLUSTER SLOTS"), StringComparison.Ordinal);

@@ -17,7 +17,7 @@ public sealed partial class MonitoringTests
     [Fact]
     public async Task Info_has_each_wanted_section_once()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal(Default, SectionsOf(await client.AskLineAsync("INFO")));
         Assert.Equal(Default, SectionsOf(await client.AskLineAsync("INFO cpu default")));
@@ -33,7 +33,7 @@ public sealed partial class MonitoringTests
     [InlineData(Way.TwoShards)]
     public async Task The_node_of_the_client_counts_hits_misses_commands_and_errors(Way way)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way);
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
         await client.AskLinesAsync("SET a 1", "HSET b f 1", "GET", "GET b", "NONSENSE");
         (string Line, int Hits, int Misses)[] reads =
@@ -61,7 +61,7 @@ public sealed partial class MonitoringTests
     [Fact]
     public async Task Info_counts_the_bytes_of_commands_and_replies()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("SET", "k", new string('x', 200_000));
         int sent = RespClient.Encode("SET", "k", new string('x', 200_000)).Length + RespClient.Encode("INFO").Length;
@@ -141,7 +141,7 @@ public sealed partial class MonitoringTests
     [Fact]
     public async Task Figures_need_the_role_to_observe_and_changes_need_the_role_to_operate()
     {
-        await using TestNode node = await SecuredNode.StartAsync(
+        await using TestNode node = await SecuredNode.StartRealAsync(
             ("app", new AccessUser { Read = [[]], Write = [[]] }), ("observer", new AccessUser { Roles = Rights.Observe }),
             ("operator", new AccessUser { Roles = Rights.Observe | Rights.Operate }));
         using RespClient app = await LogInAsync("app"), observer = await LogInAsync("observer"), chief = await LogInAsync("operator");
@@ -182,7 +182,7 @@ public sealed partial class MonitoringTests
     [InlineData("ID NUMBER COLOUR red", "-ERR syntax error")]
     public async Task Client_kill_ends_the_other_connections_that_meet_all_conditions(string filter, string expected)
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient killer = await RespClient.OpenAsync(node.EndPoint), other = await RespClient.OpenAsync(node.EndPoint);
         string[] fields = [.. (await other.AskLineAsync("CLIENT INFO")).Split(' ').Take(3).Select(static field => field.Split('=')[1])];
         IEnumerable<string> words = filter.Split(' ')

@@ -23,7 +23,7 @@ public sealed class OneFunctionTests
     [InlineData(Way.OldFollower, false, "2")]
     public async Task Random_pipelines_get_the_replies_of_single_commands_at_a_leader(Way way, bool isTransaction, string version)
     {
-        await using RedisNode single = await RedisNode.StartAsync(Way.Leader), node = await RedisNode.StartAsync(way);
+        await using RedisNode single = await RedisNode.StartRealAsync(Way.Leader), node = await RedisNode.StartRealAsync(way);
         using RespClient expected = await single.ConnectAsync(), client = await node.ConnectAsync();
         await expected.AskAsync("HELLO", version);
         await client.AskAsync("HELLO", version);

@@ -203,10 +203,10 @@ public sealed class OrderTests
     [InlineData("{t}watched", "nil")]
     public async Task A_removal_of_several_keys_changes_a_watched_key_only_if_it_existed(string made, string reply)
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskLineAsync("WATCH {t}watched"));
-        node.Shard.Fill([made]);
+        await node.Served.FillAsync([made]);
         Assert.Equal([":1", "OK", "QUEUED", reply],
             await client.AskLinesAsync("DEL {t}other {t}watched {t}other", "MULTI", "SET {t}a 1", "EXEC"));
     }

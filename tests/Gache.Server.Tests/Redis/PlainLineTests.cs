@@ -56,7 +56,7 @@ public sealed class PlainLineTests
     [Fact]
     public async Task A_file_of_lines_is_executed_in_order()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string large = new('x', 60_000);
         await client.SendAsync(

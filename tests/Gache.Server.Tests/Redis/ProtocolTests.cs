@@ -14,7 +14,7 @@ public sealed class ProtocolTests
     [Fact]
     public async Task Empty_lines_between_commands_are_skipped()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         byte[] set = RespClient.Encode("SET", "a", "1"), get = RespClient.Encode("GET", "a");
         await client.SendAllAsync([[.. set, .. "\r\n"u8], [.. "\r\n\n"u8, .. get, (byte)'\r'], [(byte)'\n'], get]);
@@ -26,7 +26,7 @@ public sealed class ProtocolTests
     [Fact]
     public async Task One_port_speaks_both_protocols()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskLineAsync("SET greeting hello"));
         Assert.Equal("hello", (await node.AskAsync("GET", "/key/greeting")).Text);
@@ -42,7 +42,7 @@ public sealed class ProtocolTests
     [InlineData("*1\r\n$4\r\nPING\r\n")]
     public async Task Health_checks_may_send_plain_lines(string first)
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.SendAsync(Encoding.ASCII.GetBytes($"{first}PING\r\n"));
         Assert.Equal("PONG", await client.ReadAsync());
@@ -58,7 +58,7 @@ public sealed class ProtocolTests
     [Fact]
     public async Task Bytes_that_are_not_a_command_end_the_connection_with_an_error()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.SendAllAsync(RespClient.Encode("PING"), "*1\r\nSET k v\r\n"u8.ToArray());
         Assert.Equal("PONG", await client.ReadAsync());
@@ -69,7 +69,7 @@ public sealed class ProtocolTests
     [Fact]
     public async Task Commands_are_answered_if_they_arrive_in_pieces()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string large = string.Concat(Enumerable.Range(0, 30_000).Select(i => (char)(i % 256)));
         byte[] bytes = [.. RespClient.Encode("SET", "k", large), .. RespClient.Encode("GET", "k"), .. RespClient.Encode("PING")];
@@ -92,7 +92,7 @@ public sealed class ProtocolTests
     [Fact]
     public async Task Random_bytes_never_stop_a_node()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         var random = new Random(5);
         byte[] valid = [.. RespClient.Encode("MSET", "a", "1"), .. RespClient.Encode("SET", "b", "2", "EX", "10"), .. RespClient.Encode("MULTI"), .. RespClient.Encode("EXEC"), .. RespClient.Encode("SCAN", "0")];
         for (int round = 0; round < 300; round++)
@@ -110,7 +110,7 @@ public sealed class ProtocolTests
     [Fact]
     public async Task Too_large_values_and_commands_are_refused_and_the_connection_stays_open()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { MaxValueBytes = 1_000 });
+        await using TestNode node = await TestNode.StartRealAsync(settings => settings with { MaxValueBytes = 1_000 });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", new string('x', 1_000)));
         Assert.Equal("-ERR a value has at most 1000 bytes here (--max-value)", await client.AskAsync("SET", "k", new string('x', 1_001)));
@@ -126,7 +126,7 @@ public sealed class ProtocolTests
     [InlineData("*262145\r\n$3\r\nDEL\r\n")]
     public async Task A_command_that_announces_too_many_words_is_refused_at_once(string beginning)
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.SendAsync(Encoding.ASCII.GetBytes(beginning));
         Assert.StartsWith("-ERR a command has at most", await client.ReadAsync(), StringComparison.Ordinal);
@@ -200,7 +200,7 @@ public sealed class ProtocolTests
     [InlineData("AUTH default x")]
     public async Task Commands_that_change_the_connection_cannot_be_part_of_a_transaction(string command)
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("MULTI"));
         Assert.Equal($"-ERR {command.Split(' ')[0]} can be no part of a transaction here", await client.AskLineAsync(command));
@@ -252,7 +252,7 @@ public sealed class ProtocolTests
     [InlineData("REPLICAOF NO ONE", "nodes find each other")]
     public async Task What_is_not_built_is_refused_in_words(string line, string reason)
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Matches($"^-ERR .*{reason}", await client.AskLineAsync(line));
     }
@@ -260,7 +260,7 @@ public sealed class ProtocolTests
     [Fact]
     public async Task For_unknown_commands_the_error_says_what_to_use_instead()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.StartsWith("-ERR unknown command 'fcall': gache has no", await client.AskLineAsync("fcall f 0"), StringComparison.Ordinal);
         Assert.Equal("-ERR wrong number of arguments for 'get' command", await client.AskAsync("GET"));

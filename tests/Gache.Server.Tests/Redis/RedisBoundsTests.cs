@@ -26,7 +26,7 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task A_reply_has_at_most_16_MiB()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
         Assert.Equal(":1", await client.AskAsync("HSET", "h", "f", Large));
@@ -52,7 +52,7 @@ public sealed class RedisBoundsTests
     [InlineData("INFO")]
     public async Task A_command_is_not_described_thousands_of_times(string word)
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.StartsWith("-ERR COMMAND describes at most", Short(await client.AskAsync(["COMMAND", word, .. Enumerable.Repeat("set", 2_000)])), StringComparison.Ordinal);
     }
@@ -73,7 +73,7 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task A_part_of_a_value_can_be_read_however_large_the_value_is()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { MaxValueBytes = 8 * 1024 * 1024 });
+        await using TestNode node = await TestNode.StartRealAsync(settings => settings with { MaxValueBytes = 8 * 1024 * 1024 });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", new string('x', 5 * 1024 * 1024) + "end"));
         Assert.Equal("\"end\"", await client.AskLineAsync("GETRANGE k -3 -1"));
@@ -134,9 +134,8 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task The_list_of_keys_has_at_most_16_MiB()
     {
-        await using TestNode node = await TestNode.StartAsync();
-        node.Shard.LooksAtKeys = true;
-        node.Shard.Fill(Enumerable.Range(0, 9_000).Select(i => $"{i}{new string('k', 2_000)}"));
+        await using TestNode node = await TestNode.StartRealAsync();
+        await node.Served.FillAsync(Enumerable.Range(0, 9_000).Select(i => $"{i}{new string('k', 2_000)}"));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.StartsWith("-ERR", Short(await client.AskAsync("KEYS", "*")), StringComparison.Ordinal);
         Assert.StartsWith("[", await client.AskAsync("KEYS", "1*"), StringComparison.Ordinal);
@@ -145,7 +144,7 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task An_error_quotes_no_long_words()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         foreach (string[] command in new string[][] { ["CLIENT", Large], ["HELLO", "3", Large], ["EXPIRE", "k", "1", Large], [Large] })
             Assert.InRange((await client.AskAsync(command)).Length, 10, 1_100);
@@ -154,7 +153,7 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task Names_of_connections_are_short_words()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.StartsWith("-ERR", await client.AskAsync("CLIENT", "SETNAME", Large), StringComparison.Ordinal);
         Assert.StartsWith("-ERR", Short(await client.AskAsync("HELLO", "2", "SETNAME", Large)), StringComparison.Ordinal);
@@ -166,7 +165,7 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task A_connection_gives_back_the_memory_of_a_large_command()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         using RespClient other = await RespClient.OpenAsync(node.EndPoint);
         await client.SendAllAsync(RespClient.Encode("CLIENT", "SETNAME", "it"), RespClient.Encode("SET", "k", Large), "*1\r\n$4\r\nPI"u8.ToArray());
@@ -187,7 +186,7 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task Transactions_that_wait_for_their_end_share_a_budget()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         var clients = new List<RespClient>();
         string reply = "QUEUED";
         try
@@ -222,7 +221,7 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task Short_commands_and_watched_keys_count_for_the_budget_of_transactions()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         var clients = new List<RespClient>();
         try
         {
@@ -269,7 +268,7 @@ public sealed class RedisBoundsTests
     public async Task Large_replies_share_a_budget(string line)
     {
         const int HashBytes = 7 * 1024 * 1024;
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { MaxValueBytes = 8 * 1024 * 1024 });
+        await using TestNode node = await TestNode.StartRealAsync(settings => settings with { MaxValueBytes = 8 * 1024 * 1024 });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
         if (line[0] == 'H') Assert.Equal("OK", await client.AskAsync("SET", "h", $"\u00FFgache\u00FE\u0001\u0001\u0001\0\0\0f\0\0\u0070\0{new string('x', HashBytes)}"));

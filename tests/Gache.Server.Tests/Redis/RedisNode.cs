@@ -9,7 +9,9 @@ using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Node;
 using Gache.Server.Tests.Routing;
+using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -44,28 +46,46 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
 
     private readonly HandClock clock = new();
     private readonly List<(Gossiper Gossip, RequestHandler Handler)> leaders = [];
+    private readonly RealShard[] real;
     private ClusterNode? cluster;
 
-    private RedisNode(TestNode node, bool isOld, bool isSlow) =>
-        (Node, First, Second) = (node, new MemoryShard { IsOld = isOld, IsSlow = isSlow }, new MemoryShard { IsSlow = isSlow });
+    private RedisNode(TestNode node, Way way, IShard[] shards, RealShard[] real)
+    {
+        (Node, Shards, this.real) = (node, shards, real);
+        if (way == Way.TwoShards) JoinTwoShards();
+        else if (way is Way.Follower or Way.OldFollower) LeaderCalls.Follow(node, shards[0]);
+        else node.Host.Serve(shards[0]);
+    }
 
     public TestNode Node { get; }
 
-    /// <summary>The only shard, or the one with the lower half of the slots.</summary>
-    public MemoryShard First { get; }
+    /// <summary>The shards, of either kind, in the order of their slots.</summary>
+    public IShard[] Shards { get; }
+
+    /// <summary>The only shard in memory, or the one with the lower half of the slots.</summary>
+    public MemoryShard First => (MemoryShard)Shards[0];
 
     /// <summary>The shard with the upper half of the slots, if there are two.</summary>
-    public MemoryShard Second { get; }
+    public MemoryShard Second => (MemoryShard)Shards[1];
 
     public static int ShardOf(string key) => Slot.Of(Encoding.UTF8.GetBytes(key)) / Half;
 
+    /// <summary>Starts a node whose commands end at real replicas.</summary>
+    public static async Task<RedisNode> StartRealAsync(Way way, Func<ApiSettings, ApiSettings>? change = null)
+    {
+        RealShard[] real = way == Way.TwoShards
+            ? [await RealShard.StartAsync(slots: SlotsOf(0)), await RealShard.StartAsync(slots: SlotsOf(1))]
+            : [await RealShard.StartAsync(IsOld(way) ? FeatureLevels.Second : FeatureLevels.Latest)];
+        TestNode node = await TestNode.StartAsync(RealShard.WithLongTimeout(change));
+        return new RedisNode(node, way, [.. real.Select(static shard => shard.Node)], real);
+    }
+
+    /// <summary>Starts a node with shards in memory, for a test that forces or counts their answers.</summary>
     public static async Task<RedisNode> StartAsync(Way way, Func<ApiSettings, ApiSettings>? change = null, bool isSlow = false)
     {
-        var node = new RedisNode(await TestNode.StartAsync(change), way is Way.OldLeader or Way.OldFollower, isSlow);
-        if (way == Way.TwoShards) node.JoinTwoShards();
-        else if (way is Way.Follower or Way.OldFollower) LeaderCalls.Follow(node.Node, node.First);
-        else node.Node.Host.Serve(node.First);
-        return node;
+        MemoryShard[] shards = [new() { IsOld = IsOld(way), IsSlow = isSlow }, new() { IsSlow = isSlow }];
+        for (int i = 0; way == Way.TwoShards && i < shards.Length; i++) shards[i].Own(SlotsOf(i));
+        return new RedisNode(await TestNode.StartAsync(change), way, shards, []);
     }
 
     public Task<RespClient> ConnectAsync() => RespClient.OpenAsync(Node.EndPoint);
@@ -98,7 +118,7 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
         (Gossiper gossip, RequestHandler handler) = leaders[address == AddressOf(0) ? 0 : 1];
         if (kind == CallKind.Commands) handler.Handle(from, kind, body, Answer);
         else if (kind is CallKind.GossipDigest or CallKind.GossipDelta) Answer(gossip.Handle(from, kind, body.Span));
-        else TestNode.HandlerOf(address == AddressOf(0) ? First : Second).Handle(from, kind, body, Answer);
+        else TestNode.HandlerOf(Shards[address == AddressOf(0) ? 0 : 1]).Handle(from, kind, body, Answer);
 
         void Answer(ReadOnlyMemory<byte> answer) => done(new CallResult(CallOutcome.Answered, answer, ""));
     }
@@ -106,16 +126,19 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
     public async ValueTask DisposeAsync()
     {
         await Node.DisposeAsync();
-        First.Dispose();
-        Second.Dispose();
+        foreach (MemoryShard shard in Shards.OfType<MemoryShard>()) shard.Dispose();
+        foreach (RealShard shard in real) await shard.DisposeAsync();
     }
+
+    private static bool IsOld(Way way) => way is Way.OldLeader or Way.OldFollower;
+
+    private static SlotSet SlotsOf(int shard) => SlotSet.Of(shard * Half, ((shard + 1) * Half) - 1);
 
     private static string AddressOf(int shard) => $"shard{shard}:9001";
 
     private void JoinTwoShards()
     {
-        AddLeader(First);
-        AddLeader(Second);
+        foreach (IShard shard in Shards) AddLeader(shard);
         Node.Shard.Status = MemoryShard.Leading() with
         {
             Shard = default,
@@ -142,10 +165,9 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
         Node.Host.Parts.Router.Attach(cluster, this, () => Node.Shard.Status);
     }
 
-    private void AddLeader(MemoryShard shard)
+    private void AddLeader(IShard shard)
     {
         int number = leaders.Count;
-        shard.Own(SlotSet.Of(number * Half, ((number + 1) * Half) - 1));
         var record = new NodeRecord
         {
             Node = new NodeId(20 + (uint)number),
@@ -154,7 +176,7 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
             ApiAddress = $"shard{number}:8001",
             ClusterAddress = AddressOf(number),
             Role = NodeRole.Leader,
-            Term = 1,
+            Term = shard.Status.Term,
         };
         var router = new Router(TimeProvider.System, Router.ToThreadPool, TimeSpan.FromMinutes(1));
         var memory = new ByteBudget(long.MaxValue / 2);

@@ -21,7 +21,7 @@ public sealed partial class RefusalTests
     [InlineData(Way.Follower)]
     public async Task Each_refusal_counts_once_under_its_kind_and_errors_of_Redis_do_not(Way way)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way, static settings => settings with { MaxValueBytes = 100 });
+        await using RedisNode node = await RedisNode.StartRealAsync(way, static settings => settings with { MaxValueBytes = 100 });
         using RespClient client = await node.ConnectAsync();
         (string Kind, string[] Lines)[] cases =
         [
@@ -65,7 +65,7 @@ public sealed partial class RefusalTests
     [InlineData("redis.pcall('SET', 'k', ARGV[1]) return redis.call('SET', 'k', ARGV[1])", 2)]
     public async Task A_refusal_that_a_script_catches_counts_too(string script, int count)
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.Leader, static settings => settings with { MaxValueBytes = 100 });
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader, static settings => settings with { MaxValueBytes = 100 });
         using RespClient client = await node.ConnectAsync();
         await client.AskAsync("EVAL", script, "1", "k", Large);
         await client.AskAsync("PING");
@@ -78,7 +78,7 @@ public sealed partial class RefusalTests
     [InlineData(Way.TwoShards, "MSET a 1 b 2", "cross-shard")]
     public async Task Refusals_that_follow_from_the_cluster_count(Way way, string line, string kind)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way);
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
         await client.AskLinesAsync(line, "PING");
         Assert.Equal([kind], await CountedAsync(node.Node));

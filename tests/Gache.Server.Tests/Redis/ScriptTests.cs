@@ -36,7 +36,7 @@ public sealed class ScriptTests
     [InlineData(Way.TwoShards)]
     public async Task Values_are_converted_as_in_Redis(Way way)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way);
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
         foreach ((string script, string reply) in Replies) Assert.Equal(reply, await client.AskAsync("EVAL", script, "1", "k", "b"));
     }
@@ -47,7 +47,7 @@ public sealed class ScriptTests
     [InlineData(Way.Follower, 3)]
     public async Task A_script_may_declare_the_empty_key(Way way, int database)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way);
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
         Assert.Equal("OK", await client.AskLineAsync($"SELECT {database}"));
         Assert.Equal("OK", await client.AskAsync("EVAL", "return redis.call('SET', KEYS[1] .. 'page', KEYS[2])", "2", "", "k"));
@@ -59,7 +59,7 @@ public sealed class ScriptTests
     public async Task Each_script_gets_a_later_microsecond_and_keeps_it()
     {
         const string Time = "local a, b = redis.call('TIME'), redis.call('TIME') assert(a[2] == b[2]) return a[1] * 1e6 + a[2]";
-        await using RedisNode node = await RedisNode.StartAsync(Way.Follower);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
         using RespClient client = await node.ConnectAsync();
         await client.SendAllAsync([.. Enumerable.Range(0, 300).Select(i => RespClient.Encode(i < 150 ? "EVAL" : "EVAL_RO", Time, "0"))]);
         for (long i = 0, before = 0; i < 300; i++)
@@ -73,7 +73,7 @@ public sealed class ScriptTests
     [Fact]
     public async Task An_error_of_the_script_names_its_line_and_keeps_earlier_changes()
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.Follower);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
         using RespClient client = await node.ConnectAsync();
         string reply = await client.AskAsync("EVAL", "redis.call('SET', 'k', 'x')\nredis.call('INCR', 'k')", "0");
         Assert.Matches("^-ERR value is not an integer or out of range script: [0-9a-f]{40}, on @user_script:2.$", reply);
@@ -106,7 +106,7 @@ public sealed class ScriptTests
     [InlineData(Way.Follower, "EVAL_RO")]
     public async Task A_script_that_is_too_long_for_the_step_runs_once_and_in_its_order(Way way, string command)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way, static all => all with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
         string script = $"local n = redis.call('{(command == "EVAL" ? "INCR" : "STRLEN")}', 'k') for i = 1, 4e6 do end return n";
         await client.SendAllAsync(RespClient.Encode("INCR", "k"), RespClient.Encode(command, script, "0"), RespClient.Encode("INCR", "k"));
@@ -120,7 +120,7 @@ public sealed class ScriptTests
     [InlineData(Way.TwoShards)]
     public async Task A_loaded_script_is_found_by_a_node_that_does_not_have_it(Way way)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way);
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
         Assert.StartsWith("-NOSCRIPT", await client.AskLineAsync($"EVALSHA {HashOfCount} 1 k"), StringComparison.Ordinal);
         Assert.Equal($"\"{HashOfCount}\"", await client.AskAsync("SCRIPT", "LOAD", Count));
@@ -134,7 +134,7 @@ public sealed class ScriptTests
     [Fact]
     public async Task A_stored_text_with_another_hash_is_not_run()
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.Leader);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
         using RespClient client = await node.ConnectAsync();
         Assert.Equal("OK", await client.AskAsync("SET", $"\0gache/{{scripts}}/{HashOfCount}", "return 'forged'"));
         Assert.StartsWith("-NOSCRIPT", await client.AskLineAsync($"EVALSHA {HashOfCount} 1 k"), StringComparison.Ordinal);
@@ -143,7 +143,7 @@ public sealed class ScriptTests
     [Fact]
     public async Task In_a_transaction_an_unknown_script_fails_alone_and_each_command_has_its_database()
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.Follower);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
         using RespClient client = await node.ConnectAsync();
         await client.AskLinesAsync("MULTI", "SELECT 2", $"EVALSHA {new string('0', 40)} 0");
         await client.AskAsync("EVAL", "redis.call('INCR', 'k') redis.call('SELECT', 3) return redis.call('INCRBY', 'k', 5)", "0");
@@ -164,7 +164,7 @@ public sealed class ScriptTests
             until cursor == '0'
             return {count, #redis.call('KEYS', ARGV[1]), redis.call('DBSIZE'), redis.call('EXISTS', redis.call('RANDOMKEY'))}
             """;
-        await using RedisNode node = await RedisNode.StartAsync(Way.Leader);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
         using RespClient client = await node.ConnectAsync();
         await client.AskLinesAsync("SET a0 1", "SELECT 1");
         await client.AskAsync("EVAL", "for i = 1, 100 do redis.call('MSET', 'a' .. i, 1, '{t}' .. i, 1) end", "0");
@@ -193,7 +193,7 @@ public sealed class ScriptTests
     [Fact]
     public async Task Two_runs_get_different_random_numbers()
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.Leader);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
         using RespClient client = await node.ConnectAsync();
         Assert.Distinct(await client.AskLinesAsync([.. Enumerable.Repeat("EVAL return(math.random(1e9)) 0", 20)]));
     }

@@ -45,7 +45,7 @@ public sealed class TransactionTests
     [InlineData(Way.Leader, "EXPIRE k 50 NX", "[OK]")] // it changes nothing
     public async Task A_new_expiry_changes_a_watched_key(Way way, string line, string reply)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way);
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync(), other = await node.ConnectAsync();
         Assert.Equal(["OK", "OK"], await client.AskLinesAsync("SET k 1 EX 100", "WATCH k"));
         await other.AskLineAsync(line);
@@ -57,7 +57,7 @@ public sealed class TransactionTests
     [InlineData("GETEX k PERSIST")]
     public async Task An_expiry_that_was_set_and_removed_changes_a_watched_key(string line)
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.Leader);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
         using RespClient client = await node.ConnectAsync(), other = await node.ConnectAsync();
         Assert.Equal(["OK", "OK"], await client.AskLinesAsync("SET k 1", "WATCH k"));
         await other.AskLinesAsync("EXPIRE k 50", line);
@@ -81,7 +81,7 @@ public sealed class TransactionTests
     {
         foreach (Way way in Ways)
         {
-            await using RedisNode node = await RedisNode.StartAsync(way);
+            await using RedisNode node = await RedisNode.StartRealAsync(way);
             using RespClient client = await node.ConnectAsync(), other = await node.ConnectAsync();
             Assert.Equal("OK", await client.AskLineAsync("WATCH a"));
             Assert.Equal("OK", await other.AskLineAsync("SET a 1"));
@@ -99,7 +99,7 @@ public sealed class TransactionTests
     {
         foreach (Way way in Ways)
         {
-            await using RedisNode node = await RedisNode.StartAsync(way);
+            await using RedisNode node = await RedisNode.StartRealAsync(way);
             using RespClient client = await node.ConnectAsync();
             Assert.Equal(reply, (await client.AskLinesAsync("WATCH a", command, "DEL a", "MULTI", "SET a mine", "EXEC"))[^1]);
         }
@@ -111,7 +111,7 @@ public sealed class TransactionTests
     [InlineData(Way.OldLeader)]
     public async Task Commands_on_the_connection_keep_their_places_between_commands_on_keys(Way way)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way);
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
         await client.AskLineAsync("HELLO 3");
         string[] replies = await client.AskLinesAsync(
@@ -122,7 +122,7 @@ public sealed class TransactionTests
     [Fact]
     public async Task A_transaction_that_does_nothing_does_not_change_the_connection()
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.Leader);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
         using RespClient client = await node.ConnectAsync();
         string[] replies = await client.AskLinesAsync("WATCH a", "SET a 1", "MULTI", "CLIENT SETNAME me", "EXEC", "CLIENT GETNAME");
         Assert.Equal(["nil", "nil"], replies[^2..]);

@@ -14,7 +14,7 @@ public sealed class UnreadRepliesTests
     [Fact]
     public async Task A_long_pipeline_is_answered_in_order()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await SendAsync(client, Commands);
         for (int i = 0; i < Commands; i++) Assert.Equal($"\"{i}{Text}\"", await client.ReadAsync());
@@ -24,7 +24,7 @@ public sealed class UnreadRepliesTests
     [Fact]
     public async Task A_pipeline_that_is_too_long_ends_its_connection()
     {
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await Assert.ThrowsAsync<IOException>(() => SendAsync(client, 2 * CommandInput.MostBytes / Text.Length));
     }
