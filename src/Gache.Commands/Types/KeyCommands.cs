@@ -73,8 +73,8 @@ internal static class KeyCommands
 
     private static CommandRow Expiring(string name, string time, string summary, ExpiryUnit unit)
     {
-        return Row(name, $"key {time} [NX \\| XX \\| GT \\| LT]", -3, summary, Write, Run, Fast | SetsExpiry)
-            with { Plain = new(Encode, ReplyExisted) };
+        CommandRow row = Row(name, $"key {time} [NX \\| XX \\| GT \\| LT]", -3, summary, Write, Run, Fast | SetsExpiry);
+        return row with { Plain = new(Encode, ReplyExisted) };
 
         void Run(CommandContext context, in RespArgs args) => Expire(context, args, unit);
 
