@@ -99,9 +99,6 @@ internal sealed class KeyListing
         {
             NeedsTypes = needsTypes,
         };
-
-        // A leader may have been silent for longer than the wait for a leader lasts.
-        (long began, TimeSpan longest) = (server.Router.Time.GetTimestamp(), server.Settings.RedisPatience * 3 / 4);
         return await server.Router.Loop.RunAsync<(Page, string?)>(async _ =>
         {
             SlotLeader leader = isOfAllShards ? server.Router.Find(own, begin.Slot) : OwnLeader(own);
@@ -115,8 +112,7 @@ internal sealed class KeyListing
                 return new((new Page(page.Keys, isLast ? ScanPosition.End : page.Next, leader.Peer is not null), null));
             }
 
-            bool wantsRetry = (refusal is null || StepEnd.Refused(refusal).MayGoElsewhere)
-                && server.Router.Time.GetElapsedTime(began) <= longest;
+            bool wantsRetry = (refusal is null || StepEnd.Refused(refusal).MayGoElsewhere) && session.Deadline.MayStart();
             return new((empty, RedisErrors.Of(leader.Nowhere ?? Declined.Of(refusal!))), wantsRetry);
         }, CancellationToken.None).ConfigureAwait(false);
     }
