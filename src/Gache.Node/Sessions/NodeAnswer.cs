@@ -25,7 +25,7 @@ internal static class NodeAnswer
         (long began, int errors) = (session.Host.Timer.Now, reply.Errors);
         Invocation invocation = session.InvocationOf(command, args);
         string? error = session.Login.Identify(out Grant grant);
-        Permit? permit = error is null || command.IsForAll ? ClientLogin.Authorize(grant, invocation, out error) : null;
+        Permit? permit = error is null || command.IsForAll ? RedisLogin.Authorize(grant, invocation, out error) : null;
         bool isMoved = error is null && (error = session.MovedTo(invocation)) is not null; // the client then watches elsewhere
         ReadOnlyMemory<byte>[]? newlyWatched = command.Has(CommandTraits.Watches) && session.Queue is null && !isMoved
             ? session.Watch.NewKeysOf(invocation)

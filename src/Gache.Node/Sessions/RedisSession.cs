@@ -11,7 +11,7 @@ using Gache.Replication.Reads;
 namespace Gache.Node.Sessions;
 
 /// <summary>One Redis client. Executes its commands in their order (P14), and writes their replies. See DESIGN.md.</summary>
-internal sealed class RedisSession(SessionHost host, IClientConnection connection, RespWriter reply, ClientLogin login) : IDisposable
+internal sealed class RedisSession(SessionHost host, IClientConnection connection, RespWriter reply, RedisLogin login) : IDisposable
 {
     private CommandRun? run; // only while commands on keys run
     private Script? foundScript; // for the next command; the cache may have no memory for it
@@ -27,7 +27,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     public RespWriter Reply => reply;
 
     /// <summary>The client's login and rights.</summary>
-    public ClientLogin Login => login;
+    public RedisLogin Login => login;
 
     /// <summary>The number of the session.</summary>
     public long Id { get; } = host.NextSessionId();

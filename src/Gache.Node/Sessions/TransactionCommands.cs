@@ -84,7 +84,7 @@ internal static class TransactionCommands
 
         session.Login.Identify(out Grant grant);
         Invocation watch = session.InvocationOf(session.Host.Rows.Find("WATCH"u8)!, args);
-        if (ClientLogin.Authorize(grant, watch, out string? error) is { } permit)
+        if (RedisLogin.Authorize(grant, watch, out string? error) is { } permit)
         {
             // The keys that are watched already go along. So the shard refuses keys that no transaction could compare together.
             var call = new CommandCall([watch], [.. session.Watch.All]) { Options = session.Options };
@@ -141,7 +141,7 @@ internal static class TransactionCommands
         error = session.Login.Identify(out grant);
         Permit? permit = null;
         foreach (Invocation command in queue.Calls)
-            if (error is null && ClientLogin.Authorize(grant, command, out error) is { } given) permit ??= given;
+            if (error is null && RedisLogin.Authorize(grant, command, out error) is { } given) permit ??= given;
 
         foreach (WatchedKey watched in session.Watch.All) // the answer tells whether they have changed
         {

@@ -122,7 +122,7 @@ internal static class ConnectionCommands
         }
 
         string? unknown = session.Login.Identify(out Grant grant);
-        if (unknown is not null || !ClientLogin.IsKnown(grant))
+        if (unknown is not null || !RedisLogin.IsKnown(grant))
         {
             reply.Error(unknown ?? $"{RedisErrors.NoLogin}, or with HELLO 3 AUTH NAME TOKEN");
             return;

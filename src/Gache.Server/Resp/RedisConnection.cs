@@ -79,7 +79,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
         bool isLocal = connection.LocalEndPoint is IPEndPoint local && IPAddress.IsLoopback(local.Address);
         bool lacksTls = !trust.IsEncrypted && !isLocal && server.Settings.Access is not { AllowsClearText: true };
-        session = new RedisSession(server, this, reply, new ClientLogin(server.Access, trust.HasClusterKey, lacksTls));
+        session = new RedisSession(server, this, reply, new RedisLogin(server.Access, trust.HasClusterKey, lacksTls));
         (calls, Details) = (session.Arrived, new ClientDetails(session, connection.RemoteEndPoint, connection.LocalEndPoint));
     }
 
@@ -256,7 +256,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         if (sender?.TryEnd() is false) session.IsEnding = true;
         sender = null;
         Details.LastAt = Environment.TickCount64;
-        if (last.Count <= FewWords || running.Bytes >= (long)Math.Min(last.Count, ClientLogin.MaxArguments) * WordBytes) return found;
+        if (last.Count <= FewWords || running.Bytes >= (long)Math.Min(last.Count, RedisLogin.MaxArguments) * WordBytes) return found;
         refusedBytes = last.Length;
         calls.RemoveAt(calls.Count - 1);
         return found;
@@ -320,7 +320,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
             if (found != RespFound.Command) return found;
             at += args.Length;
             calls.Add(args);
-            words += Math.Min(args.Count, ClientLogin.MaxArguments);
+            words += Math.Min(args.Count, RedisLogin.MaxArguments);
             if (words > FewWords && !TryReserve(words)) return RespFound.Command;
             if (calls.Count == ManyLimits.LinesAtOnce || at - first >= ManyLimits.BytesAtOnce) return RespFound.Command;
         }

@@ -75,7 +75,7 @@ public sealed class LateStepsTests
     /// <summary>A client that does not look at the answer to WATCH would repeat the transaction for ever after a null.</summary>
     [Theory]
     [InlineData("a", 1, "-CROSSSLOT")] // in the other shard
-    [InlineData("k", ClientLogin.MaxArguments, "-ERR a command has at most")]
+    [InlineData("k", RedisLogin.MaxArguments, "-ERR a command has at most")]
     [InlineData("k", Resp.RedisConnection.MaxWordsForOneKey, "-ERR a command has at most")] // refused before it is read
     public async Task A_transaction_fails_if_one_of_its_watches_can_never_succeed(string key, int times, string refusal)
     {

@@ -65,7 +65,7 @@ public sealed class PlainLineTests
         Assert.StartsWith("-ERR unknown command 'FOO'", await client.ReadAsync(), StringComparison.Ordinal);
         Assert.Equal($"[\"{large}\" \"two words\" \"HTTP/1.1\"]", await client.ReadAsync());
 
-        await client.SendAsync(Encoding.ASCII.GetBytes($"DEL{string.Concat(Enumerable.Repeat(" b", ClientLogin.MaxArguments))}\nGET b\n"));
+        await client.SendAsync(Encoding.ASCII.GetBytes($"DEL{string.Concat(Enumerable.Repeat(" b", RedisLogin.MaxArguments))}\nGET b\n"));
         Assert.StartsWith("-ERR a command has at most", await client.ReadAsync(), StringComparison.Ordinal);
         Assert.Equal("\"two words\"", await client.ReadAsync());
 

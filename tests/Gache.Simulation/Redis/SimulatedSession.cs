@@ -14,7 +14,7 @@ internal sealed class SimulatedSession : IClientConnection
     private readonly RedisSession session;
 
     /// <summary>Opens the session.</summary>
-    public SimulatedSession(RedisPart node) => session = new RedisSession(node, this, new RespWriter(written), new ClientLogin(null));
+    public SimulatedSession(RedisPart node) => session = new RedisSession(node, this, new RespWriter(written), new RedisLogin(null));
 
     /// <summary>How the commands of the running pipeline have ended.</summary>
     public List<CommandOutcomeKind> Outcomes { get; } = [];

@@ -10,7 +10,7 @@ namespace Gache.Node.Sessions;
 /// <param name="keeper">This node's copy of the rights; null if everybody may do everything.</param>
 /// <param name="hasClusterKey">True if the client has shown the cluster's key.</param>
 /// <param name="lacksTls">True if the client uses clear text although it must not.</param>
-internal sealed class ClientLogin(AccessKeeper? keeper, bool hasClusterKey = false, bool lacksTls = false)
+internal sealed class RedisLogin(AccessKeeper? keeper, bool hasClusterKey = false, bool lacksTls = false)
 {
     /// <summary>The most arguments of a command on several keys. These and the watched keys must fit into one call of reads.</summary>
     public const int MaxArguments = ManyLimits.MaxJoinedReads - TransactionCommands.MaxWatchedKeys;
