@@ -46,6 +46,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     private SlotMap next; // the next former one
     private volatile bool awaitsOthers; // the map may lack slots that gossip is about to learn
     private volatile bool hasCompared; // see HasCompared
+    private volatile bool hasComparedAsVoter;
     private bool comparesSoon = true; // because not all others had been heard
     private readonly bool knewOthers; // when this node started
     private volatile GossipView view;
@@ -116,6 +117,12 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
 
     /// <summary>True once this node has compared the slots of its shard with those of others. Its folder may be an old copy, so it serves only stale reads before.</summary>
     public bool HasCompared => hasCompared;
+
+    /// <summary>
+    /// True once <see cref="Outdated"/> rests on a comparison. <see cref="HasCompared"/> is also true for an empty folder, but the shard
+    /// that it joins may run from old copies. A learner does not compare.
+    /// </summary>
+    public bool HasComparedAsVoter => hasComparedAsVoter;
 
     /// <summary>
     /// True while no request may reach the replica, because this node has not compared its slots and would carry the request out. A member without a
@@ -326,7 +333,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         if (!isReady || own.IsNewLeader(status)) return;
         contested.Look(status.Shard, own.Slots, Serves, RecallMap(), options.Logger, former, mayLack);
         if (status.Shard.IsNone) return;
-        comparesSoon = mayLack;
+        (comparesSoon, hasComparedAsVoter) = (mayLack, true);
         if (hasCompared) return;
         hasCompared = true;
         lock (gate) TellSlots();
@@ -493,7 +500,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
 
     private void BeginAnew(ReplicaStatus status)
     {
-        gossipsAs = status.Node;
+        (gossipsAs, hasComparedAsVoter) = (status.Node, false);
         own.Forget();
         gossip = options.Gossip(own.Describe(status), Wake);
     }

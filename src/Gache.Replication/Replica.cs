@@ -778,8 +778,9 @@ public sealed class Replica : ITransportEvents
             comparison.Take(from, arrived.Report);
         }
 
+        ulong answered = core.ReadIndex.Round;
         core.Step(message);
-        if (message.Kind == MessageKind.ReadIndexAnswer) followerReads.Confirm(arrived);
+        if (core.ReadIndex.Round != answered) followerReads.Confirm(arrived);
         if (core.Conflict is { } conflict && members.Own.StandApart(conflict.Leader, conflict.Index)) state.WriteInBackground(() => parts.RememberConflict(conflict.Leader, conflict.Index));
         if (arrived.ShardCommitIndex != 0 && core.Leader == from && message.Term == core.Term) reads.Freshness.Hear(arrived.ShardCommitIndex);
     }
@@ -828,7 +829,7 @@ public sealed class Replica : ITransportEvents
     {
         bool canServe = followerReads.CanServe;
         if (canServe != Status.AnswersReadsAsFollower) Status = Status with { AnswersReadsAsFollower = canServe };
-        while (!canServe && followerReads.Pending.TakeAny() is { } read)
+        while (!followerReads.CanServe && followerReads.Pending.TakeAny() is { } read) // a loan may end meanwhile, and the read come back
             if (state.IsLeader || !TryDispatch(read)) Park(read);
     }
 

@@ -123,8 +123,8 @@ internal sealed class Router
     public SlotRoute RouteOf(int slot, bool isStaleRead = false) => Cluster is { } cluster ? cluster.RouteOf(slot, isStaleRead) : default;
 
     /// <summary>Returns true if this follower's replica should get linearizable reads first. It names the leader if it cannot.</summary>
-    /// <remarks>The folder of a node that has not compared its slots may be an old copy (P9).</remarks>
-    public bool ReadsAsFollower(IShard own) => own.Status.AnswersReadsAsFollower && Cluster is null or { HasCompared: true };
+    /// <remarks>A read index says nothing about slots. So this node must know by itself which ones are outdated (P9).</remarks>
+    public bool ReadsAsFollower(IShard own) => own.Status.AnswersReadsAsFollower && Cluster is null or { HasComparedAsVoter: true };
 
     /// <summary>Returns the API address of the leader of this node's shard; null if this node leads, or if no leader is known.</summary>
     public static string? OtherLeaderOf(IShard own) => OtherLeaderOf(own.Status);

@@ -25,10 +25,9 @@ internal sealed class FollowerReads(StepState state, MemberKeeper members, Fresh
         && members.Own.NotServing is null
         && members.Peers.Find(core.Leader) is { KnowsReadIndex: true };
 
-    /// <summary>Confirms the reads of an answer, if the core has just accepted it.</summary>
+    /// <summary>Confirms the reads of an answer that the core has just accepted.</summary>
     public void Confirm(CoreMessage answer)
     {
-        if (answer.Message.Round != core.ReadIndex.Round) return;
         state.Counters.ReadRounds++;
         LeadersTime = new Moment(answer.StoreTimeMilliseconds, answer.Date);
         Pending.Confirm(core.ReadIndex);

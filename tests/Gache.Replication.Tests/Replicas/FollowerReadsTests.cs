@@ -69,6 +69,16 @@ public sealed class FollowerReadsTests
     }
 
     [Fact]
+    public void A_second_answer_to_a_question_is_ignored()
+    {
+        using Room room = Settled(3);
+        room.Delay = static (_, message) => Is(message, MessageKind.ReadIndexAnswer) ? TimeSpan.FromMilliseconds(70) : default;
+        Assert.True(room.Answered(ReadAt(room.Seats[1])).IsFound);
+        room.Tick(20);
+        Assert.Equal(1, room.Seats[1].Replica.Counters.ReadRounds);
+    }
+
+    [Fact]
     public void A_follower_names_the_leader_while_its_questions_are_lost()
     {
         using Room room = Settled(3);

@@ -315,7 +315,7 @@ internal sealed class Machine : IEndpoint
         ulong committedBefore = Shard.LastCommitted;
         byte[] keyBytes = Encoding.UTF8.GetBytes(key);
         if (Elsewhere(Slot.Of(keyBytes), isTried: false, level == ReadLevel.Stale) is { } away) return new ReadAnswer(away);
-        if (level == ReadLevel.Linearizable && world.FollowersRead && Run.Cluster is null or { HasCompared: true })
+        if (level == ReadLevel.Linearizable && world.FollowersRead && Run.Cluster is null or { HasComparedAsVoter: true })
             level = ReadLevel.LinearizableAtAnyMember;
 
         ulong storedBefore = StoredRevisionOf(keyBytes);
