@@ -71,7 +71,7 @@ internal sealed class CommandDeadline(SessionHost host, IClientConnection connec
             if (!IsArmed) return false;
             if (hasAnswered || sending is { IsCompleted: false }) return true; // the client has not read the earlier replies yet
             hasAnswered = Volatile.Read(ref startedAt) <= lateIfStartedBy;
-            for (int i = 0; hasAnswered && i < armedCommands; i++) reply.Error(session.LateErrorOf(session.Next + i));
+            for (int i = 0; hasAnswered && i < armedCommands; i++) reply.Error(session.LateOutcomeOf(session.Next + i).Error!);
             if (reply.Unflushed > 0) sending = connection.BeginFlushAsync().AsTask();
             return true;
         }

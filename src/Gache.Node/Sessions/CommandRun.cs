@@ -27,6 +27,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     private RedisSession session = null!;
     private int first, end; // the commands among those that have arrived
     private bool isPlain, hasWrites;
+    private bool isDeadlineStarted; // by the search for the first command's script
     private long? blockingTimeout; // if the run is one command that may wait for items
     private int waits; // how often the connection had waited for the client when the rights were checked
 
@@ -38,7 +39,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     /// <returns>False if it has taken none. It takes refused commands, too.</returns>
     public bool TryPlan(RedisSession owner, Script? foundScript)
     {
-        (session, first, waits) = (owner, owner.Next, owner.Connection.Waits);
+        (session, first, waits, isDeadlineStarted) = (owner, owner.Next, owner.Connection.Waits, foundScript is { Error: null });
         string? unknown = session.Login.Identify(out Grant grant);
         isPlain = unknown is null && plain.CountCandidates(session) is > 0 and var count
             && plain.TryTake(session, plain.HasWrites ? count : ReserveCopies(count), grant);
@@ -55,7 +56,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
 
     /// <summary>Returns true if an arrived command belongs to this run, got an error, and has surely changed nothing.</summary>
     public bool HasFailed(int index) => commands.ElementAtOrDefault(index - first)
-        is { Error: not null } or { Step: { IsDone: true, IsUnknown: false, Error: not null } };
+        is { Error: not null } or { Step: { IsDone: true, IsUnknown: false, Error: not null, Result.HasChanged: false } };
 
     /// <summary>Forgets the commands, and frees their memory.</summary>
     public void Clear()
@@ -164,7 +165,8 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         {
             if (!hasRun && ChooseSteps() is ({ } own, { } open))
             {
-                session.Deadline.Start();
+                if (!isDeadlineStarted) session.Deadline.Start();
+                isDeadlineStarted = false;
                 if (Planted.Is(PlantedFault.WriteOvertakesLocalRead) && host.Router.ReadsAsFollower(own)
                     && open is [{ Command.Row.IsWrite: false }, { Command.Row.IsWrite: true }, ..])
                 {
@@ -183,7 +185,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             {
                 await BatchStep.JudgeAsync(steps).ConfigureAwait(false);
                 if (await session.Deadline.DisarmAsync().ConfigureAwait(false)) await CheckRightsAgainAsync().ConfigureAwait(false);
-                else while (session.Next < end) EndNext(CommandOutcome.OfError(RedisErrors.Unknown, isUnknown: true), began);
+                else while (session.Next < end) EndNext(session.LateOutcomeOf(session.Next), began);
             }
 
             reply.BeginMany();
@@ -273,7 +275,10 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         if (error is not null) reply.Error(isUnknown ? RedisErrors.OfUnknown(command!, session.Arrived[session.Next], error) : error);
         else if (!IsLarge(step!.Result)) step.WriteReply(reply);
         else return false;
-        EndNext(reply.Errors > errors ? CommandOutcome.OfError(error ?? reply.LastError!, isUnknown) : OutcomeOf(step!.Result), began);
+        CommandOutcome outcome = reply.Errors == errors ? OutcomeOf(step!.Result)
+            : step is { Result.HasChanged: true } && !isUnknown ? new(CommandOutcomeKind.Failed, error) // a script may fail with any text
+            : CommandOutcome.OfError(error ?? reply.LastError!, isUnknown);
+        EndNext(outcome, began);
         return true;
 
         bool IsLarge(in StepEnd result) =>

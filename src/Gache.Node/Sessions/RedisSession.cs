@@ -135,10 +135,14 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <summary>Returns true if an arrived command may change keys, or may have done so.</summary>
     public bool MayChange(int index) => RowAt(index) is { MayChange: true } && run?.HasFailed(index) is not true;
 
-    /// <summary>Returns the error for a running command that has missed its deadline.</summary>
-    public string LateErrorOf(int index) => run?.RefusalOf(index) ?? (RowAt(index) is { MayChange: true } command
-        ? RedisErrors.OfUnknown(command, Arrived[index], $"{RedisErrors.Unknown} (the node did not answer in time)")
-        : "TRYAGAIN the node did not answer in time; nothing was changed");
+    /// <summary>Returns the outcome of a running command that has missed its deadline.</summary>
+    public CommandOutcome LateOutcomeOf(int index)
+    {
+        const string Late = "the node did not answer in time";
+        return run?.RefusalOf(index) is { } refusal ? CommandOutcome.OfError(refusal)
+            : RowAt(index) is not { MayChange: true } command ? new(CommandOutcomeKind.Refused, $"TRYAGAIN {Late}; nothing was changed")
+            : new(CommandOutcomeKind.Unknown, RedisErrors.OfUnknown(command, Arrived[index], $"{RedisErrors.Unknown} ({Late})"));
+    }
 
     /// <summary>Returns the error that sends the client to the node of a command's first key; null if this node takes it.</summary>
     /// <remarks>A client cannot compute the slots of the databases 1 to 15, so their commands are always forwarded.</remarks>

@@ -62,6 +62,7 @@ internal static class FlushCommands
             ? new Inspected<SlotSet>(SlotSet.All, null)
             : await own.InspectOwnAsync(permit, static (store, _) => store.ServedSlots()).ConfigureAwait(false);
         if (slots.Refusal is { } refusal) return OfError(RedisErrors.Of(Declined.Of(refusal)));
+        if (!session.Deadline.MayStart()) return OfError(ErrorOf(TooLate, hasDeleted: false)); // the client may have written new keys
         if (!await server.Flushes.WaitAsync(session.Deadline.LeftToStart).ConfigureAwait(false))
             return OfError("TRYAGAIN too many flushes are running at this node; nothing was changed");
 

@@ -13,7 +13,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>The most work of one command (see <see cref="Spend"/>): about 50 ms, so that it causes no election (P10).</summary>
     public const long MaxCommandWork = 128L << 20;
 
-    /// <summary>A long command may do this many times as much work. Requests wait meanwhile, so it must end well within a second.</summary>
+    /// <summary>A long command may do this many times as much work. Requests wait meanwhile, for up to half a second.</summary>
     public const int LongFactor = 10;
 
     /// <summary>No further command begins after this much work: about 10 ms.</summary>

@@ -36,8 +36,10 @@ public sealed class RepeatTests
         Assert.Equal(0, node.Shard.Writes);
     }
 
-    [Fact]
-    public async Task The_first_reply_does_not_tell_to_repeat_if_the_leader_refuses_only_its_command()
+    [Theory]
+    [InlineData(":1", "INCR", "n")]
+    [InlineData("-BAD luck", "EVAL", "redis.call('INCR', KEYS[1]) return redis.error_reply('BAD luck')", "1", "n")]
+    public async Task The_first_reply_does_not_tell_to_repeat_if_the_leader_refuses_only_its_command(string reply, params string[] write)
     {
         await using TestNode node = await TestNode.StartAsync();
         using var server = new PipedServer(node);
@@ -45,9 +47,9 @@ public sealed class RepeatTests
         await client.SendAsync(RespClient.Encode("SET", "k", new string('x', 100_000)));
         Assert.Equal("+OK", await client.ReadAsync());
         server.Server.Answers.Take(server.Server.Answers.LimitBytes);
-        await client.SendAsync((byte[])[.. RespClient.Encode("GETDEL", "k"), .. RespClient.Encode("INCR", "n")]);
+        await client.SendAsync((byte[])[.. RespClient.Encode("GETDEL", "k"), .. RespClient.Encode(write)]);
         Assert.StartsWith("-NOTAPPLIED TRYAGAIN", await client.ReadAsync(), StringComparison.Ordinal);
-        Assert.Equal(":1", await client.ReadAsync());
+        Assert.Equal(reply, await client.ReadAsync());
         Assert.NotNull(node.Shard.Stored("k"u8));
     }
 
