@@ -53,9 +53,9 @@ internal static class FollowersMode
         return
         [
             .. works.Select(work => RowOf(work.Title, address => new RedisBenchmarkLoad(tool, address, work))),
-            RowOf("a tenth of writes", static address => new MixedLoad(address, SmallKeys, LoadProgram.Value, 1)),
-            RowOf("a tenth of writes, 16 in a pipeline", static address => new MixedLoad(address, SmallKeys, LoadProgram.Value, 16)),
-            RowOf("a tenth of writes, 50 kB", static address => new MixedLoad(address, LargeKeys, Large, 1)),
+            RowOf("a tenth of writes", static address => new MostlyReadsLoad(address, SmallKeys, LoadProgram.Value, 1)),
+            RowOf("a tenth of writes, 16 in a pipeline", static address => new MostlyReadsLoad(address, SmallKeys, LoadProgram.Value, 16)),
+            RowOf("a tenth of writes, 50 kB", static address => new MostlyReadsLoad(address, LargeKeys, Large, 1)),
         ];
 
         Row RowOf(string title, Func<string, ILoad> loadAt) => new(title, CellAt(leader, loadAt), CellAt((leader + 1) % 3, loadAt));

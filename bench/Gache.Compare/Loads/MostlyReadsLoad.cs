@@ -9,7 +9,7 @@ namespace Gache.Compare.Loads;
 /// <param name="keys">The keys to choose from.</param>
 /// <param name="value">The value of all keys.</param>
 /// <param name="pipeline">The number of commands that a client sends at once.</param>
-internal sealed class MixedLoad(string address, string[] keys, string value, int pipeline) : ILoad
+internal sealed class MostlyReadsLoad(string address, string[] keys, string value, int pipeline) : ILoad
 {
     private readonly byte[][] reads = [.. keys.Select(static key => Encoding.ASCII.GetBytes(RespConnection.Encode("GET", key)))];
     private readonly byte[][] writes = [.. keys.Select(key => Encoding.ASCII.GetBytes(RespConnection.Encode("SET", key, value)))];
