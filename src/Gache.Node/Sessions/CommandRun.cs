@@ -131,11 +131,8 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         long began = host.Timer.Now;
         session.Deadline.Start();
         await ArmIfWaiting(plain.RunAsync(copying)).ConfigureAwait(false);
-        bool isUsual = plain.HasGoneWell();
-        if (isUsual && session.Deadline.IsArmed)
-            isUsual = (plain.HasWrites || await plain.Permit.HoldsAsync().ConfigureAwait(false)) && session.Deadline.TryDisarm();
-
-        if (isUsual)
+        bool isUsual = plain.HasGoneWell() && (plain.HasWrites || await plain.Permit.HoldsAsync().ConfigureAwait(false));
+        if (isUsual && (!session.Deadline.IsArmed || session.Deadline.TryDisarm()))
         {
             plain.Reply(session, host.Timer.Now - began);
             session.EndRun();
@@ -181,9 +178,10 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
                 HoldReplies(open);
             }
 
+            // A right may also end while this thread stands still, and so sees no wait (P13). A blocking command checks its own.
+            if (blockingTimeout is null) await BatchStep.JudgeAsync(steps).ConfigureAwait(false);
             if (session.Deadline.IsArmed)
             {
-                await BatchStep.JudgeAsync(steps).ConfigureAwait(false);
                 if (await session.Deadline.DisarmAsync().ConfigureAwait(false)) await CheckRightsAgainAsync().ConfigureAwait(false);
                 else while (session.Next < end) EndNext(session.LateOutcomeOf(session.Next), began);
             }

@@ -74,20 +74,18 @@ public sealed class SlowReaderRightsTests
     public async Task Plain_reads_are_refused_that_waited_for_the_replica()
     {
         await using TestNode node = await SecuredNode.StartAsync(("app", OfA));
-        using var server = new PipedServer(node); // over a socket the right could end before the session has begun to wait
-        await using PipedClient client = server.Connect();
-        await client.SendAsync(RespClient.Encode("AUTH", SecuredNode.TokenOf("app")));
-        await client.SendAsync(RespClient.Encode("SET", "a", "value"));
-        Assert.Equal(("+OK", "+OK"), (await client.ReadAsync(), await client.ReadAsync()));
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal("OK", await client.AskAsync("AUTH", SecuredNode.TokenOf("app")));
+        Assert.Equal("OK", await client.AskAsync("SET", "a", "value"));
 
         var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var round = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.GateOf = key => key == "a" && reached.TrySetResult() ? round.Task : null;
-        await client.SendAsync((byte[])[.. RespClient.Encode("GET", "a"), .. RespClient.Encode("GET", "a")]);
+        Task<string[]> replies = client.AskLinesAsync("GET a", "GET a");
         await reached.Task;
         await SecuredNode.StoreAsync(node, SecuredNode.With(("root", new AccessUser { Roles = Rights.Admin })));
         round.SetResult();
-        for (int i = 0; i < 2; i++) Assert.StartsWith("-NOAUTH", await client.ReadAsync(), StringComparison.Ordinal);
+        Assert.All(await replies, static reply => Assert.StartsWith("-NOAUTH", reply, StringComparison.Ordinal));
     }
 
     [Theory]
