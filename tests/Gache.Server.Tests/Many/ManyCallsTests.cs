@@ -21,9 +21,10 @@ public sealed class ManyCallsTests
     {
         var calls = new RefusedCalls(isOverBound);
         var query = new ScanQuery(default, ScanPosition.Start, Slot.Count - 1, 10, 1_000, WithValues: false, PassesForeign: true);
+        using var own = new MemoryShard();
         Router router = TestNode.RouterOf(calls);
         Assert.NotNull((await new ManyWork(router, TimeSpan.FromSeconds(1))
-            .ScanAsync(TestNode.Free, null!, new ClusterPeer(new NodeId(1), "api:1", "cluster:1"), query)).Refusal);
+            .ScanAsync(TestNode.Free, own, new ClusterPeer(new NodeId(1), "api:1", "cluster:1"), query)).Refusal);
         Assert.Equal(asked, calls.Asked);
     }
 
@@ -31,12 +32,13 @@ public sealed class ManyCallsTests
     public async Task An_earlier_version_is_too_old_for_key_order_and_for_times_to_live()
     {
         var calls = new ManyWork(TestNode.RouterOf(new RefusedCalls(isOverBound: false)), TimeSpan.FromSeconds(1));
+        using var own = new MemoryShard();
         var peer = new ClusterPeer(new NodeId(1), "api:1", "cluster:1");
         var timed = new ScanQuery(default, ScanPosition.Start, Slot.Count - 1, 10, 1_000, WithValues: false) { WithExpiry = true };
         var ordered = new OrderedQuery(default, default, SlotSet.All, 10, 1_000);
 
-        Assert.Equal(RefusalCode.MemberTooOld, (await calls.ScanAsync(TestNode.Free, null!, peer, timed)).Refusal?.Code);
-        Assert.Equal(RefusalCode.MemberTooOld, (await calls.ScanAsync(TestNode.Free, null!, peer, 0, ordered)).Refusal?.Code);
+        Assert.Equal(RefusalCode.MemberTooOld, (await calls.ScanAsync(TestNode.Free, own, peer, timed)).Refusal?.Code);
+        Assert.Equal(RefusalCode.MemberTooOld, (await calls.ScanAsync(TestNode.Free, own, peer, 0, ordered)).Refusal?.Code);
     }
 
     private sealed class RefusedCalls(bool isOverBound) : ICalls

@@ -9,6 +9,7 @@ using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Server.Tests.Access;
 using Gache.Server.Tls;
+using Gache.Tests;
 using Xunit;
 using static Gache.Server.Tests.Polling;
 
@@ -17,6 +18,8 @@ namespace Gache.Server.Tests.Redis;
 /// <summary>Clients that leave without reading their replies. The commands that have arrived still run, in their order (P14).</summary>
 public sealed class GoneClientTests
 {
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
+
     private readonly TaskCompletionSource disk = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Socket socket = null!;
 
@@ -39,7 +42,8 @@ public sealed class GoneClientTests
     }
 
     [Fact]
-    public async Task Commands_that_arrived_over_TLS_before_a_reset_run()
+    public Task Commands_that_arrived_over_TLS_before_a_reset_run() =>
+        StallMeter.RoundAsync(HandshakeTimeout, static async () =>
     {
         var keys = new ClusterKeys(SecuredNode.Key);
         var security = new ApiSecurity(keys, new ServerCertificates(keys, ["node1.test"], TimeProvider.System), false);
@@ -51,7 +55,7 @@ public sealed class GoneClientTests
         await SendAndResetAsync(client, [.. Enumerable.Repeat("INCR n", 1_500)]);
         await UntilAloneAsync(observer);
         Assert.Equal("\"1500\"", await observer.AskLineAsync("GET n"));
-    }
+    });
 
     [Fact]
     public async Task Commands_that_wait_behind_unread_replies_run_after_a_reset_and_the_reads_among_them_do_not()

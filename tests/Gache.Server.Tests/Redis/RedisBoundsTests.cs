@@ -373,7 +373,8 @@ public sealed class RedisBoundsTests
 
     /// <summary>When the second one can be read here, the values that fill the memory are still waiting for it.</summary>
     [Fact]
-    public async Task Several_reads_whose_slots_arrive_late_are_carried_out()
+    public Task Several_reads_whose_slots_arrive_late_are_carried_out() =>
+        StallMeter.RoundAsync(TestNode.LoneRouter.LeaderTimeout, static async () =>
     {
         const int Values = (ManyLimits.MaxBatchBytes / Half) + 1;
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
@@ -386,7 +387,7 @@ public sealed class RedisBoundsTests
         Assert.Equal("nil", await client.ReadAsync());
         Assert.Equal("nil", await client.ReadAsync());
         for (int replies = 0; replies < Values; replies++) Assert.StartsWith("\"xxx", Short(await client.ReadAsync()), StringComparison.Ordinal);
-    }
+    });
 
     /// <summary>The time that a client takes to read is not the node's.</summary>
     [Fact]

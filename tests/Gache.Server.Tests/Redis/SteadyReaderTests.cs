@@ -1,5 +1,6 @@
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -36,7 +37,8 @@ public sealed class SteadyReaderTests
     }
 
     [Fact]
-    public async Task Small_values_that_wait_behind_a_large_one_count_for_the_budget()
+    public Task Small_values_that_wait_behind_a_large_one_count_for_the_budget() =>
+        StallMeter.RoundAsync(Store.Effects.CommandLimits.StepTime / 4, static async () =>
     {
         const int Keys = 3_000, Bytes = 1_500;
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
@@ -54,7 +56,7 @@ public sealed class SteadyReaderTests
         await client.SendAsync(RespClient.Encode("PING"));
         Assert.Equal("+PONG", await client.ReadAsync());
         Assert.Equal(0, server.Server.Answers.Taken);
-    }
+    });
 
     /// <summary>The node reads fewer values at once then.</summary>
     [Fact]
