@@ -7,25 +7,16 @@ using Gache.Bench.Wire;
 namespace Gache.Bench;
 
 /// <summary>Runs all parts of a benchmark, one after the other.</summary>
-internal sealed class BenchRun
+/// <exception cref="SocketException">A host name is unknown.</exception>
+internal sealed class BenchRun(BenchOptions options)
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly BenchOptions options;
-    private readonly AcknowledgedKeys acknowledged;
-    private readonly Owners owners;
-
-    /// <exception cref="SocketException">A host name is unknown.</exception>
-    public BenchRun(BenchOptions options)
-    {
-        this.options = options;
-        acknowledged = new AcknowledgedKeys(options.KeyCount);
-        Keys = new KeySpace(options.Addresses[0], options.Prefix, options.ValueBytes);
-        owners = new Owners(options.Addresses, options.Login);
-    }
+    private readonly AcknowledgedKeys acknowledged = new(options.KeyCount);
+    private readonly Owners owners = new(options.Addresses, options.Login);
 
     /// <summary>The keys and their values.</summary>
-    public KeySpace Keys { get; }
+    public KeySpace Keys { get; } = new(options.Addresses[0], options.Prefix, options.ValueBytes);
 
     /// <summary>True if the nodes are asked to forward requests instead of redirecting them.</summary>
     public bool IsForwarded { get; set; }

@@ -119,7 +119,8 @@ public static class OptionSpelling
         return parts.Length < 2 || typed.Length < 3 ? distance : Math.Min(distance, parts.Min(part => Edits(typed, part)) + 1);
     }
 
-    private static int Edits(string from, string to)
+    /// <summary>Counts the letters to insert, delete, replace or swap with their neighbour.</summary>
+    public static int Edits(string from, string to)
     {
         int[,] edits = new int[from.Length + 1, to.Length + 1];
         for (int i = 0; i <= from.Length; i++) edits[i, 0] = i;

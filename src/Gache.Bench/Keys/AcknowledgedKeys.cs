@@ -11,18 +11,7 @@ internal sealed class AcknowledgedKeys(int count)
     public int Count => count;
 
     /// <summary>True if all keys are set.</summary>
-    public bool HasAll
-    {
-        get
-        {
-            for (int key = 0; key < count; key++)
-            {
-                if (!Has(key)) return false;
-            }
-
-            return true;
-        }
-    }
+    public bool HasAll => Enumerable.Range(0, count).All(Has);
 
     /// <summary>Returns true if a write of this key was acknowledged.</summary>
     public bool Has(int key) => (Volatile.Read(ref words[key / BitsPerWord]) & Bit(key)) != 0;

@@ -5,36 +5,25 @@ namespace Gache.Bench.Keys;
 
 /// <summary>Computes the bytes of keys and values from a key's number. Stores none of them.</summary>
 /// <remarks>A value is its key's URL, as in the original program's benchmark. A longer value repeats the URL, so every part of it shows which key it belongs to.</remarks>
-internal sealed class KeySpace
+/// <param name="address">The HOST:PORT that appears in the values.</param>
+/// <param name="prefix">The text before the number. Only unreserved URL characters.</param>
+/// <param name="valueBytes">The size of a value in bytes, or null for the size of the URL.</param>
+internal sealed class KeySpace(string address, string prefix, int? valueBytes)
 {
     /// <summary>So many bytes of a value are enough for <see cref="IsOfBenchmark"/>.</summary>
     public const int StartBytes = 1_024;
 
-    private readonly byte[] prefix;
-    private readonly byte[] url;
-    private readonly int? valueBytes;
-
-    /// <param name="address">The HOST:PORT that appears in the values.</param>
-    /// <param name="prefix">The text before the number. Only unreserved URL characters.</param>
-    /// <param name="valueBytes">The size of a value in bytes, or null for the size of the URL.</param>
-    public KeySpace(string address, string prefix, int? valueBytes)
-    {
-        this.prefix = Encoding.ASCII.GetBytes(prefix);
-        url = Encoding.ASCII.GetBytes($"http://{address}/key/{prefix}");
-        this.valueBytes = valueBytes;
-        MaxKeyBytes = prefix.Length + int.MaxValue.ToString(System.Globalization.CultureInfo.InvariantCulture).Length;
-        MaxUrlBytes = url.Length + MaxKeyBytes;
-        MaxValueBytes = valueBytes ?? MaxUrlBytes;
-    }
+    private readonly byte[] prefix = Encoding.ASCII.GetBytes(prefix);
+    private readonly byte[] url = Encoding.ASCII.GetBytes($"http://{address}/key/{prefix}");
 
     /// <summary>The maximum size of a key in bytes.</summary>
-    public int MaxKeyBytes { get; }
+    public int MaxKeyBytes { get; } = prefix.Length + int.MaxValue.ToString(System.Globalization.CultureInfo.InvariantCulture).Length;
 
     /// <summary>The maximum size of a URL in bytes.</summary>
-    public int MaxUrlBytes { get; }
+    public int MaxUrlBytes => url.Length + MaxKeyBytes;
 
     /// <summary>The maximum size of a value in bytes.</summary>
-    public int MaxValueBytes { get; }
+    public int MaxValueBytes => valueBytes ?? MaxUrlBytes;
 
     /// <summary>Writes a key.</summary>
     /// <returns>The length in bytes.</returns>

@@ -70,10 +70,12 @@ internal sealed class LoadClient : IDisposable
     public long WaitingSince => Volatile.Read(ref waitingSince);
 
     /// <summary>Runs steps until one is pending or there is nothing to do.</summary>
-    public void Drive()
+    /// <param name="dueAt">When the next request became due. Only for a client that waited for one.</param>
+    public void Drive(long? dueAt = null)
     {
         try
         {
+            if (dueAt is { } when && !Prepare(when)) return;
             while (Advance())
             {
             }
@@ -81,22 +83,6 @@ internal sealed class LoadClient : IDisposable
         catch (Exception fault)
         {
             run.Break(fault); // on a thread of the runtime, the exception would end the process, and all measurements would be lost
-        }
-    }
-
-    /// <summary>Continues with a request that has become due. Only for a client that waited for one.</summary>
-    public void DriveDue(long when)
-    {
-        try
-        {
-            if (!Prepare(when)) return;
-            while (Advance())
-            {
-            }
-        }
-        catch (Exception fault)
-        {
-            run.Break(fault);
         }
     }
 

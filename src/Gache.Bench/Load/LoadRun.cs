@@ -178,7 +178,7 @@ internal sealed class LoadRun(LoadPlan plan, Owners owners)
             WakeRested(now);
             if (pace is { } steps)
             {
-                while (steps.TakeIdle(Math.Min(now, until - 1), out long due) is { } caller) caller.DriveDue(due);
+                while (steps.TakeIdle(Math.Min(now, until - 1), out long due) is { } caller) caller.Drive(due);
                 if (now >= until) foreach (LoadClient caller in steps.TakeAllIdle()) caller.Drive(); // they find out that the run is over
             }
 

@@ -19,9 +19,7 @@ internal static class JsonReport
         json.WriteString("program", "gache bench");
         json.WriteString("version", Assembly.GetExecutingAssembly().GetName().Version?.ToString(fieldCount: 3));
         json.WriteString("at", now.UtcDateTime);
-        json.WriteStartArray("addresses");
-        foreach (string address in options.Addresses) json.WriteStringValue(address);
-        json.WriteEndArray();
+        WriteWords(json, "addresses", options.Addresses);
         json.WriteNumber("keys", options.KeyCount);
         if (options.ValueBytes is { } bytes) json.WriteNumber("valueBytes", bytes);
         json.WriteString("distribution", options.Distribution.ToString().ToLowerInvariant());

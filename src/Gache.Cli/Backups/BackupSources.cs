@@ -4,6 +4,7 @@ using System.Net;
 using System.Text.Json;
 using Gache.Cli.CommandLine;
 using Gache.Client;
+using Gache.Node.Json;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Server.Hosting;
@@ -275,16 +276,6 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         answer.Headers.TryGetValues(header, out IEnumerable<string>? values)
         && ulong.TryParse(values.First(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) ? number : null;
 
-    private static string? DetailOf(byte[] problem)
-    {
-        try
-        {
-            using JsonDocument read = JsonDocument.Parse(problem);
-            return read.RootElement.GetProperty("detail").GetString();
-        }
-        catch (Exception foreign) when (foreign is JsonException or InvalidOperationException or KeyNotFoundException)
-        {
-            return null;
-        }
-    }
+    private static string? DetailOf(byte[] problem) =>
+        JsonText.Read(problem, otherwise: null, root => root.GetProperty("detail").GetString());
 }

@@ -31,9 +31,11 @@ internal sealed class ClusterOptions(string defaultAddress = "127.0.0.1:8000")
     /// <summary>The option <c>--as</c>.</summary>
     public Option<string?> As { get; } = LoginOption.Create();
 
-    /// <summary>Adds the options to a command, and returns it.</summary>
-    public Command AddTo(Command command)
+    /// <summary>Adds a command's own arguments and options, and then these options. Returns the command.</summary>
+    public Command AddTo(Command command, params Symbol[] ownSymbols)
     {
+        foreach (Argument argument in ownSymbols.OfType<Argument>()) command.Arguments.Add(argument);
+        foreach (Option option in ownSymbols.OfType<Option>()) command.Options.Add(option);
         command.Options.Add(At);
         command.Options.Add(As);
         return command;

@@ -9,7 +9,8 @@ namespace Gache.Cli.Playground;
 
 /// <summary>Runs the nodes of a playground: starts them, waits until all slots are served, then kills and restarts nodes as the user types.</summary>
 /// <remarks>Every event (a typed line, an ended process, all slots served) is a step in one queue. The steps run one at a time.</remarks>
-internal sealed class PlaygroundLoop : IDisposable
+internal sealed class PlaygroundLoop(string server, string folder, string? keyFile, IReadOnlyList<NodePlan> nodes, LinePrinter printer)
+    : IDisposable
 {
     /// <summary>How long the nodes may take to stop before they are killed. The server has the same limit.</summary>
     private static readonly TimeSpan StopDeadline = TimeSpan.FromSeconds(10);
@@ -25,27 +26,11 @@ internal sealed class PlaygroundLoop : IDisposable
     /// <summary>The maximum number of queued steps. If the queue is full, writers wait.</summary>
     private const int MaxWaitingSteps = 256;
 
-    private readonly string server;
-    private readonly string folder;
-    private readonly string? key; // the key file; null for a cluster without one
-    private readonly IReadOnlyList<NodePlan> nodes;
-    private readonly LinePrinter printer;
-    private readonly NodeProcess?[] processes;
+    private readonly NodeProcess?[] processes = new NodeProcess?[nodes.Count + 1]; // indexed by node number
     private readonly Stopwatch clock = Stopwatch.StartNew();
     private readonly Channel<Action> steps = Channel.CreateBounded<Action>(MaxWaitingSteps);
     private volatile bool isServed; // also read by the threads that print the nodes' output
     private int? exitCode;
-
-    /// <summary>Prepares the loop. Starts no process yet.</summary>
-    public PlaygroundLoop(string server, string folder, string? key, IReadOnlyList<NodePlan> nodes, LinePrinter printer)
-    {
-        this.server = server;
-        this.folder = folder;
-        this.key = key;
-        this.nodes = nodes;
-        this.printer = printer;
-        processes = new NodeProcess?[nodes.Count + 1]; // indexed by node number
-    }
 
     /// <summary>Runs until the user types <c>q</c>, <paramref name="end"/> is cancelled, or a node does not start.</summary>
     /// <returns>The exit code. No child process is alive then.</returns>
@@ -183,9 +168,9 @@ internal sealed class PlaygroundLoop : IDisposable
         }
 
         (string at, string last) = (nodes[0].Api, nodes[^1].Api);
-        string examples = key is null
+        string examples = keyFile is null
             ? $"  curl -L -d 'some value' {at}/key/greeting\n  curl -L {last}/key/greeting"
-            : $"  {OwnCommand.Typed} access add ann --admin --at {at} --as {key}      # prints a token for the browser\n  {OwnCommand.Typed} cluster show --at {at} --as {key}\n  {OwnCommand.Typed} lock demo --server {at} --as {key} -- echo locked\n  curl --cacert {KeyFiles.AuthorityOf(key)} https://{last}/readyz";
+            : $"  {OwnCommand.Typed} access add ann --admin --at {at} --as {keyFile}      # prints a token for the browser\n  {OwnCommand.Typed} cluster show --at {at} --as {keyFile}\n  {OwnCommand.Typed} lock demo --server {at} --as {keyFile} -- echo locked\n  curl --cacert {KeyFiles.AuthorityOf(keyFile)} https://{last}/readyz";
         printer.Say($"\n{examples}\n\n{Keys}\n");
         isServed = true; // from now on, all lines of the nodes are shown
     }

@@ -5,6 +5,7 @@ using System.Text.Unicode;
 using Gache.Cli.Terminals;
 using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Model;
+using Gache.Node.Json;
 
 namespace Gache.Cli.Transfer;
 
@@ -205,9 +206,7 @@ internal sealed class TransferReport : IDisposable
         if (mode == TransferMode.DryRun) json.WriteBoolean("dryRun", true);
         json.WriteNumber("seconds", Math.Round(clock.GetElapsedTime(began).TotalSeconds, 3));
         if (stop is not null) json.WriteString("error", stop.Message);
-        json.WriteStartArray("warnings");
-        foreach (string warning in warnings) json.WriteStringValue(warning);
-        json.WriteEndArray();
+        json.WriteStrings("warnings", warnings);
         json.WriteStartArray("problems");
         foreach ((KeyOutcome outcome, SourceKey? key, long line, string reason) in problems)
         {

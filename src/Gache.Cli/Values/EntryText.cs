@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using System.Text.Unicode;
 using Gache.Cli.Terminals;
 using Gache.Client;
+using Gache.Node.Json;
 
 namespace Gache.Cli.Values;
 
@@ -22,7 +22,7 @@ internal static class EntryText
     /// <summary>Writes the fields of a key.</summary>
     public static void WriteFields(Utf8JsonWriter json, GacheEntry entry, bool withValue)
     {
-        WriteBytes(json, "key", entry.Key.Span);
+        JsonBytes.Write(json, "key"u8, entry.Key.Span);
         json.WriteNumber("revision", entry.Revision);
         if (entry.ExpiresIn is { } left) json.WriteNumber("expiresInMs", (long)left.TotalMilliseconds);
         if (entry.CollectionType is { } type)
@@ -32,22 +32,8 @@ internal static class EntryText
         }
         else if (withValue)
         {
-            WriteBytes(json, "value", entry.Value.Span);
+            JsonBytes.Write(json, "value"u8, entry.Value.Span);
         }
-    }
-
-    /// <summary>Writes bytes as a string if they are UTF-8, else as an object with <c>base64</c>.</summary>
-    public static void WriteBytes(Utf8JsonWriter json, string name, ReadOnlySpan<byte> bytes)
-    {
-        if (Utf8.IsValid(bytes))
-        {
-            json.WriteString(name, bytes);
-            return;
-        }
-
-        json.WriteStartObject(name);
-        json.WriteBase64String("base64", bytes);
-        json.WriteEndObject();
     }
 
     /// <summary>Returns a value as one line. A collection is described by its type and size.</summary>

@@ -88,18 +88,8 @@ internal sealed class AccessDocument
     }
 
     /// <summary>Returns the digits of the pairs that signed a stored document, as it says itself. Empty if it is no document.</summary>
-    public static IReadOnlyList<string> SignersOf(ReadOnlyMemory<byte> bytes)
-    {
-        try
-        {
-            using var json = JsonDocument.Parse(bytes);
-            return ClusterKey.SignersOf(json.RootElement.GetProperty("signature"u8).GetString() ?? "");
-        }
-        catch (Exception broken) when (broken is JsonException or InvalidOperationException or KeyNotFoundException)
-        {
-            return [];
-        }
-    }
+    public static IReadOnlyList<string> SignersOf(ReadOnlyMemory<byte> bytes) =>
+        JsonText.Read(bytes, otherwise: [], root => ClusterKey.SignersOf(root.GetProperty("signature"u8).GetString() ?? ""));
 
     /// <summary>Returns the signed document as it is stored.</summary>
     public byte[] Write(ClusterKey key)

@@ -58,42 +58,37 @@ internal static class AccessText
 
     /// <summary>Reads the rights that a client gives to a user.</summary>
     /// <returns>The user without tokens, or null and the mistake in the body.</returns>
-    public static (AccessUser? User, string Wrong) ReadRights(ReadOnlyMemory<byte> body)
-    {
-        try
-        {
-            using var json = JsonDocument.Parse(body);
-            if (json.RootElement.ValueKind != JsonValueKind.Object) return (null, $"the body must be {Form}");
-            AccessUser user = AccessUser.Nobody;
-            var seen = new HashSet<string>();
-            foreach (JsonProperty field in json.RootElement.EnumerateObject())
-            {
-                if (!seen.Add(field.Name)) return (null, $"'{field.Name}' appears twice");
-                if (field.Name is "read" or "write")
-                {
-                    if (ReadPrefixes(field.Value) is not { } prefixes)
-                        return (null, $"'{field.Name}' must be a list of at most {AccessDocument.MaxPrefixes} prefixes of keys, "
-                            + $"each a string or {{\"base64\":\"…\"}} of at most {StoreLimits.MaxKeyBytes} bytes; "
-                            + "\"\" stands for all keys");
-                    user = field.Name == "read" ? user with { Read = prefixes } : user with { Write = prefixes };
-                }
-                else if (Array.Find(Roles, one => one.Name == field.Name) is { Name: not null } role
-                    && field.Value.ValueKind is JsonValueKind.True or JsonValueKind.False)
-                {
-                    if (field.Value.GetBoolean()) user = user with { Roles = user.Roles | role.Role };
-                }
-                else
-                {
-                    return (null, $"the body must be {Form}");
-                }
-            }
+    public static (AccessUser? User, string Wrong) ReadRights(ReadOnlyMemory<byte> body) =>
+        JsonText.Read(body, otherwise: (null, $"the body is not JSON; it must be {Form}"), ParseRights);
 
-            return (user, "");
-        }
-        catch (Exception broken) when (broken is JsonException or InvalidOperationException)
+    private static (AccessUser? User, string Wrong) ParseRights(JsonElement root)
+    {
+        if (root.ValueKind != JsonValueKind.Object) return (null, $"the body must be {Form}");
+        AccessUser user = AccessUser.Nobody;
+        var seen = new HashSet<string>();
+        foreach (JsonProperty field in root.EnumerateObject())
         {
-            return (null, $"the body is not JSON; it must be {Form}");
+            if (!seen.Add(field.Name)) return (null, $"'{field.Name}' appears twice");
+            if (field.Name is "read" or "write")
+            {
+                if (ReadPrefixes(field.Value) is not { } prefixes)
+                    return (null, $"'{field.Name}' must be a list of at most {AccessDocument.MaxPrefixes} prefixes of keys, "
+                        + $"each a string or {{\"base64\":\"…\"}} of at most {StoreLimits.MaxKeyBytes} bytes; "
+                        + "\"\" stands for all keys");
+                user = field.Name == "read" ? user with { Read = prefixes } : user with { Write = prefixes };
+            }
+            else if (Array.Find(Roles, one => one.Name == field.Name) is { Name: not null } role
+                && field.Value.ValueKind is JsonValueKind.True or JsonValueKind.False)
+            {
+                if (field.Value.GetBoolean()) user = user with { Roles = user.Roles | role.Role };
+            }
+            else
+            {
+                return (null, $"the body must be {Form}");
+            }
         }
+
+        return (user, "");
     }
 
     private static void WritePrefixes(Utf8JsonWriter json, string name, IReadOnlyList<byte[]> prefixes)

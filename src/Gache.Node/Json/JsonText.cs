@@ -4,7 +4,7 @@ using Gache.Primitives;
 
 namespace Gache.Node.Json;
 
-/// <summary>How this program writes JSON.</summary>
+/// <summary>How this program writes and reads JSON.</summary>
 internal static class JsonText
 {
     // People read this JSON in a terminal, so ' and < and all letters stay as they are. (The nosniff header keeps browsers from reading it
@@ -24,5 +24,27 @@ internal static class JsonText
 
         body.WriteByte((byte)'\n');
         return body;
+    }
+
+    /// <summary>Writes a property that is an array of strings.</summary>
+    public static void WriteStrings(this Utf8JsonWriter json, string name, IEnumerable<string> texts)
+    {
+        json.WriteStartArray(name);
+        foreach (string text in texts) json.WriteStringValue(text);
+        json.WriteEndArray();
+    }
+
+    /// <summary>Reads a document. Returns <paramref name="otherwise"/> if it is no JSON, or a field is missing or malformed.</summary>
+    public static T Read<T>(ReadOnlyMemory<byte> body, T otherwise, Func<JsonElement, T> read)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(body);
+            return read(json.RootElement);
+        }
+        catch (Exception foreign) when (foreign is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
+        {
+            return otherwise;
+        }
     }
 }

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using Gache.Node.Json;
 using Gache.Replication;
 using Gache.Replication.Membership;
 
@@ -31,19 +31,15 @@ internal sealed record Declined(Problem Problem, string Detail, TimeSpan? RetryA
     /// <param name="body">The body of the answer.</param>
     public static Declined Read(int status, ReadOnlyMemory<byte> body)
     {
-        try
+        Declined? named = JsonText.Read(body, otherwise: null, root =>
         {
-            using var json = JsonDocument.Parse(body);
-            string? code = json.RootElement.GetProperty("code").GetString();
-            if (ProblemTable.All.FirstOrDefault(problem => problem.Code == code) is { } known)
-                return new Declined(known, json.RootElement.GetProperty("detail").GetString() ?? "");
-        }
-        catch (Exception foreign) when (foreign is JsonException or InvalidOperationException or KeyNotFoundException)
-        {
-            // The node has another version. Only its status can be understood.
-        }
+            string? code = root.GetProperty("code").GetString();
+            Problem? known = ProblemTable.All.FirstOrDefault(problem => problem.Code == code);
+            return known is null ? null : new Declined(known, root.GetProperty("detail").GetString() ?? "");
+        });
 
-        return new Declined(
+        // If the node has another version, only its status can be understood.
+        return named ?? new Declined(
             status < 500 ? ProblemTable.BodyMalformed : ProblemTable.PartlyDone, $"another node answered with status {status}");
     }
 }

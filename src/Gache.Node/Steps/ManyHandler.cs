@@ -98,16 +98,12 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
 
     private async Task AnswerAsync(Func<IShard, Task<ReadOnlyMemory<byte>>> work, BudgetShare share, Action<ReadOnlyMemory<byte>> answer)
     {
-        try
+        using (share)
         {
             await router.Yield(); // this thread has other connections
             IShard? here = shard();
             Refusal? whyNot = here is null ? Starting : isComparing() ? Comparing : null;
             answer(whyNot is null ? await work(here!).ConfigureAwait(false) : ManyWire.Encode(whyNot));
-        }
-        finally
-        {
-            share.Dispose();
         }
     }
 }

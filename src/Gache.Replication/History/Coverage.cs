@@ -218,26 +218,17 @@ internal sealed class Coverage
     }
 
     /// <summary>Returns the index of the first run that ends at the slot or after it.</summary>
-    private int IndexOf(int slot)
+    private int IndexOf(int slot) => FirstFrom(open, slot, static run => run.Last);
+
+    private int EndedFrom(int slot) => FirstFrom(ended, slot, static epoch => epoch.Slot);
+
+    private static int FirstFrom<T>(T[] sorted, int slot, Func<T, int> slotOf)
     {
-        (int low, int high) = (0, open.Length);
+        (int low, int high) = (0, sorted.Length);
         while (low < high)
         {
             int middle = (low + high) / 2;
-            if (open[middle].Last < slot) low = middle + 1;
-            else high = middle;
-        }
-
-        return low;
-    }
-
-    private int EndedFrom(int slot)
-    {
-        (int low, int high) = (0, ended.Length);
-        while (low < high)
-        {
-            int middle = (low + high) / 2;
-            if (ended[middle].Slot < slot) low = middle + 1;
+            if (slotOf(sorted[middle]) < slot) low = middle + 1;
             else high = middle;
         }
 

@@ -75,7 +75,7 @@ public sealed class HistoryNews
             HistoryChunk chunk = list[i];
             if (chunk.Start > reached) return News(look, history, look.End, look.Top, isAnything: true, isMore: false, default); // a change in between was too large to keep
             if (!chunk.TryLease(out HistoryLease lease)) return i == first ? null : News(look, history, reached, top, isAnything: false, isMore: true, keys.WrittenMemory);
-            try
+            using (lease)
             {
                 for (int at = (int)(reached - chunk.Start); at < chunk.Length && reached < look.End;)
                 {
@@ -88,10 +88,6 @@ public sealed class HistoryNews
                     at += record.Bytes;
                     reached += record.Bytes;
                 }
-            }
-            finally
-            {
-                lease.Dispose();
             }
         }
 

@@ -158,7 +158,7 @@ public static class HistoryReader
                 break;
             }
 
-            try
+            using (lease)
             {
                 int length = chunk.Length;
                 for (int at = 0; at < length;)
@@ -183,10 +183,6 @@ public static class HistoryReader
 
                     at += record.Bytes;
                 }
-            }
-            finally
-            {
-                lease.Dispose();
             }
         }
 

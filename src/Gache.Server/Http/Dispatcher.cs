@@ -80,7 +80,7 @@ internal sealed partial class Dispatcher
         cluster = new ClusterPage(settings, node.Access);
         join = new JoinEndpoint(new JoinHop(peers));
         backups = new BackupEndpoint(settings, new BackupRelay(peers, router), time => router.Cluster?.HoldMoves(time));
-        operators = new OperatorEndpoints(router);
+        operators = new OperatorEndpoints(new OperatorForwarding(router), router.Leaders);
         many = new ManyEndpoints(settings, router, () => node.Watches?.Invoke());
         help = new HelpPage(settings);
         var watched = new WatchedValues(node.Router, settings.Memory.Part(ManyLimits.MaxAnswerBytes), node.Clients);

@@ -48,43 +48,20 @@ internal static class OptionsCheck
             return $"--cluster-port {port.Port} is already another port of this node; choose a different one";
 
         bool isLocal = draft.Listen.All(IPAddress.IsLoopback);
-        options = new ServerOptions
+        options = new ServerOptions(draft)
         {
-            Port = draft.Port,
-            Listen = draft.Listen,
             AdvertisedApi = api,
             RaftListen = draft.RaftAddress,
             AdvertisedRaft = draft.RaftAddress is { } bound && Addresses.IsWildcard(bound.Host) ? bound with { Host = host } : draft.RaftAddress,
             RaftDir = Path.GetFullPath(draft.RaftDir ?? Path.Combine("gache-data", draft.Port.ToString(CultureInfo.InvariantCulture))),
-            RaftJoin = draft.RaftJoin,
             ClusterListen = clusterListen,
             AdvertisedCluster = clusterListen is { } cluster ? cluster with { Host = host } : null,
-            ClusterSlots = draft.ClusterSlots,
-            ClusterMembers = draft.ClusterMembers,
             Routing = draft.Routing != RoutingMode.Auto ? draft.Routing
                 : draft.ClusterKeyFile is not null && (hasCluster || draft.RaftAddress is not null) ? RoutingMode.Proxy
                 : isLocal || !hasCluster ? RoutingMode.Redirect : RoutingMode.Proxy,
             MovesRedisClients = draft.Routing == RoutingMode.Redirect && draft.RedisMode != RedisMode.Standalone,
-            RedisMode = draft.RedisMode,
-            AllowsRedisFlush = draft.AllowsRedisFlush,
-            KeyspaceEvents = draft.KeyspaceEvents,
-            MaxValueBytes = draft.MaxValueBytes,
-            MaxMemoryBytes = draft.MaxMemoryBytes,
-            RequestTimeout = draft.RequestTimeout,
-            ElectionTimeout = draft.ElectionTimeout,
             ClusterKeyFile = draft.ClusterKeyFile is { } key ? Path.GetFullPath(key) : null,
             ApiCertificateFile = draft.ApiCertificateFile is { } certificate ? Path.GetFullPath(certificate) : null,
-            AllowsInsecureApi = draft.AllowsInsecureApi,
-            AllowsInsecureCluster = draft.AllowsInsecureCluster,
-            StopsWithStdin = draft.StopsWithStdin,
-            AllowedHosts = draft.AllowedHosts,
-            AllowedOrigins = draft.AllowedOrigins,
-            LogLevel = draft.LogLevel,
-            LogFormat = draft.LogFormat,
-            OtlpEndpoint = draft.OtlpEndpoint,
-            IsAccessLogged = draft.IsAccessLogged,
-            SlowRequest = draft.SlowRequest,
-            LoggedKeys = draft.LoggedKeys,
         };
         return null;
     }

@@ -235,7 +235,8 @@ public sealed partial class ContractTests
     [Fact]
     public void Every_problem_is_listed_for_its_operations_or_for_requests_outside_the_table()
     {
-        Problem[] told = [.. Operations.All.SelectMany(operation => operation.Problems), .. Operations.Everywhere, .. Operations.OfNoOperation];
+        Problem[] ofNoOperation = [ProblemTable.PathUnknown, ProblemTable.MethodNotAllowed];
+        Problem[] told = [.. Operations.All.SelectMany(operation => operation.Problems), .. Operations.Everywhere, .. ofNoOperation];
         Assert.Equal(ProblemTable.All.Select(problem => problem.Code).Order(), told.Select(problem => problem.Code).Distinct().Order());
         Assert.All(Operations.All, operation => Assert.Equal(operation.Problems.Distinct(), operation.Problems));
     }

@@ -92,14 +92,7 @@ internal sealed class AccessCommand
 
     private Command Subcommand(string word, string description, Func<ParseResult, ClusterClient, CancellationToken, Task<int>> act, params Symbol[] symbols)
     {
-        var command = new Command(word, description);
-        foreach (Symbol symbol in symbols)
-        {
-            if (symbol is Argument argument) command.Arguments.Add(argument);
-            else command.Options.Add((Option)symbol);
-        }
-
-        cluster.AddTo(command);
+        Command command = cluster.AddTo(new Command(word, description), symbols);
         command.SetAction(async (parse, cancel) =>
         {
             if (cluster.Read(parse, out ClusterTarget target) is { } fault) return terminal.Refuse(ToolExitCode.Usage, fault);

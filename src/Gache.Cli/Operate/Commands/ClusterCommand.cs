@@ -64,14 +64,7 @@ internal sealed class ClusterCommand
     /// <summary>Creates a subcommand that changes the cluster, and first asks the node for more than the view.</summary>
     public Command Acting(string name, string description, Func<ParseResult, ClusterClient, ClusterView, Task<Plan>> plan, params Symbol[] symbols)
     {
-        var word = new Command(name, description);
-        foreach (Symbol symbol in symbols)
-        {
-            if (symbol is Argument argument) word.Arguments.Add(argument);
-            else word.Options.Add((Option)symbol);
-        }
-
-        cluster.AddTo(word);
+        Command word = cluster.AddTo(new Command(name, description), symbols);
         word.Options.Add(dryRun);
         word.Options.Add(yes);
         word.SetAction((parse, _) => WithClusterAsync(parse, async (client, view) =>

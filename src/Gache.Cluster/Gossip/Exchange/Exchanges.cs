@@ -8,7 +8,9 @@ using Gache.Primitives;
 namespace Gache.Cluster.Gossip.Exchange;
 
 /// <summary>The calls that this node makes: when, to which node, and what happens with the results. An error ends one exchange, never the loop.</summary>
-internal sealed class Exchanges
+internal sealed class Exchanges(
+    GossipOptions options, ICalls calls, NodeTable table, Reconciler reconciler, Rumors rumors, PeerBook book,
+    PeerChoice choice, GossipCounters counters, ClusterSearch search, Func<GossipHeader, bool> isOfOurs)
 {
     /// <summary>The most live peers that are asked in one round.</summary>
     private const int MostPerRound = 3;
@@ -28,16 +30,6 @@ internal sealed class Exchanges
     /// <summary>The most pushes at once.</summary>
     private const int MaxPushes = 64;
 
-    private readonly GossipOptions options;
-    private readonly ICalls calls;
-    private readonly NodeTable table;
-    private readonly Reconciler reconciler;
-    private readonly Rumors rumors;
-    private readonly PeerBook book;
-    private readonly PeerChoice choice;
-    private readonly GossipCounters counters;
-    private readonly ClusterSearch search;
-    private readonly Func<GossipHeader, bool> isOfOurs;
     private readonly ConcurrentQueue<Ended> ended = new();
     private readonly HashSet<string> underWay = [];
     private readonly ByteWriter writer = new();
@@ -46,13 +38,6 @@ internal sealed class Exchanges
     private TimeSpan busyUntil;
     private TimeSpan nextLive;
     private int livesThisRound;
-
-    public Exchanges(GossipOptions options, ICalls calls, NodeTable table, Reconciler reconciler, Rumors rumors, PeerBook book,
-        PeerChoice choice, GossipCounters counters, ClusterSearch search, Func<GossipHeader, bool> isOfOurs)
-    {
-        (this.options, this.calls, this.table, this.reconciler) = (options, calls, table, reconciler);
-        (this.rumors, this.book, this.choice, this.counters, this.search, this.isOfOurs) = (rumors, book, choice, counters, search, isOfOurs);
-    }
 
     /// <summary>True if more peers are asked than in a quiet cluster: this node is alone or seeks its cluster, or something has just changed.</summary>
     public bool IsBusy { get; private set; } = true;

@@ -5,30 +5,17 @@ using Microsoft.Extensions.Logging;
 namespace Gache.Replication.Transport.Outbound;
 
 /// <summary>Keeps one connection to one peer. Dials, sends, and dials again until it is stopped. Owns one thread.</summary>
-internal sealed class PeerLink
+internal sealed class PeerLink(
+    TransportEnvironment environment, PeerProcesses processes, Dialler dialler, PeerAddress peer, ConnectionKind kind)
 {
-    private readonly TransportEnvironment environment;
-    private readonly PeerProcesses processes;
-    private readonly Dialler dialler;
-    private readonly PeerAddress peer;
-    private readonly ConnectionKind kind;
     private readonly Lock stopGate = new();
-    private CancellationTokenSource? stop; // null once the thread has ended
+    private CancellationTokenSource? stop = // null once the thread has ended
+        CancellationTokenSource.CreateLinkedTokenSource(environment.Stopped);
     private volatile FrameSender? sender;
     private Renewal? renewal; // a new connection that waits to replace the present one
     private int isRenewing;
     private volatile bool isDialBack;
     private volatile string? fault;
-
-    public PeerLink(TransportEnvironment environment, PeerProcesses processes, Dialler dialler, PeerAddress peer, ConnectionKind kind)
-    {
-        this.environment = environment;
-        this.processes = processes;
-        this.dialler = dialler;
-        this.peer = peer;
-        this.kind = kind;
-        stop = CancellationTokenSource.CreateLinkedTokenSource(environment.Stopped);
-    }
 
     /// <summary>True if this node dials only because the peer dialled it. The preamble says so.</summary>
     public bool IsDialBack

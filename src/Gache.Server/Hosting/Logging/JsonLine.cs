@@ -1,22 +1,16 @@
-using System.Buffers;
 using System.Globalization;
-using System.Text.Encodings.Web;
 using System.Text.Json;
+using Gache.Node.Json;
 
 namespace Gache.Server.Hosting.Logging;
 
 /// <summary>A log line for machines: one JSON object.</summary>
 internal static class JsonLine
 {
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
     /// <summary>Writes the event with its named values.</summary>
-    public static byte[] Write(LogLine line, IReadOnlyList<KeyValuePair<string, object?>>? values)
-    {
-        var buffer = new ArrayBufferWriter<byte>(256);
-        using (var json = new Utf8JsonWriter(buffer, Options))
+    public static byte[] Write(LogLine line, IReadOnlyList<KeyValuePair<string, object?>>? values) =>
+        JsonText.ObjectLine(JsonText.Options, 256, json =>
         {
-            json.WriteStartObject();
             json.WriteString("time", line.Utc.ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture));
             json.WriteString("level", line.LevelName);
             if (line.Event.Id != 0) json.WriteNumber("event", line.Event.Id);
@@ -25,12 +19,7 @@ internal static class JsonLine
             json.WriteString("message", line.Message);
             if (values is { Count: > 1 }) WriteValues(json, values);
             if (line.Exception is { } exception) json.WriteString("exception", exception.ToString());
-            json.WriteEndObject();
-        }
-
-        buffer.Write("\n"u8);
-        return buffer.WrittenSpan.ToArray();
-    }
+        }).Written.ToArray();
 
     private static void WriteValues(Utf8JsonWriter json, IReadOnlyList<KeyValuePair<string, object?>> values)
     {

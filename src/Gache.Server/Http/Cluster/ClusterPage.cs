@@ -4,6 +4,7 @@ using Gache.Cluster;
 using Gache.Cluster.Calls;
 using Gache.Node.Access;
 using Gache.Node.Clients;
+using Gache.Node.Json;
 using Gache.Node.Operate;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
@@ -126,9 +127,7 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
     private void WriteTrust(Utf8JsonWriter json, IShard? own)
     {
         if (settings.Access is not { } options || access is null) return;
-        json.WriteStartArray("trustedKeys");
-        foreach (string digits in options.Key().Digits) json.WriteStringValue(digits);
-        json.WriteEndArray();
+        json.WriteStrings("trustedKeys", options.Key().Digits);
         json.WriteNumber("oldKeyConnections", own?.Peers?.OldKeyConnections ?? 0);
         json.WriteNumber("accessRevision", access.Revision);
     }

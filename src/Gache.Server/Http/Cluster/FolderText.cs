@@ -51,12 +51,7 @@ internal static class FolderText
             Write(json, report.Leader);
             if (report.Stopped is { } stopped) json.WriteString("stopped", stopped);
             if (!report.StoppedFor.IsNone) json.WriteString("stoppedFor", report.StoppedFor.ToString());
-            if (report.Outlived.Count > 0)
-            {
-                json.WriteStartArray("outlived");
-                foreach (ShardId shard in report.Outlived) json.WriteStringValue(shard.ToString());
-                json.WriteEndArray();
-            }
+            if (report.Outlived.Count > 0) json.WriteStrings("outlived", report.Outlived.Select(shard => shard.ToString()));
         }).WrittenMemory;
 
     /// <summary>Writes the founding that another node is asked to agree to.</summary>
@@ -69,53 +64,33 @@ internal static class FolderText
 
     /// <summary>Reads the founding that this node is asked to agree to.</summary>
     /// <returns>Null if the body does not describe a founding.</returns>
-    public static FoundingConsent? ReadConsent(ReadOnlyMemory<byte> body)
-    {
-        try
-        {
-            using var json = JsonDocument.Parse(body);
-            return ReadConsent(json.RootElement);
-        }
-        catch (Exception foreign) when (foreign is JsonException or InvalidOperationException)
-        {
-            return null;
-        }
-    }
+    public static FoundingConsent? ReadConsent(ReadOnlyMemory<byte> body) => JsonText.Read<FoundingConsent?>(body, null, ReadConsent);
 
     /// <summary>Reads a report. It skips unknown fields, because a newer node may send more.</summary>
     /// <returns><see cref="FolderReport.Unclear"/> if something essential is missing or malformed.</returns>
-    public static FolderReport Read(ReadOnlyMemory<byte> body)
+    public static FolderReport Read(ReadOnlyMemory<byte> body) => JsonText.Read(body, FolderReport.Unclear, root =>
     {
-        try
+        if (root.ValueKind != JsonValueKind.Object || !NodeId.TryParse(Text(root, "id"), out NodeId node) || node.IsNone) return FolderReport.Unclear;
+        if (!root.TryGetProperty("empty", out JsonElement empty) || empty.ValueKind is not (JsonValueKind.True or JsonValueKind.False)) return FolderReport.Unclear;
+        _ = ShardId.TryParse(Text(root, "shard"), out ShardId shard);
+        FoundingConsent? consent = null;
+        if (root.TryGetProperty("consent", out JsonElement given) && (consent = ReadConsent(given)) is null) return FolderReport.Unclear;
+        return new FolderReport(node, Text(root, "api") ?? "", empty.GetBoolean(), shard, Text(root, "first"))
         {
-            using var json = JsonDocument.Parse(body);
-            JsonElement root = json.RootElement;
-            if (root.ValueKind != JsonValueKind.Object || !NodeId.TryParse(Text(root, "id"), out NodeId node) || node.IsNone) return FolderReport.Unclear;
-            if (!root.TryGetProperty("empty", out JsonElement empty) || empty.ValueKind is not (JsonValueKind.True or JsonValueKind.False)) return FolderReport.Unclear;
-            _ = ShardId.TryParse(Text(root, "shard"), out ShardId shard);
-            FoundingConsent? consent = null;
-            if (root.TryGetProperty("consent", out JsonElement given) && (consent = ReadConsent(given)) is null) return FolderReport.Unclear;
-            return new FolderReport(node, Text(root, "api") ?? "", empty.GetBoolean(), shard, Text(root, "first"))
-            {
-                Objection = Text(root, "objection"), Consent = consent,
-                Process = ulong.TryParse(Text(root, "process"), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong process) ? process : 0,
-                Up = TimeSpan.FromMilliseconds(Math.Min(Number(root, "up"), long.MaxValue / TimeSpan.TicksPerMillisecond)),
-                IsLeaderHeard = IsTrue(root, "leader"), IsSilent = IsTrue(root, "silent"),
-                Conflict = Text(root, "conflict"), LastTerm = Number(root, "lastTerm"), LastIndex = Number(root, "lastIndex"),
-                Succeeds = root.TryGetProperty("succeeds", out JsonElement old) ? ReadSucceeded(old) : [],
-                Recovers = root.TryGetProperty("recovers", out JsonElement claim) ? ReadClaim(claim) : null,
-                Outlived = root.TryGetProperty("outlived", out JsonElement outlived) && outlived.ValueKind == JsonValueKind.Array ? [.. outlived.EnumerateArray().Select(ReadShard).Where(one => !one.IsNone)] : [],
-                Stopped = Text(root, "stopped"), StoppedFor = root.TryGetProperty("stoppedFor", out JsonElement winner) ? ReadShard(winner) : default, Clock = Time(root, "clock"),
-                SucceededBy = root.TryGetProperty("succeededBy", out JsonElement by) ? ReadSuccessor(by) : null,
-                Leader = root.TryGetProperty("leaderTimes", out JsonElement times) ? ReadTimes(times) : LeaderTimes.None,
-                Members = root.TryGetProperty("members", out JsonElement members) ? ReadMembers(members) : [],
-            };
-        }
-        catch (Exception foreign) when (foreign is JsonException or InvalidOperationException)
-        {
-            return FolderReport.Unclear;
-        }
-    }
+            Objection = Text(root, "objection"), Consent = consent,
+            Process = ulong.TryParse(Text(root, "process"), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong process) ? process : 0,
+            Up = TimeSpan.FromMilliseconds(Math.Min(Number(root, "up"), long.MaxValue / TimeSpan.TicksPerMillisecond)),
+            IsLeaderHeard = IsTrue(root, "leader"), IsSilent = IsTrue(root, "silent"),
+            Conflict = Text(root, "conflict"), LastTerm = Number(root, "lastTerm"), LastIndex = Number(root, "lastIndex"),
+            Succeeds = root.TryGetProperty("succeeds", out JsonElement old) ? ReadSucceeded(old) : [],
+            Recovers = root.TryGetProperty("recovers", out JsonElement claim) ? ReadClaim(claim) : null,
+            Outlived = root.TryGetProperty("outlived", out JsonElement outlived) && outlived.ValueKind == JsonValueKind.Array ? [.. outlived.EnumerateArray().Select(ReadShard).Where(one => !one.IsNone)] : [],
+            Stopped = Text(root, "stopped"), StoppedFor = root.TryGetProperty("stoppedFor", out JsonElement winner) ? ReadShard(winner) : default, Clock = Time(root, "clock"),
+            SucceededBy = root.TryGetProperty("succeededBy", out JsonElement by) ? ReadSuccessor(by) : null,
+            Leader = root.TryGetProperty("leaderTimes", out JsonElement times) ? ReadTimes(times) : LeaderTimes.None,
+            Members = root.TryGetProperty("members", out JsonElement members) ? ReadMembers(members) : [],
+        };
+    });
 
     private static void Write(Utf8JsonWriter json, IReadOnlyList<SucceededShard> succeeded)
     {
@@ -126,9 +101,7 @@ internal static class FolderText
             json.WriteStartObject();
             json.WriteString("shard", old.Shard.ToString());
             json.WriteString("at", old.At);
-            json.WriteStartArray("members");
-            foreach (string address in old.ApiAddresses) json.WriteStringValue(address);
-            json.WriteEndArray();
+            json.WriteStrings("members", old.ApiAddresses);
             if (old.IsAdopted) json.WriteBoolean("adopted", true);
             json.WriteEndObject();
         }

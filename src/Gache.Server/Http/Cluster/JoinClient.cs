@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text.Json;
+using Gache.Node.Json;
 using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
@@ -125,39 +126,30 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
         }
     }
 
-    private static JoinAnswer? Understand(HttpStatusCode status, byte[] body)
+    private static JoinAnswer? Understand(HttpStatusCode status, byte[] body) => JsonText.Read(body, otherwise: null, root =>
     {
-        try
+        if (status == HttpStatusCode.Accepted
+            && ClusterId.TryParse(Text(root, "cluster"), out ClusterId cluster)
+            && ShardId.TryParse(Text(root, "shard"), out ShardId shard))
         {
-            using var json = JsonDocument.Parse(body);
-            JsonElement root = json.RootElement;
-            if (status == HttpStatusCode.Accepted
-                && ClusterId.TryParse(Text(root, "cluster"), out ClusterId cluster)
-                && ShardId.TryParse(Text(root, "shard"), out ShardId shard))
-            {
-                _ = NodeId.TryParse(Text(root, "id"), out NodeId node);
-                SlotSet? slots = null;
-                if (root.TryGetProperty("slots", out JsonElement pairs)) _ = JoinText.ReadSlots(pairs, out slots);
-                return new JoinAnswer(null, JoinRefusal.None, "", cluster, shard, node) { Slots = slots ?? new SlotSet() };
-            }
+            _ = NodeId.TryParse(Text(root, "id"), out NodeId node);
+            SlotSet? slots = null;
+            if (root.TryGetProperty("slots", out JsonElement pairs)) _ = JoinText.ReadSlots(pairs, out slots);
+            return new JoinAnswer(null, JoinRefusal.None, "", cluster, shard, node) { Slots = slots ?? new SlotSet() };
+        }
 
-            string detail = Text(root, "detail") ?? status.ToString();
-            return Text(root, "code") switch
-            {
-                null => null,
-                "address-in-use" => new JoinAnswer(null, JoinRefusal.AddressInUse, detail),
-                "not-reachable" => new JoinAnswer(null, JoinRefusal.NotReachable, detail),
-                "wrong-shard" => new JoinAnswer(null, JoinRefusal.WrongShard, detail),
-                "not-serving" => TryAgain(RefusalCode.NotServing, detail),
-                "overloaded" => TryAgain(RefusalCode.Overloaded, detail),
-                _ => TryAgain(RefusalCode.NoLeader, detail),
-            };
-        }
-        catch (Exception foreign) when (foreign is JsonException or InvalidOperationException)
+        string detail = Text(root, "detail") ?? status.ToString();
+        return Text(root, "code") switch
         {
-            return null;
-        }
-    }
+            null => null,
+            "address-in-use" => new JoinAnswer(null, JoinRefusal.AddressInUse, detail),
+            "not-reachable" => new JoinAnswer(null, JoinRefusal.NotReachable, detail),
+            "wrong-shard" => new JoinAnswer(null, JoinRefusal.WrongShard, detail),
+            "not-serving" => TryAgain(RefusalCode.NotServing, detail),
+            "overloaded" => TryAgain(RefusalCode.Overloaded, detail),
+            _ => TryAgain(RefusalCode.NoLeader, detail),
+        };
+    });
 
     private static string? Text(JsonElement root, string name) =>
         root.ValueKind == JsonValueKind.Object && root.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.String

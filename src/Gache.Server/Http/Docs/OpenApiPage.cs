@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using Gache.Node.Access;
 using Gache.Node.Clients;
+using Gache.Node.Json;
 using Gache.Node.Problems;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
@@ -123,7 +124,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         foreach ((string scheme, _) in Logins)
         {
             json.WriteStartObject();
-            WriteTexts(json, scheme, []);
+            json.WriteStrings(scheme, []);
             json.WriteEndObject();
         }
 
@@ -215,9 +216,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         json.WriteStartObject();
         json.WriteStartObject("properties");
         json.WriteStartObject("code");
-        json.WriteStartArray("enum");
-        foreach (Problem problem in problems) json.WriteStringValue(problem.Code);
-        json.WriteEndArray();
+        json.WriteStrings("enum", problems.Select(problem => problem.Code));
         json.WriteEndObject();
         json.WriteEndObject();
         json.WriteEndObject();
@@ -286,8 +285,8 @@ internal sealed class OpenApiPage(ApiSettings settings)
     {
         string[] types = field.Type.Split('|');
         if (types.Length == 1) json.WriteString("type", field.Type);
-        else WriteTexts(json, "type", types);
-        if (field.Choices.Count > 0) WriteTexts(json, "enum", field.Choices);
+        else json.WriteStrings("type", types);
+        if (field.Choices.Count > 0) json.WriteStrings("enum", field.Choices);
         if (field.Pattern is not null) json.WriteString("pattern", field.Pattern);
         if (field.Minimum != long.MinValue) json.WriteNumber("minimum", (decimal)field.Minimum);
         if (field.Maximum != long.MaxValue) json.WriteNumber("maximum", (decimal)field.Maximum);
@@ -296,7 +295,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
     private static void WriteFields(Utf8JsonWriter json, IReadOnlyList<Field> fields)
     {
         string[] required = [.. fields.Where(field => field.IsRequired).Select(field => field.Name)];
-        if (required.Length > 0) WriteTexts(json, "required", required);
+        if (required.Length > 0) json.WriteStrings("required", required);
         json.WriteStartObject("properties");
         foreach (Field field in fields)
         {
@@ -305,13 +304,6 @@ internal sealed class OpenApiPage(ApiSettings settings)
         }
 
         json.WriteEndObject();
-    }
-
-    private static void WriteTexts(Utf8JsonWriter json, string name, IEnumerable<string> texts)
-    {
-        json.WriteStartArray(name);
-        foreach (string text in texts) json.WriteStringValue(text);
-        json.WriteEndArray();
     }
 
     private void WriteComponents(Utf8JsonWriter json)

@@ -33,9 +33,6 @@ internal static class Operations
     /// <summary>The problems that every request may get.</summary>
     public static IReadOnlyList<Problem> Everywhere { get; } = [CrossOrigin, LoginRequired, LoginUnknown, Forbidden, ClearText, AccessUnknown, AccessChanged, Fault];
 
-    /// <summary>The problems of requests that are not in the list: another path, another method.</summary>
-    public static IReadOnlyList<Problem> OfNoOperation { get; } = [PathUnknown, MethodNotAllowed];
-
     private static readonly Parameter Key = new("key", Place.Path, "string",
         $"1 to {StoreLimits.MaxKeyBytes} bytes, percent-decoded once. '/', '//' and '%2F' are ordinary; byte 0 and the segments '.' and '..' are not possible")
     {

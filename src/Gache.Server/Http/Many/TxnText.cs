@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Gache.Node.Json;
 using Gache.Node.Problems;
-using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Transactions;
 
@@ -29,22 +28,13 @@ internal static class TxnText
     }
 
     /// <summary>Writes the answer.</summary>
-    public static ReadOnlyMemory<byte> Write(TxnAnswer answer)
+    public static ReadOnlyMemory<byte> Write(TxnAnswer answer) => JsonText.ObjectLine(JsonText.Options, 1_024, json =>
     {
-        var body = new ByteWriter(1_024);
-        using (var json = new Utf8JsonWriter(body, JsonText.Options))
-        {
-            json.WriteStartObject();
-            json.WriteBoolean("succeeded"u8, answer.Succeeded);
-            json.WriteStartArray("results"u8);
-            foreach (TxnResult result in answer.Results) ResultText.Write(json, result);
-            json.WriteEndArray();
-            json.WriteEndObject();
-        }
-
-        body.WriteByte((byte)'\n');
-        return body.WrittenMemory;
-    }
+        json.WriteBoolean("succeeded"u8, answer.Succeeded);
+        json.WriteStartArray("results"u8);
+        foreach (TxnResult result in answer.Results) ResultText.Write(json, result);
+        json.WriteEndArray();
+    }).WrittenMemory;
 
     private static (TxnCommand?, Problem?, string) Read(JsonElement root, int maxValueBytes, ReadOnlyMemory<byte> idempotencyKey)
     {

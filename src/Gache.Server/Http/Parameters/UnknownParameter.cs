@@ -1,3 +1,5 @@
+using Gache.Primitives;
+
 namespace Gache.Server.Http.Parameters;
 
 /// <summary>Says which parameter a client probably meant when it gave an unknown one.</summary>
@@ -27,7 +29,8 @@ internal static class UnknownParameter
     {
         string typed = Normalize(name);
         if (typed.Length is 0 or > MaxShown) return null;
-        (string Name, int Distance) best = known.Select(one => (one, Distance(typed, Normalize(one)))).MinBy(one => one.Item2);
+        (string Name, int Distance) best =
+            known.Select(one => (one, OptionSpelling.Edits(typed, Normalize(one)))).MinBy(one => one.Item2);
         return best.Distance <= Math.Max(1, best.Name.Length / 3) && best.Distance < best.Name.Length ? best.Name : null;
     }
 
@@ -36,24 +39,5 @@ internal static class UnknownParameter
     {
         int end = name.IndexOfAny(['=', ':', ';']);
         return string.Concat((end < 0 ? name : name[..end]).Where(char.IsAsciiLetterOrDigit).Select(char.ToLowerInvariant));
-    }
-
-    /// <summary>Counts the letters to insert, delete, replace or swap with their neighbour.</summary>
-    private static int Distance(string from, string to)
-    {
-        int[,] cost = new int[from.Length + 1, to.Length + 1];
-        for (int i = 0; i <= from.Length; i++) cost[i, 0] = i;
-        for (int j = 0; j <= to.Length; j++) cost[0, j] = j;
-        for (int i = 1; i <= from.Length; i++)
-        {
-            for (int j = 1; j <= to.Length; j++)
-            {
-                int replaced = cost[i - 1, j - 1] + (from[i - 1] == to[j - 1] ? 0 : 1);
-                cost[i, j] = Math.Min(replaced, Math.Min(cost[i - 1, j], cost[i, j - 1]) + 1);
-                if (i > 1 && j > 1 && from[i - 1] == to[j - 2] && from[i - 2] == to[j - 1]) cost[i, j] = Math.Min(cost[i, j], cost[i - 2, j - 2] + 1);
-            }
-        }
-
-        return cost[from.Length, to.Length];
     }
 }

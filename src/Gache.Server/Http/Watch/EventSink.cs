@@ -43,12 +43,7 @@ internal sealed class EventSink(
     public bool WithValues { get; init; } = true;
 
     /// <inheritdoc/>
-    public ValueTask<bool> ReadyAsync(string cursor)
-    {
-        Head(cursor, "ready"u8);
-        Empty();
-        return FlushAsync();
-    }
+    public ValueTask<bool> ReadyAsync(string cursor) => SendEmptyAsync(cursor, "ready"u8);
 
     /// <inheritdoc/>
     public async ValueTask<bool> SendAsync(WatchBatch batch)
@@ -187,12 +182,7 @@ internal sealed class EventSink(
     }
 
     /// <inheritdoc/>
-    public ValueTask<bool> ProgressAsync(string cursor)
-    {
-        Head(cursor, "progress"u8);
-        Empty();
-        return FlushAsync();
-    }
+    public ValueTask<bool> ProgressAsync(string cursor) => SendEmptyAsync(cursor, "progress"u8);
 
     /// <inheritdoc/>
     public async ValueTask CloseAsync(WatchEnd why, string cursor)
@@ -241,7 +231,12 @@ internal sealed class EventSink(
         Write("\n"u8);
     }
 
-    private void Empty() => Write("data: {}\n\n"u8);
+    private ValueTask<bool> SendEmptyAsync(string cursor, ReadOnlySpan<byte> name)
+    {
+        Head(cursor, name);
+        Write("data: {}\n\n"u8);
+        return FlushAsync();
+    }
 
     private void Write(ReadOnlySpan<byte> bytes)
     {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Gache.Node.Json;
 using Gache.Node.Operate;
 using Gache.Primitives;
 using Gache.Store.Slots;
@@ -33,27 +34,16 @@ internal static class AdoptText
         json.WriteBoolean(Founding, claims.IsFounding);
         json.WriteNumber(OperatorForms.Epoch.Name, claims.Epoch);
         if (claims.Granted is not { } granted) return;
-        json.WriteStartArray(Granted);
-        foreach (ShardId shard in granted) json.WriteStringValue(shard.ToString());
-        json.WriteEndArray();
+        json.WriteStrings(Granted, granted.Select(shard => shard.ToString()));
     });
 
     /// <summary>Reads the slots of a shard. Returns null for anything else.</summary>
-    public static ShardClaims? ReadClaims(ReadOnlyMemory<byte> body)
+    public static ShardClaims? ReadClaims(ReadOnlyMemory<byte> body) => JsonText.Read(body, otherwise: null, root =>
     {
-        try
-        {
-            using var json = JsonDocument.Parse(body);
-            JsonElement root = json.RootElement;
-            ShardId[]? granted = root.TryGetProperty(Granted, out JsonElement shards) ? [.. shards.EnumerateArray().Select(Read)] : null;
-            var handed = root.GetProperty(Handed).EnumerateObject().ToDictionary(one => int.Parse(one.Name, CultureInfo.InvariantCulture), one => one.Value.GetUInt64());
-            return JoinText.ReadSlots(root.GetProperty(OperatorForms.Slots.Name), out SlotSet? slots) is null ? new ShardClaims(slots!, handed, root.GetProperty(Founding).GetBoolean(), granted, root.GetProperty(OperatorForms.Epoch.Name).GetUInt64()) : null;
-        }
-        catch (Exception foreign) when (foreign is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
-        {
-            return null;
-        }
-    }
+        ShardId[]? granted = root.TryGetProperty(Granted, out JsonElement shards) ? [.. shards.EnumerateArray().Select(Read)] : null;
+        var handed = root.GetProperty(Handed).EnumerateObject().ToDictionary(one => int.Parse(one.Name, CultureInfo.InvariantCulture), one => one.Value.GetUInt64());
+        return JoinText.ReadSlots(root.GetProperty(OperatorForms.Slots.Name), out SlotSet? slots) is null ? new ShardClaims(slots!, handed, root.GetProperty(Founding).GetBoolean(), granted, root.GetProperty(OperatorForms.Epoch.Name).GetUInt64()) : null;
+    });
 
     private static ShardId Read(JsonElement shard) => ShardId.TryParse(shard.GetString(), out ShardId id) ? id : throw new FormatException();
 

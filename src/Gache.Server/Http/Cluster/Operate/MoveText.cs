@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Gache.Node.Json;
 using Gache.Node.Operate;
 using Gache.Primitives;
 using Gache.Store.Slots;
@@ -21,18 +22,8 @@ internal static class MoveText
     public static byte[] Count(string name, int count) => OperatorText.Write(json => json.WriteNumber(name, count));
 
     /// <summary>Reads a count. Returns null if the answer has none.</summary>
-    public static int? ReadCount(ReadOnlyMemory<byte> body, string name)
-    {
-        try
-        {
-            using var json = JsonDocument.Parse(body);
-            return json.RootElement.GetProperty(name).GetInt32();
-        }
-        catch (Exception foreign) when (foreign is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
-        {
-            return null;
-        }
-    }
+    public static int? ReadCount(ReadOnlyMemory<byte> body, string name) =>
+        JsonText.Read<int?>(body, otherwise: null, root => root.GetProperty(name).GetInt32());
 
     /// <summary>Writes the moves, their number, and the shards that could not be asked. It lists at most <see cref="ShardMoves.MaxListed"/> moves.</summary>
     public static byte[] List(IEnumerable<SlotMove> moves, int left, IReadOnlyCollection<ShardId> unreachable) => OperatorText.Write(json =>
@@ -40,9 +31,7 @@ internal static class MoveText
         WriteMoves(json, OperatorForms.Moves.Name, moves.Take(ShardMoves.MaxListed));
         json.WriteNumber(OperatorForms.Left.Name, left);
         if (unreachable.Count == 0) return;
-        json.WriteStartArray(OperatorForms.Unreachable.Name);
-        foreach (ShardId shard in unreachable) json.WriteStringValue(shard.ToString());
-        json.WriteEndArray();
+        json.WriteStrings(OperatorForms.Unreachable.Name, unreachable.Select(shard => shard.ToString()));
     });
 
     /// <summary>Writes the moves of one shard, for the node that collects those of all shards.</summary>

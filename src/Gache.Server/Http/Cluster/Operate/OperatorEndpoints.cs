@@ -2,34 +2,19 @@ using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Replication.Node;
 using Gache.Server.Http.Problems;
-using Gache.Server.Http.Routing;
 
 namespace Gache.Server.Http.Cluster.Operate;
 
 /// <summary>Answers the requests of operators under <c>/cluster/</c>. Operators may ask any node.</summary>
-internal sealed class OperatorEndpoints
+internal sealed class OperatorEndpoints(OperatorForwarding forwarding, Router router)
 {
-    private readonly MoveEndpoint move;
-    private readonly MovesPage moves;
-    private readonly AdoptEndpoint adopt;
-    private readonly ForgetEndpoint forget;
-    private readonly MembersEndpoint members;
-    private readonly TransferEndpoint transfer;
-    private readonly UpgradeEndpoint upgrade;
-
-    /// <summary>Creates the endpoints.</summary>
-    public OperatorEndpoints(RequestRouter requests)
-    {
-        var forwarding = new OperatorForwarding(requests);
-        Router router = requests.Leaders;
-        move = new MoveEndpoint(forwarding, router);
-        moves = new MovesPage(forwarding, router);
-        adopt = new AdoptEndpoint(forwarding, router);
-        forget = new ForgetEndpoint(router);
-        members = new MembersEndpoint(forwarding, router);
-        transfer = new TransferEndpoint(forwarding, router);
-        upgrade = new UpgradeEndpoint(forwarding, router);
-    }
+    private readonly MoveEndpoint move = new(forwarding, router);
+    private readonly MovesPage moves = new(forwarding, router);
+    private readonly AdoptEndpoint adopt = new(forwarding, router);
+    private readonly ForgetEndpoint forget = new(router);
+    private readonly MembersEndpoint members = new(forwarding, router);
+    private readonly TransferEndpoint transfer = new(forwarding, router);
+    private readonly UpgradeEndpoint upgrade = new(forwarding, router);
 
     /// <summary>Answers the request.</summary>
     public Task AnswerAsync(HttpContext context, Permit permit, IShard? shard, ReadOnlySpan<char> path, ReadOnlySpan<char> query)

@@ -1,6 +1,7 @@
 using System.Text;
+using Gache.Server.Options;
 
-namespace Gache.Server.Options;
+namespace Gache.Server.Tests;
 
 /// <summary>Writes the table of options, which docs/running.md has between two markers. A test compares the two.</summary>
 internal static class OptionsMarkdown
@@ -15,7 +16,8 @@ internal static class OptionsMarkdown
         text.Append(Begin).Append("\n| option | environment | default | what |\n|---|---|---|---|\n");
         foreach (OptionRow row in OptionTable.Rows.Where(row => row.IsShown))
         {
-            string flag = (row.Alias is { } alias ? $"`{alias}`, " : "") + $"`{row.Flag}{(row.Placeholder is { } value ? " " + value : "")}`";
+            string flag = (row.Alias is { } alias ? $"`{alias}`, " : "")
+                + $"`{row.Flag}{(row.Placeholder is { } value ? " " + value : "")}`";
             text.Append("| ").Append(flag).Append(" | `").Append(row.Variable).Append("` | ").Append(row.Default)
                 .Append(" | ").Append(row.Words).Append(" |\n");
         }

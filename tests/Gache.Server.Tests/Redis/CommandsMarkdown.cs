@@ -1,8 +1,9 @@
 using System.Text;
 using Gache.Node.Access;
 using Gache.Node.Sessions;
+using Gache.Server.Resp;
 
-namespace Gache.Server.Resp;
+namespace Gache.Server.Tests.Redis;
 
 /// <summary>Writes the table of commands, which docs/redis-commands.md has between two markers. A test compares the two.</summary>
 internal static class CommandsMarkdown
@@ -28,6 +29,7 @@ internal static class CommandsMarkdown
     private static string NeedsOf(RedisCommand command)
     {
         if (command.Needs == Rights.None) return command.IsForAll ? "nothing" : "a login";
-        return string.Join(", ", Enum.GetValues<Rights>().Where(right => right != Rights.None && command.Needs.HasFlag(right)).Select(right => $"`--{right.ToString().ToLowerInvariant()}`"));
+        return string.Join(", ", Enum.GetValues<Rights>().Where(right => right != Rights.None && command.Needs.HasFlag(right))
+            .Select(right => $"`--{right.ToString().ToLowerInvariant()}`"));
     }
 }

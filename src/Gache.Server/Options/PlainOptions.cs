@@ -1,0 +1,81 @@
+using System.Net;
+using Gache.Node.Channels;
+using Gache.Node.Clients;
+using Gache.Primitives;
+using Gache.Store.Slots;
+
+namespace Gache.Server.Options;
+
+/// <summary>The options that apply as the user gave them. Set them only on an <see cref="OptionsDraft"/>.</summary>
+internal abstract record PlainOptions
+{
+    /// <summary>The API port.</summary>
+    public int Port { get; set; } = OptionTable.DefaultPort;
+
+    /// <summary>The addresses that the API listens on; none means both loopback addresses.</summary>
+    public IReadOnlyList<IPAddress> Listen { get; set; } = [];
+
+    /// <summary>API addresses of nodes of the shard to join. This node's own may be among them.
+    /// Without any, the node founds a shard, or continues with the one in its folder.</summary>
+    public IReadOnlyList<HostPort> RaftJoin { get; set; } = [];
+
+    /// <summary>The slots of a new shard, or those that the joined shard should have; null if the option was not given.</summary>
+    public SlotSet? ClusterSlots { get; set; }
+
+    /// <summary>Cluster addresses of other nodes. This node's own may be among them.</summary>
+    public IReadOnlyList<HostPort> ClusterMembers { get; set; } = [];
+
+    /// <summary>How this node appears to clients of the Redis protocol.</summary>
+    public RedisMode RedisMode { get; set; }
+
+    /// <summary>True if clients of the Redis protocol may empty database 0.</summary>
+    public bool AllowsRedisFlush { get; set; }
+
+    /// <summary>The keyspace notifications for subscribers at this node.</summary>
+    public KeyspaceEvents KeyspaceEvents { get; set; } = KeyspaceEvents.Off;
+
+    /// <summary>The largest value in bytes.</summary>
+    public int MaxValueBytes { get; set; } = OptionTable.DefaultMaxValueBytes;
+
+    /// <summary>The limit of the store's memory in bytes; null for a quarter of the available memory.</summary>
+    public long? MaxMemoryBytes { get; set; }
+
+    /// <summary>How long a request may take before it is answered 503 or 504.</summary>
+    public TimeSpan RequestTimeout { get; set; } = OptionTable.DefaultRequestTimeout;
+
+    /// <summary>The least time for which a leader may be silent before an election begins.</summary>
+    public TimeSpan ElectionTimeout { get; set; } = OptionTable.DefaultElectionTimeout;
+
+    /// <summary>True if clients on other machines may use clear text.</summary>
+    public bool AllowsInsecureApi { get; set; }
+
+    /// <summary>True if other machines may reach the raft and cluster ports, in clear text.</summary>
+    public bool AllowsInsecureCluster { get; set; }
+
+    /// <summary>True if the end of stdin stops the node, as SIGTERM does.</summary>
+    public bool StopsWithStdin { get; set; }
+
+    /// <summary>DNS names by which browsers may reach the node, in addition to localhost and the advertised host.</summary>
+    public IReadOnlyList<string> AllowedHosts { get; set; } = [];
+
+    /// <summary>Origins whose pages may call this node.</summary>
+    public IReadOnlyList<string> AllowedOrigins { get; set; } = [];
+
+    /// <summary>The lowest level that is logged.</summary>
+    public LogLevel LogLevel { get; set; } = LogLevel.Information;
+
+    /// <summary>The format of log lines.</summary>
+    public LogFormat LogFormat { get; set; } = LogFormat.Auto;
+
+    /// <summary>Where spans of traced requests are sent; null sends none.</summary>
+    public Uri? OtlpEndpoint { get; set; }
+
+    /// <summary>True if every request is logged.</summary>
+    public bool IsAccessLogged { get; set; }
+
+    /// <summary>Requests that take longer than this are logged; zero logs none.</summary>
+    public TimeSpan SlowRequest { get; set; } = OptionTable.DefaultSlowRequest;
+
+    /// <summary>How log lines about requests show a key.</summary>
+    public LoggedKeys LoggedKeys { get; set; }
+}
