@@ -43,7 +43,7 @@ public sealed class GoneClientTests
 
     [Fact]
     public Task Commands_that_arrived_over_TLS_before_a_reset_run() =>
-        StallMeter.RoundAsync(HandshakeTimeout, static async () =>
+        StallMeter.RoundAsync(HandshakeTimeout, async () =>
     {
         var keys = new ClusterKeys(SecuredNode.Key);
         var security = new ApiSecurity(keys, new ServerCertificates(keys, ["node1.test"], TimeProvider.System), false);
