@@ -4,7 +4,7 @@ using Gache.Primitives;
 namespace Gache.Server.Options;
 
 /// <summary>The options as they are read one by one, before they are checked against each other.</summary>
-internal sealed record OptionsDraft : PlainOptions
+internal sealed record OptionsDraft : GivenOptions
 {
     public string? AdvertiseHost { get; set; }
 

@@ -4,9 +4,9 @@ using Gache.Primitives;
 namespace Gache.Server.Options;
 
 /// <summary>The user's options, checked.</summary>
-internal sealed record ServerOptions : PlainOptions
+internal sealed record ServerOptions : GivenOptions
 {
-    /// <summary>Copies the plain options of a draft.</summary>
+    /// <summary>Copies the options of a draft that apply as given.</summary>
     public ServerOptions(OptionsDraft draft) : base(draft)
     {
     }

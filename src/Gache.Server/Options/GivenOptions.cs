@@ -7,7 +7,7 @@ using Gache.Store.Slots;
 namespace Gache.Server.Options;
 
 /// <summary>The options that apply as the user gave them. Set them only on an <see cref="OptionsDraft"/>.</summary>
-internal abstract record PlainOptions
+internal abstract record GivenOptions
 {
     /// <summary>The API port.</summary>
     public int Port { get; set; } = OptionTable.DefaultPort;
