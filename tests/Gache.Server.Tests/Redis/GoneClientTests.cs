@@ -18,8 +18,6 @@ namespace Gache.Server.Tests.Redis;
 /// <summary>Clients that leave without reading their replies. The commands that have arrived still run, in their order (P14).</summary>
 public sealed class GoneClientTests
 {
-    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
-
     private readonly TaskCompletionSource disk = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Socket socket = null!;
 
@@ -43,7 +41,7 @@ public sealed class GoneClientTests
 
     [Fact]
     public Task Commands_that_arrived_over_TLS_before_a_reset_run() =>
-        StallMeter.RoundAsync(HandshakeTimeout, async () =>
+        StallMeter.RoundAsync(ApiTls.HandshakeTimeout, async () =>
     {
         var keys = new ClusterKeys(SecuredNode.Key);
         var security = new ApiSecurity(keys, new ServerCertificates(keys, ["node1.test"], TimeProvider.System), false);
