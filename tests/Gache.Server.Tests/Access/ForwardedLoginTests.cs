@@ -166,7 +166,7 @@ public sealed class ForwardedLoginTests : IAsyncLifetime
             handler.Handle(default, kind, body, answer => End(new CallResult(CallOutcome.Answered, answer, "")), told.Token);
             givenUp.Register(() =>
             {
-                End(new CallResult(CallOutcome.Unknown, default, "the caller cancelled it"));
+                End(new CallResult(CallOutcome.Unknown, default, "this node stopped waiting"));
                 told.Cancel();
             });
 

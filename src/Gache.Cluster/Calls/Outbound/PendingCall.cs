@@ -55,7 +55,7 @@ internal sealed class PendingCall(Lane lane, NodeId expectedReceiver, CallKind k
     /// <summary>Ends the call at once when its caller gives it up.</summary>
     public void GiveUpWhen(CancellationToken givenUp)
     {
-        givingUp = givenUp.UnsafeRegister(static call => ((PendingCall)call!).End("the caller cancelled it"), this);
+        givingUp = givenUp.UnsafeRegister(static call => ((PendingCall)call!).End("this node stopped waiting"), this);
         if (IsEnded) givingUp.Unregister();
     }
 
