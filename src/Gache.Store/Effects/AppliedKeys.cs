@@ -1,4 +1,5 @@
 using Gache.Store.Blocks;
+using Gache.Store.Commands;
 using Gache.Store.Items;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
@@ -39,6 +40,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
 
     /// <inheritdoc/>
     public override bool HoldsItems => true;
+
+    /// <inheritdoc/>
+    public override bool TakesLargeCommands => store.FeatureLevel >= FeatureLevels.Fourth;
 
     /// <summary>True if no further command may begin now, because the store's owner has other work.</summary>
     public virtual bool IsFull => work >= MaxWork || meter.IsFull;

@@ -27,6 +27,9 @@ public abstract class Keyspace
     /// <summary>False below feature level 3. Then no collection can be opened, and hashes and lists stay packed.</summary>
     public virtual bool HoldsItems => false;
 
+    /// <summary>True from feature level 4 on. Then only time and memory limit a long command, and a string may have items.</summary>
+    public virtual bool TakesLargeCommands => false;
+
     /// <summary>The work that the present command may still do (see <see cref="Spend"/>).</summary>
     public abstract long WorkLeft { get; }
 
@@ -116,6 +119,10 @@ public abstract class Keyspace
     /// <summary>Counts work that the function does beside these calls, such as a search in a value.</summary>
     /// <param name="bytes">The work, as the number of bytes that could be copied in the same time.</param>
     public abstract void Spend(long bytes);
+
+    /// <summary>Asks for megabytes of memory in one piece. Smaller pieces need no call: <see cref="Spend"/> measures them.</summary>
+    /// <returns>False if the command is refused.</returns>
+    public virtual bool MayAllocate(long bytes) => !IsRefused;
 }
 
 /// <summary>The state of a key. The default is a key that does not exist.</summary>
