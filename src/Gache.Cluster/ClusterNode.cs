@@ -359,7 +359,8 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     }
 
     /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+    public void Handle(
+        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
         ArgumentNullException.ThrowIfNull(answer);
         Met(from);
@@ -391,16 +392,9 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
                 _ = claims.AnswerAsync(body, answer);
                 break;
             default:
-                if (!Watches.TryHandle(kind, body, answer)) options.Requests.Handle(from, kind, body, answer);
+                if (!Watches.TryHandle(kind, body, answer)) options.Requests.Handle(from, kind, body, answer, abandoned);
                 break;
         }
-    }
-
-    /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
-    {
-        Met(from);
-        options.Requests.Handle(from, kind, body, answer, abandoned);
     }
 
     /// <summary>Describes the members that belong to another cluster than this node. Empty if there are none.</summary>

@@ -74,7 +74,7 @@ internal sealed class TestNode : IAsyncDisposable
         Func<ApiSettings, ApiSettings>? change = null, bool isServing = true, ILoggerFactory? log = null,
         Func<long>? microseconds = null, ApiSecurity? security = null, RealShard? real = null)
     {
-        var settings = new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3", LastSpansTimeout = TimeSpan.FromSeconds(30), RedisPatience = TimeSpan.FromMinutes(1) };
+        var settings = new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3", LastSpansTimeout = TimeSpan.FromSeconds(30), RedisTimeout = TimeSpan.FromMinutes(1) };
         ApiHost host = await ApiHost.StartAsync(
             change?.Invoke(settings) ?? settings, [IPAddress.Loopback], 0, log ?? NullLoggerFactory.Instance, microseconds, security: security);
         var node = new TestNode(host, real);

@@ -84,12 +84,13 @@ public sealed class TracingTests
     private sealed class Hop(ICallHandler owner) : ICalls
     {
         public void Call(string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done) =>
-            owner.Handle(new Caller(new NodeId(1), new ClusterId(1), 1), kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")));
+            owner.Handle(new Caller(new NodeId(1), new ClusterId(1), 1), kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")), CancellationToken.None);
     }
 
     private sealed class Taking(Action<ForwardedRequest> take) : ICallHandler
     {
-        public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+        public void Handle(
+            Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
         {
             take(ForwardedRequest.Parse(body)!);
             answer(default);

@@ -86,13 +86,6 @@ public interface ICallHandler
     /// <param name="kind">The kind of the call. <see cref="CallServer"/> refuses kinds that this version does not know.</param>
     /// <param name="body">The request. Valid until the answer is given.</param>
     /// <param name="answer">Called at most once, from any thread, now or later. If it is never called, the caller's call times out.</param>
-    void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer);
-
-    /// <summary>Handles a call that ends with its caller (<see cref="CallKind.ForwardWait"/>, <see cref="CallKind.Steps"/>).</summary>
-    /// <param name="from">The node that calls.</param>
-    /// <param name="kind">The kind of the call.</param>
-    /// <param name="body">The request. Valid until the answer is given.</param>
-    /// <param name="answer">Called at most once, from any thread, now or later.</param>
-    /// <param name="abandoned">Cancelled when the caller gave the call up or has gone. Nobody takes an answer then.</param>
-    void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) => Handle(from, kind, body, answer);
+    /// <param name="abandoned">Cancelled when the caller gave the call up or has gone, if its kind ends with its caller.</param>
+    void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned);
 }

@@ -63,7 +63,7 @@ internal sealed class AccessKey(Router router, Func<IShard?> shard)
         CallResult result = await router.CallAsync(peer, KeySlot, kind, request.Encode(), isRead, late).ConfigureAwait(false);
         return result.Outcome == CallOutcome.Answered
             ? new(ForwardedAnswer.Parse(result.Body), null)
-            : new(null, LeaderCall.RefusalOf(peer, result, isRead));
+            : new(null, Router.RefusalOf(peer, result, isRead));
     }
 
     private static async Task<Inspected<ForwardedAnswer>> ReadAsync(IShard own, ForwardedRequest request, CancellationToken late)

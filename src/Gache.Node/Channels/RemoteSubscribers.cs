@@ -20,7 +20,8 @@ internal sealed class RemoteSubscribers(Router router, SubscriberCounts counts, 
     private ITimer? timer;
 
     /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer) =>
+    public void Handle(
+        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
         _ = AnswerAsync(from, body, answer);
 
     private async Task AnswerAsync(Caller from, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)

@@ -82,10 +82,10 @@ internal sealed record ApiSettings
     public TimeSpan LeaderTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a command of the Redis protocol may take before its client gets an error. Clients wait a little longer.</summary>
-    public TimeSpan RedisPatience { get; init; } = TimeSpan.FromSeconds(4);
+    public TimeSpan RedisTimeout { get; init; } = TimeSpan.FromSeconds(4);
 
     /// <summary>How long one command may hold the store. Its client then still gets the error in time.</summary>
-    public TimeSpan LongestCommand => TimeSpan.FromSeconds(Math.Max(1, RedisPatience.TotalSeconds * 3 / 4));
+    public TimeSpan LongestCommand => TimeSpan.FromSeconds(Math.Max(1, RedisTimeout.TotalSeconds * 3 / 4));
 
     /// <summary>True if every request is logged.</summary>
     public bool IsAccessLogged { get; init; }

@@ -21,6 +21,7 @@ internal sealed class KillHandler(ScriptKill script) : ICallHandler
     }
 
     /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer) =>
+    public void Handle(
+        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
         answer(new[] { script.TryKill() ? (byte)1 : (byte)0 });
 }

@@ -1,15 +1,19 @@
 using Gache.Cluster.Calls;
+using Gache.Cluster.Slots;
+using Gache.Commands;
+using Gache.Commands.Scripts;
 using Gache.Node.Access;
 using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 
 namespace Gache.Node.Commands;
 
-/// <summary>Runs the requests that other nodes forward, at this node's shard. It never forwards them again.</summary>
+/// <summary>Both ends of <see cref="CallKind.Commands"/>. The called node runs the calls at its own shard, and never forwards.</summary>
 /// <param name="shard">Returns the shard, or null while the node starts.</param>
 /// <param name="router">Knows the cluster.</param>
 /// <param name="budget">The budget of the replies.</param>
@@ -22,14 +26,57 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     private static readonly Refusal Starting = new(RefusalCode.NotServing, "the node is starting");
     private static readonly Refusal Unreadable = new(RefusalCode.MemberTooOld, "the leader runs a version that does not know this command");
 
-    /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer) =>
-        Handle(from, kind, body, answer, CancellationToken.None);
+    /// <summary>Sends calls to a leader. If its answer does not come, a member of the same shard finds their outcome in its log.</summary>
+    /// <remarks>Scripts go as their hashes. If the leader lacks one, the calls go again with the texts.</remarks>
+    public static async Task<StepEnd[]> CallAsync(
+        Router router, IShard own, ClusterPeer peer, List<CommandCall> calls, bool isLong, TimeSpan timeout, CancellationToken gone)
+    {
+        HashSet<Script> texts = [];
+        bool isRead = calls.TrueForAll(static call => call.IsReadOnly);
+        if (isRead) return await SendAsync(null, gone).ConfigureAwait(false);
+        (StepEnd[] ends, Receipt logged) = await router.WriteInTermAsync(own, peer, SendAsync, timeout, gone).ConfigureAwait(false);
+        return logged.Kind switch
+        {
+            ReceiptKind.Executed => RequestWire.ReadEnds(logged.Content, calls) ?? ends,
+            ReceiptKind.NotExecuted => [.. calls.Select(static _ => RequestWire.NoEffect)],
+            _ => ends,
+        };
+
+        async Task<StepEnd[]> SendAsync(ReceiptWait? wait, CancellationToken until)
+        {
+            ReadOnlyMemory<byte> body = RequestWire.Encode(new ForwardedCalls(calls, wait?.Term ?? 0, wait?.Id) { IsLong = isLong }, texts);
+            CallResult result =
+                await router.CallAsync(peer, calls[0].Slot, CallKind.Commands, body, isRead, until, timeout).ConfigureAwait(false);
+            if (isLong && result.Outcome == CallOutcome.Unknown) calls[0].LostLeaders++;
+            if (result.Outcome == CallOutcome.Answered && result.Body.Span.SequenceEqual(RequestWire.ScriptsWanted.Span))
+            {
+                if (texts.Count > 0) return [StepEnd.Error(ScriptCache.Busy)];
+                calls = TakeWithTexts(calls, texts);
+                return calls.Count == 0 ? [StepEnd.Error(RedisErrors.JoinedTooLarge)] : await SendAsync(wait, until).ConfigureAwait(false);
+            }
+
+            return (result.Outcome == CallOutcome.Answered ? RequestWire.ReadEnds(result.Body, calls) : null)
+                ?? [.. calls.Select(call => StepEnd.Refused(Router.RefusalOf(peer, result, call.IsReadOnly)))];
+        }
+    }
 
     /// <inheritdoc/>
     public void Handle(
         Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
         _ = AnswerAsync(body, answer, abandoned);
+
+    /// <summary>Returns the first calls that fit into a request together with their scripts, and adds these scripts.</summary>
+    private static List<CommandCall> TakeWithTexts(List<CommandCall> calls, HashSet<Script> texts)
+    {
+        long bytes = 0;
+        return [.. calls.TakeWhile(call =>
+        {
+            Script[] added = [.. call.Commands.Select(static one => one.Script).OfType<Script>().Except(texts)];
+            if ((bytes += call.Bytes + added.Sum(static script => (long)script.Text.Length)) > RequestWire.MaxCallBytes) return false;
+            texts.UnionWith(added);
+            return true;
+        })];
+    }
 
     private async Task AnswerAsync(ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {

@@ -35,10 +35,12 @@ internal static class SplitCall
 
     /// <summary>Executes the parts of a call.</summary>
     /// <returns>The result of the whole call.</returns>
-    public static async Task<StepEnd> RunAsync(CommandRunner runner, IShard own, Step whole, List<int>[] parts, CancellationToken gone)
+    public static async Task<StepEnd> RunAsync(
+        CommandRunner runner, IShard own, ShardOperation whole, List<int>[] parts, CancellationToken gone)
     {
         CommandCall call = whole.Call!;
-        CommandStep[] steps = [.. parts.Select(part => new CommandStep().Begin(whole.Permit, PartOf(call, part), isPart: true))];
+        CommandOperation[] steps =
+            [.. parts.Select(part => new CommandOperation { IsPart = true }.Begin(whole.Permit, PartOf(call, part)))];
         using var share = new BudgetShare(runner.Replies);
         string? stopped = null;
         await runner.RunAsync(own, steps, () => (stopped = Reserve(steps, share, call.Options, gone)) is null, gone).ConfigureAwait(false);
@@ -59,7 +61,7 @@ internal static class SplitCall
     }
 
     /// <summary>Reserves memory for the replies so far and for their merged copy (P10). Returns the error, or null.</summary>
-    private static string? Reserve(CommandStep[] steps, BudgetShare share, CallOptions options, CancellationToken gone)
+    private static string? Reserve(CommandOperation[] steps, BudgetShare share, CallOptions options, CancellationToken gone)
     {
         long bytes = steps.Sum(static step => (long)step.Result.Value.Length);
         return bytes > options.MaxReplyBytes ? RedisErrors.ReplyTooLarge(options.MaxReplyBytes)
@@ -85,7 +87,7 @@ internal static class SplitCall
         return new CommandCall([whole with { Args = whole.Args.Only(part) }], watched) { Options = call.Options };
     }
 
-    private static ReadOnlyMemory<byte> Merge(CommandCall call, List<int>[] parts, CommandStep[] steps)
+    private static ReadOnlyMemory<byte> Merge(CommandCall call, List<int>[] parts, CommandOperation[] steps)
     {
         (CommandRow row, RespArgs args) = call.Commands[0];
         var elements = new ReadOnlyMemory<byte>[row.Merge == ReplyMerge.ByKey ? args.Count : 0];

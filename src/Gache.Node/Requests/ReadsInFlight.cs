@@ -1,3 +1,4 @@
+using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Primitives;
 
@@ -11,26 +12,41 @@ namespace Gache.Node.Requests;
 internal sealed class ReadsInFlight(
     TimeProvider time, TimeSpan interval, Func<(NodeId Own, SlotMap? Others)> knownLeaders, Func<NodeId, int, bool> isReplaced)
 {
+    private static readonly CallResult Replaced = new(CallOutcome.Unknown, default, "another node leads its shard by now");
+
     private readonly Lock gate = new();
-    private readonly LinkedList<LeaderCall> calls = []; // the oldest first
+    private readonly LinkedList<Read> calls = []; // the oldest first
     private (NodeId Own, SlotMap? Others) leaders;
     private ITimer? timer;
     private bool isDue;
 
-    /// <summary>Begins to watch a read.</summary>
-    public void Add(LinkedListNode<LeaderCall> call)
+    /// <summary>Begins to watch a read. Returns the callback and the token that its call must get in place of the given ones.</summary>
+    public (Action<CallResult> End, CancellationToken GivenUp) Add(
+        ClusterPeer peer, int slot, Action<CallResult> end, CancellationToken gone)
+    {
+        var read = new LinkedListNode<Read>(new(peer.Node, slot, end, CancellationTokenSource.CreateLinkedTokenSource(gone)));
+        CancellationToken givenUp = read.Value.GivingUp.Token;
+        lock (gate)
+        {
+            calls.AddLast(read);
+            if (!isDue) Schedule();
+        }
+
+        return (result => End(read, result), givenUp);
+    }
+
+    /// <summary>Ends a read once: with the result of its call, or without one if its leader was replaced.</summary>
+    private void End(LinkedListNode<Read> read, CallResult? result)
     {
         lock (gate)
         {
-            calls.AddLast(call);
-            if (!isDue) Schedule();
+            if (read.List is null) return;
+            calls.Remove(read);
         }
-    }
 
-    /// <summary>Forgets a read that has ended.</summary>
-    public void Remove(LinkedListNode<LeaderCall> call)
-    {
-        lock (gate) calls.Remove(call);
+        if (result is null) read.Value.GivingUp.Cancel();
+        read.Value.GivingUp.Dispose();
+        read.Value.End(result ?? Replaced);
     }
 
     private void Schedule()
@@ -51,18 +67,18 @@ internal sealed class ReadsInFlight(
         (NodeId, SlotMap?) now = knownLeaders();
         bool haveChanged = now != leaders;
         leaders = now;
-        List<LeaderCall> toCheck = [];
+        List<LinkedListNode<Read>> toCheck = [];
         lock (gate)
         {
-            for (LinkedListNode<LeaderCall>? at = calls.Last; at is not null && (haveChanged || !at.Value.WasChecked); at = at.Previous)
+            for (LinkedListNode<Read>? at = calls.Last; at is not null && (haveChanged || !at.Value.WasChecked); at = at.Previous)
             {
-                at.Value.WasChecked = true;
-                toCheck.Add(at.Value);
+                at.ValueRef.WasChecked = true;
+                toCheck.Add(at);
             }
         }
 
         for (int i = toCheck.Count - 1; i >= 0; i--)
-            if (isReplaced(toCheck[i].Peer, toCheck[i].Slot)) toCheck[i].GiveUp();
+            if (isReplaced(toCheck[i].Value.Peer, toCheck[i].Value.Slot)) End(toCheck[i], result: null);
 
         lock (gate)
         {
@@ -70,4 +86,6 @@ internal sealed class ReadsInFlight(
             else isDue = false;
         }
     }
+
+    private record struct Read(NodeId Peer, int Slot, Action<CallResult> End, CancellationTokenSource GivingUp, bool WasChecked = false);
 }

@@ -6,9 +6,11 @@ using Gache.Cluster.Gossip.Records;
 using Gache.Cluster.Routing;
 using Gache.Cluster.Slots;
 using Gache.Node.Problems;
+using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Replication.Proposals;
 using Gache.Store.Slots;
 
 namespace Gache.Node.Requests;
@@ -191,11 +193,52 @@ internal sealed class Router
         ClusterPeer peer, int slot, CallKind kind, ReadOnlyMemory<byte> body, bool isRead, CancellationToken gone, TimeSpan? timeout = null)
 #pragma warning restore CA1068
     {
-        ReadsInFlight? watched = !isRead ? null : kind is CallKind.ForwardWait or CallKind.AwaitItems ? waitingReads : reads;
-        var call = new LeaderCall(peer.Node, slot, handOver, watched, gone);
-        calls!.Call(peer.ClusterAddress, peer.Node, kind, body, timeout ?? CallTimeout, call.End, call.GivenUp);
+        var call = new TaskCompletionSource<CallResult>();
+        Action<CallResult> end = result => handOver(() => call.TrySetResult(result));
+        if (isRead) (end, gone) = (kind is CallKind.ForwardWait or CallKind.AwaitItems ? waitingReads : reads).Add(peer, slot, end, gone);
+        calls!.Call(peer.ClusterAddress, peer.Node, kind, body, timeout ?? CallTimeout, end, gone);
         return call.Task;
     }
+
+    /// <summary>Sends writes that are bound to their leader's term. If the answer is lost, this member's own log tells it (P11).</summary>
+    /// <param name="own">This node's shard.</param>
+    /// <param name="peer">The leader; null for this node.</param>
+    /// <param name="send">Sends the writes with the term and the id of the wait. That is null if this node lacks the leader's log.</param>
+    /// <param name="timeout">How long the answer and the log may take together.</param>
+    /// <param name="gone">Cancelled when the caller no longer needs the answer.</param>
+    /// <returns>The results; none if nothing was sent. They count only if the receipt is <see cref="ReceiptKind.Unknown"/>.</returns>
+    public async Task<(StepEnd[] Ends, Receipt Receipt)> WriteInTermAsync(
+        IShard own, ClusterPeer? peer, Func<ReceiptWait?, CancellationToken, Task<StepEnd[]>> send, TimeSpan timeout,
+        CancellationToken gone)
+    {
+        (ReplicaStatus status, long began) = (own.Status, Time.GetTimestamp());
+        using ReceiptWait? wait = status.MayServe && IsOfOwnShard(peer, status) ? own.ExpectReceipt(status.Term) : null;
+        if (wait is null) return (await send(null, gone).ConfigureAwait(false), default);
+        if (wait.TermOver.IsCancellationRequested) return ([], new Receipt(ReceiptKind.NotExecuted));
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(gone, peer is null ? default : wait.TermOver);
+        StepEnd[] ends = await send(wait, ending.Token).ConfigureAwait(false);
+        if (!Array.Exists(ends, static end => end.IsUnknown)) return (ends, default);
+
+        var left = TimeSpan.FromTicks(Math.Max(0, (timeout - Time.GetElapsedTime(began)).Ticks));
+        await ((Task)wait.Outcome.WaitAsync(left, Time, gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Yield(); // this thread may have run the replica's step
+        return (ends, wait.Outcome.IsCompleted ? await wait.Outcome.ConfigureAwait(false) : default);
+    }
+
+    /// <summary>Returns the refusal of a request whose call has no answer that can be read.</summary>
+    /// <remarks>A write counts as not applied only if it surely did not arrive. Otherwise its outcome is unknown (P11).</remarks>
+    public static Refusal RefusalOf(ClusterPeer peer, CallResult result, bool isRead) => result switch
+    {
+        { Outcome: CallOutcome.Unknown or CallOutcome.Answered } when !isRead => new(
+            RefusalCode.Timeout,
+            $"the command was forwarded to {peer.ApiAddress}, which did not answer ({result.Detail}). {Refusal.AdviceIfUnknown}"),
+        { IsOfUnknownKind: true } => new(
+            RefusalCode.MemberTooOld,
+            $"{peer.ApiAddress}, the leader of a shard, runs an earlier version. Upgrade all nodes, then type gache cluster upgrade"),
+        _ => new(
+            result.IsOverBound ? RefusalCode.Overloaded : RefusalCode.NotLeader,
+            $"could not ask {peer.ApiAddress}, the leader of the shard: {result.Detail}"),
+    };
 
     private static string? OtherLeaderOf(ReplicaStatus status) =>
         status is { Role: not ReplicaRole.Leader, IsLeaderHeard: true, LeaderApi: { } leader } ? leader : null;

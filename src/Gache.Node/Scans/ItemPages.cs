@@ -43,7 +43,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         Permit permit, IShard own, byte[] key, ItemQuery query, CancellationToken gone)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(gone);
-        ending.CancelAfter(settings.RedisPatience);
+        ending.CancelAfter(settings.RedisTimeout);
         (ItemCursor? from, int count) = (query.From, query.Limit);
         for (int tries = 0; tries < MaxTries; tries++)
         {
@@ -53,7 +53,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
             {
                 IsTransaction = true, Options = new CallOptions(IsVersion3: false, settings.MaxValueBytes, maxBytes),
             };
-            CommandStep step = new CommandStep().Begin(permit, call);
+            CommandOperation step = new CommandOperation().Begin(permit, call);
             await RunAsync(own, step, query.Level, ending.Token).ConfigureAwait(false);
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return (null, Refused.OfEnded(permit));
             if (!step.IsDone) return (null, step.WaitsBecause ?? new(ProblemTable.NoLeader, "no leader of the key's shard has answered"));
@@ -96,9 +96,9 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         var words => new(ProblemTable.AnswerTooLarge, words[^1]),
     };
 
-    private async Task RunAsync(IShard own, CommandStep step, ReadLevel level, CancellationToken ended)
+    private async Task RunAsync(IShard own, CommandOperation step, ReadLevel level, CancellationToken ended)
     {
-        List<CommandStep> steps = [step];
+        List<CommandOperation> steps = [step];
         if (level == ReadLevel.Linearizable && router.ReadsAsFollower(own)) level = ReadLevel.LinearizableAtAnyMember;
         if (level != ReadLevel.Linearizable)
         {

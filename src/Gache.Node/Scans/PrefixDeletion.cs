@@ -1,3 +1,4 @@
+using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
@@ -102,7 +103,7 @@ internal sealed class PrefixDeletion(
     {
         int last = Math.Min(lastSlot, router.LastLike(Position.Slot));
         var command = new DeleteRangeCommand(prefix, Position, last, DeleteRangeCommand.MaxKeysOfSlice, ScanQuery.MaxSlotsOfPage);
-        WriteAnswer answer = (await RunAsync(peer, new Step(permit, command.Encode(), default), gone).ConfigureAwait(false)).Answer;
+        WriteAnswer answer = (await RunAsync(peer, new(permit, command.Encode(), default), gone).ConfigureAwait(false)).Answer;
         if (answer.Refusal is { } refusal) return new(null, refusal);
         return DeleteRangeCommand.ParseAnswer(answer.Body) is { } where
             ? new(new Slice(answer.Number, where.Next), null)
@@ -110,23 +111,23 @@ internal sealed class PrefixDeletion(
     }
 
     /// <summary>Runs a slice. One that is lost with its leader may be repeated when its term is over. See DESIGN.md, "Scans".</summary>
-    private async Task<StepEnd> RunAsync(ClusterPeer? peer, Step slice, CancellationToken gone)
+    private async Task<StepEnd> RunAsync(ClusterPeer? peer, ShardOperation slice, CancellationToken gone)
     {
-        using TermFence? begun = hidesFailovers ? TermFence.Begin(own, peer, gone) : null;
-        if (begun is not { } fence) return await SendAsync(slice, gone).ConfigureAwait(false);
-        if (fence.IsTermOver) return RequestWire.NoEffect;
-        StepEnd end = await SendAsync(slice with { Term = fence.Wait.Term }, fence.Ending.Token).ConfigureAwait(false);
-        if (end.Answer.Refusal is { Code: RefusalCode.MemberTooOld }) return await SendAsync(slice, gone).ConfigureAwait(false);
-        if (!end.IsUnknown) return end;
+        if (!hidesFailovers) return (await SendAsync(null, gone).ConfigureAwait(false))[0];
+        (StepEnd[] ends, Receipt logged) =
+            await router.WriteInTermAsync(own, peer, SendAsync, CallLimits.MaxTimeout, gone).ConfigureAwait(false);
+        if (ends is [{ NeedsCompat: true }] && slice.Term != 0) ends = await SendAsync(null, gone).ConfigureAwait(false);
 
-        // A slice leaves no receipt. So the wait tells only that an entry of a later term is applied.
-        Receipt outcome = await fence.OutcomeAsync(router, Timeout.InfiniteTimeSpan, gone).ConfigureAwait(false);
-        if (outcome.Kind != ReceiptKind.NotExecuted) return end;
-        HasLostSlice = true;
+        // A slice leaves no receipt. So the log tells only that an entry of a later term is applied.
+        if (logged.Kind != ReceiptKind.NotExecuted) return ends[0];
+        HasLostSlice |= ends.Length > 0;
         return RequestWire.NoEffect;
 
-        async Task<StepEnd> SendAsync(Step step, CancellationToken until) =>
-            (await work.RunAsync(own, peer, [step], until).ConfigureAwait(false))[0];
+        Task<StepEnd[]> SendAsync(ReceiptWait? wait, CancellationToken until)
+        {
+            slice.Term = wait?.Term ?? 0;
+            return work.RunAsync(own, peer, [slice], until);
+        }
     }
 
     private sealed record Slice(long Keys, ScanPosition Next);

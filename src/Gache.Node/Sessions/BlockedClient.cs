@@ -17,7 +17,7 @@ internal sealed class BlockedClient : IDisposable
     /// <param name="session">The connection.</param>
     /// <param name="step">The step of the command.</param>
     /// <param name="timeout">How long it may wait, in milliseconds; 0 for ever.</param>
-    public static async Task RunAsync(RedisSession session, CommandStep step, long timeout)
+    public static async Task RunAsync(RedisSession session, CommandOperation step, long timeout)
     {
         IClientConnection connection = session.Connection;
         if (session.Reply.Unflushed > 0) await connection.FlushAsync().ConfigureAwait(false);
@@ -33,9 +33,9 @@ internal sealed class BlockedClient : IDisposable
         }
 
         session.Blocked = null;
-        if (!step.IsDone) step.Fail(ProblemTable.NotServing, "the node is starting");
+        if (!step.IsDone) step.Fail(new(ProblemTable.NotServing, "the node is starting"));
         bool isEmpty = step.Error is null && Replies.IsNull(step.Result.Value.Span);
-        if (client.End() && isEmpty) step.EndWith(StepEnd.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+        if (client.End() && isEmpty) step.End(StepEnd.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
 
         // An item that was taken is always sent. Without one, a node that stops closes the connection, so that the client goes elsewhere.
         session.IsEnding |= gone.IsCancellationRequested && (isEmpty || step.Error is not null);

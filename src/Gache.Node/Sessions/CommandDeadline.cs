@@ -16,7 +16,7 @@ internal sealed class CommandDeadline(SessionHost host, IClientConnection connec
     public bool IsArmed => armedCommands > 0;
 
     /// <summary>The time in which something may still start. It is a little more than the wait for a leader.</summary>
-    public TimeSpan LeftToStart => Left(host.Settings.RedisPatience * 13 / 16);
+    public TimeSpan LeftToStart => Left(host.Settings.RedisTimeout * 13 / 16);
 
     /// <summary>Returns how long a leader may take for one call. It outlasts <see cref="LimitCalls"/>, but not the deadline.</summary>
     public static TimeSpan CallTimeoutOf(TimeSpan timeout) => timeout * 15 / 16;
@@ -28,7 +28,7 @@ internal sealed class CommandDeadline(SessionHost host, IClientConnection connec
     public bool MayStart() => LeftToStart > TimeSpan.Zero;
 
     /// <summary>Ends calls shortly before the deadline. So a silent leader costs only its own commands their outcome.</summary>
-    public CancellationTokenSource LimitCalls() => new(Left(host.Settings.RedisPatience * 29 / 32), host.Router.Time);
+    public CancellationTokenSource LimitCalls() => new(Left(host.Settings.RedisTimeout * 29 / 32), host.Router.Time);
 
     /// <summary>Lets the host's timer answer so many of the next commands if they are late.</summary>
     public void Arm(int commands)

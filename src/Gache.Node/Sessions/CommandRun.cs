@@ -21,8 +21,8 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
 
     private readonly PlainRun plain = new(host);
     private readonly List<PlannedCommand> commands = []; // empty while plain commands need no steps
-    private readonly List<CommandStep> steps = []; // of the commands that are not refused
-    private readonly List<CommandStep> keptSteps = []; // the first ones are in use
+    private readonly List<CommandOperation> steps = []; // of the commands that are not refused
+    private readonly List<CommandOperation> keptSteps = []; // the first ones are in use
     private readonly BudgetShare copying = new(host.Running); // while the replica or the leader reads
     private RedisSession session = null!;
     private int first, end; // the commands among those that have arrived
@@ -41,7 +41,8 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     {
         (session, first, waits, isDeadlineStarted) = (owner, owner.Next, owner.Connection.Waits, foundScript is { Error: null });
         string? unknown = session.Login.Identify(out Grant grant);
-        isPlain = unknown is null && plain.CountCandidates(session) is > 0 and var count
+        isPlain = unknown is null && session.RowAt(first) is { IsPlain: true } row
+            && plain.CountCandidates(session, row) is > 0 and var count
             && plain.TryTake(session, plain.HasWrites ? count : ReserveCopies(count), grant);
         if (!isPlain) Plan(grant, unknown, foundScript);
         end = first + (isPlain ? plain.Count : commands.Count);
@@ -61,7 +62,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     /// <summary>Forgets the commands, and frees their memory.</summary>
     public void Clear()
     {
-        foreach (CommandStep step in steps) step.Forget();
+        foreach (CommandOperation step in steps) step.Forget();
         steps.Clear();
         commands.Clear();
         plain.Clear();
@@ -74,7 +75,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        foreach (CommandStep step in steps) step.Release();
+        foreach (CommandOperation step in steps) step.Release();
         copying.Dispose();
     }
 
@@ -118,8 +119,8 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
 
     private void Add(in Invocation command, Permit permit, in CallOptions options)
     {
-        if (steps.Count == keptSteps.Count) keptSteps.Add(new CommandStep());
-        CommandStep step = keptSteps[steps.Count].Begin(permit, command, options, session.Watch.MissingKeysOf(command));
+        if (steps.Count == keptSteps.Count) keptSteps.Add(new CommandOperation());
+        CommandOperation step = keptSteps[steps.Count].Begin(permit, command, options, session.Watch.MissingKeysOf(command));
         steps.Add(step);
         commands.Add(new PlannedCommand((RedisCommand)command.Row, step, null));
         hasWrites |= command.Row.IsWrite;
@@ -179,7 +180,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             }
 
             // A right may also end while this thread stands still, and so sees no wait (P13). A blocking command checks its own.
-            if (blockingTimeout is null) await BatchStep.JudgeAsync(steps).ConfigureAwait(false);
+            if (blockingTimeout is null) await ShardOperation.AuthorizeAsync(steps).ConfigureAwait(false);
             if (session.Deadline.IsArmed)
             {
                 if (await session.Deadline.DisarmAsync().ConfigureAwait(false)) await CheckRightsAgainAsync().ConfigureAwait(false);
@@ -214,19 +215,19 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     }
 
     /// <summary>Returns the open steps that may run next, and this node's shard; null if there are none.</summary>
-    private (IShard Own, List<CommandStep> Open)? ChooseSteps()
+    private (IShard Own, List<CommandOperation> Open)? ChooseSteps()
     {
-        List<CommandStep> open = steps.Exists(static step => step.IsDone) ? steps.FindAll(static step => !step.IsDone) : steps;
+        List<CommandOperation> open = steps.Exists(static step => step.IsDone) ? steps.FindAll(static step => !step.IsDone) : steps;
         if (open.Count == 0) return null;
         if (host.Shard is { } own)
             return (own, !hasWrites && ReserveCopies(open.Count) is var reads && reads < open.Count ? open.GetRange(0, reads) : open);
 
-        foreach (CommandStep step in open) step.Fail(ProblemTable.NotServing, "the node is starting");
+        foreach (CommandOperation step in open) step.Fail(new(ProblemTable.NotServing, "the node is starting"));
         return null;
     }
 
     /// <summary>Executes open steps at their leaders, or refuses them. At least the first one is done afterwards.</summary>
-    private async ValueTask RunAtLeadersAsync(IShard own, List<CommandStep> open)
+    private async ValueTask RunAtLeadersAsync(IShard own, List<CommandOperation> open)
     {
         using CancellationTokenSource calls = session.Deadline.LimitCalls();
         bool hasMemory = session.TryReserve(LeastShare);
@@ -238,10 +239,10 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
 
         // Slots may keep moving, and a leader may stay silent. After the deadline the outcome of the rest would be "unknown".
         if (open[0].IsDone && !calls.IsCancellationRequested) return;
-        foreach (CommandStep step in steps.Where(static step => !step.IsDone))
+        foreach (CommandOperation step in steps.Where(static step => !step.IsDone))
         {
             if (hasMemory || step.WaitsBecause is not null) step.FailAsLate();
-            else step.Fail(ProblemTable.Overloaded, "this node is forwarding too many large values at once");
+            else step.Fail(new(ProblemTable.Overloaded, "this node is forwarding too many large values at once"));
         }
     }
 
@@ -260,13 +261,13 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     {
         if (session.Connection.Waits == waits) return default;
         waits = session.Connection.Waits;
-        return BatchStep.JudgeAsync(steps);
+        return ShardOperation.AuthorizeAsync(steps);
     }
 
     /// <summary>Writes the next reply. Returns false if it is so large that <see cref="ReplyInPiecesAsync"/> must write it.</summary>
     private bool TryReply(long began)
     {
-        (RedisCommand? command, CommandStep? step, string? error) = NextCommand;
+        (RedisCommand? command, CommandOperation? step, string? error) = NextCommand;
         RespWriter reply = session.Reply;
         int errors = reply.Errors;
         bool isUnknown = (error ??= step!.Error) is not null && step is { IsUnknown: true };
@@ -298,7 +299,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
 
     private void EndNext(in CommandOutcome outcome, long began)
     {
-        (RedisCommand? command, CommandStep? step, _) = NextCommand;
+        (RedisCommand? command, CommandOperation? step, _) = NextCommand;
         session.End(command, session.Arrived[session.Next], outcome, host.Timer.Now - began);
         if (step is { Call.Watched.Count: > 0 } && (step.Result.HasWatchedChanged || outcome.Kind == CommandOutcomeKind.Unknown))
             session.Watch.Break();
@@ -321,7 +322,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
 
     /// <summary>Reserves memory for the replies until the client has read them (P10). If there is none, drops those of reads.</summary>
     /// <param name="open">The steps that were executed last.</param>
-    private void HoldReplies(List<CommandStep> open)
+    private void HoldReplies(List<CommandOperation> open)
     {
         ReleaseCopies();
         long held = HeldBytes();
@@ -342,10 +343,10 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     private long HeldBytes()
     {
         long bytes = 0;
-        foreach (CommandStep step in steps) bytes += step.CopiedBytes;
+        foreach (CommandOperation step in steps) bytes += step.CopiedBytes;
         return bytes;
     }
 
     /// <summary>A command with its step, or with the error that refuses it. An unknown command has no row.</summary>
-    private readonly record struct PlannedCommand(RedisCommand? Row, CommandStep? Step, string? Error);
+    private readonly record struct PlannedCommand(RedisCommand? Row, CommandOperation? Step, string? Error);
 }

@@ -15,7 +15,7 @@ namespace Gache.Node.Sessions;
 
 /// <summary>The shortcut: commands that are all <c>GET</c>s, or all plain writes, go to this node's replica as those of HTTP do.</summary>
 /// <remarks>
-/// Writes need no rehearsal, and large values are not copied. If all goes well, the commands need no <see cref="CommandStep"/> either,
+/// Writes need no rehearsal, and large values are not copied. If all goes well, the commands need no <see cref="CommandOperation"/> either,
 /// which would cost more than a read does. Its owner can use the object again.
 /// </remarks>
 internal sealed class PlainRun(SessionHost host)
@@ -41,10 +41,9 @@ internal sealed class PlainRun(SessionHost host)
     public Permit Permit { get; private set; } = null!;
 
     /// <summary>Counts a session's commands up to the next one that is not on keys. Returns 0 unless all may take the shortcut.</summary>
-    public int CountCandidates(RedisSession session)
+    public int CountCandidates(RedisSession session, RedisCommand first)
     {
         if (session is not { Queue: null, Database: 0, OnlyReceives: false, IsEnding: false }) return 0;
-        if (session.RowAt(session.Next) is not { } first || !IsPlain(first)) return 0;
         if (host.Shard is not { } own || session.LevelOf(own, onlyReads: !first.IsWrite) is not { } ofReads) return 0;
         (Own, level, only, HasWrites) = (own, ofReads, first, first.IsWrite);
         ReadOnlySpan<RespArgs> all = NextOf(session);
@@ -54,7 +53,7 @@ internal sealed class PlainRun(SessionHost host)
             if (all[count].Span(0).SequenceEqual(name)) continue;
             RedisCommand? other = host.Rows.Find(all[count].Span(0));
             if (other is { IsOnKeys: false }) return count;
-            if (other is null || !IsPlain(other) || other.IsWrite != HasWrites) return 0;
+            if (other is not { IsPlain: true } || other.IsWrite != HasWrites) return 0;
             only = null;
         }
 
@@ -117,7 +116,7 @@ internal sealed class PlainRun(SessionHost host)
         {
             RedisCommand command = RowOf(all[i]);
             int errors = reply.Errors;
-            if (HasWrites) CommandStep.ReplyToWrite(command, writes[i].Answer, reply);
+            if (HasWrites) CommandOperation.ReplyToWrite(command, writes[i].Answer, reply);
             else StringCommands.ReplyToGet(reply, reads[i].IsFound, reads[i].Value.Span);
             CommandOutcome outcome = reply.Errors > errors ? CommandOutcome.OfError(reply.LastError!)
                 : HasWrites ? new(CommandOutcomeKind.Done)
@@ -130,7 +129,7 @@ internal sealed class PlainRun(SessionHost host)
 
     /// <summary>Gives the answers to steps, and forgets the commands. Steps that stay open were not executed (P14).</summary>
     /// <param name="steps">An open step for each command.</param>
-    public void End(List<CommandStep> steps)
+    public void End(List<CommandOperation> steps)
     {
         if (HasWrites) EndWrites(steps);
         else EndReads(steps);
@@ -146,8 +145,6 @@ internal sealed class PlainRun(SessionHost host)
         reads.Clear();
         if (writes.Length > KeptCommands) writes = [];
     }
-
-    private static bool IsPlain(CommandRow row) => row.Plain is not null || row.Has(CommandTraits.PlainRead);
 
     private static ReadOnlySpan<RespArgs> NextOf(RedisSession session) => CollectionsMarshal.AsSpan(session.Arrived)[session.Next..];
 
@@ -180,7 +177,7 @@ internal sealed class PlainRun(SessionHost host)
     }
 
     /// <summary>Ends a read, without a copy of its value. Returns false if another node can answer it; then it stays open.</summary>
-    private static bool TryEnd(CommandStep step, in ReadAnswer read)
+    private static bool TryEnd(CommandOperation step, in ReadAnswer read)
     {
         if (read.Refusal is not { } refusal) step.End(read);
         else if (StepEnd.Refused(refusal) is { MayGoElsewhere: false } end) step.End(end);
@@ -202,7 +199,7 @@ internal sealed class PlainRun(SessionHost host)
         }
     }
 
-    private void EndReads(List<CommandStep> steps)
+    private void EndReads(List<CommandOperation> steps)
     {
         int ended = 0;
         for (long held = 0; ended < steps.Count && held <= host.Settings.MaxReplyBytes; held += steps[ended++].Result.Value.Length)
@@ -214,7 +211,7 @@ internal sealed class PlainRun(SessionHost host)
         for (int i = ended; i < steps.Count; i++) reads[i].Dispose();
     }
 
-    private void EndWrites(List<CommandStep> steps)
+    private void EndWrites(List<CommandOperation> steps)
     {
         var ends = new StepEnd[steps.Count];
         for (int i = 0; i < ends.Length; i++)

@@ -24,7 +24,7 @@ internal static class ScriptLookup
         if (FindQuickly(cache, command) is { } known) return known;
         if (command.Row.Script == ScriptArgument.Text) return await CompileAsync(session, command.Args[1]).ConfigureAwait(false);
         byte[] hash = Lower(command.Args.Span(1));
-        CommandStep read = await RunAsync(session, StoredScripts.Reading(hash)).ConfigureAwait(false);
+        CommandOperation read = await RunAsync(session, StoredScripts.Reading(hash)).ConfigureAwait(false);
         if (read.Error is { } error) return CommandErrors.IsTemporary(error) ? Script.Failed(error) : Script.Missing;
         ReadOnlySpan<byte> rest = read.Result.Value.Span;
         if (Replies.TakeHead(ref rest) < 0) return Script.Missing;
@@ -42,7 +42,7 @@ internal static class ScriptLookup
     }
 
     /// <summary>Executes a command on the stored scripts.</summary>
-    public static Task<CommandStep> RunAsync(RedisSession session, Invocation command)
+    public static Task<CommandOperation> RunAsync(RedisSession session, Invocation command)
     {
         var options = new CallOptions(IsVersion3: false, Script.MaxBytes, session.Host.Settings.MaxReplyBytes);
         return session.CallAsync(Grant.Open.Present, new CommandCall([command]) { Options = options });

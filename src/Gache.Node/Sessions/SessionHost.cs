@@ -33,7 +33,7 @@ internal abstract class SessionHost : IDisposable
     {
         (Settings, Router, Scripts, Timer, Rows) = (settings, router, parts.Scripts, requests, rows);
         (Queued, Running, Answers) = (NewBudget(), NewBudget(), NewBudget());
-        Runner = new CommandRunner(router, CommandDeadline.CallTimeoutOf(settings.RedisPatience), Answers, parts);
+        Runner = new CommandRunner(router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout), Answers, parts);
         freePlaces = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MaxIdleRuns) - 1; // an idle run may keep 32 KiB
         timer = router.Time.CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
@@ -132,7 +132,7 @@ internal abstract class SessionHost : IDisposable
         long now = NowMilliseconds;
         bool isAnyWaiting = false;
         foreach (RedisSession session in Sessions.Values)
-            isAnyWaiting |= session.Connection.Poll(now - (long)Settings.RedisPatience.TotalMilliseconds, now - MaxStandstillMilliseconds);
+            isAnyWaiting |= session.Connection.Poll(now - (long)Settings.RedisTimeout.TotalMilliseconds, now - MaxStandstillMilliseconds);
 
         if (isAnyWaiting) StartPolling();
     }

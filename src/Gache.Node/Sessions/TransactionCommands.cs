@@ -88,7 +88,7 @@ internal static class TransactionCommands
         {
             // The keys that are watched already go along. So the shard refuses keys that no transaction could compare together.
             var call = new CommandCall([watch], [.. session.Watch.All]) { Options = session.Options };
-            CommandStep step = await session.CallAsync(permit, call).ConfigureAwait(false);
+            CommandOperation step = await session.CallAsync(permit, call).ConfigureAwait(false);
             error = step.Error ?? session.Watch.Add(watch, WatchCommand.VersionsOf(step.Result.Value.Span));
         }
 
@@ -122,7 +122,7 @@ internal static class TransactionCommands
             CallOptions options = session.Options;
             if (Array.Exists(onKeys, static call => call.Row.ReachOf is not null)) options = options with { Rights = grant.KeyRights };
             var call = new CommandCall(onKeys, [.. session.Watch.All]) { IsTransaction = true, Options = options };
-            CommandStep step = await session.CallAsync(permit, call).ConfigureAwait(false);
+            CommandOperation step = await session.CallAsync(permit, call).ConfigureAwait(false);
             replies = step.Result.Value;
             if (step.Error is not null || step.Result.HasWatchedChanged)
             {

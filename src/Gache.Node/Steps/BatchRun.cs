@@ -8,7 +8,7 @@ using Gache.Replication.Node;
 namespace Gache.Node.Steps;
 
 /// <summary>Executes steps at a shard's leader: at a peer, or on this node if that is null. Returns a result for each.</summary>
-internal delegate Task<StepEnd[]> RunAtLeader(IShard own, ClusterPeer? peer, IReadOnlyList<Step> steps, CancellationToken gone);
+internal delegate Task<StepEnd[]> RunAtLeader(IShard own, ClusterPeer? peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone);
 
 /// <summary>Carries out the lines of a batch at the leaders of their slots. Each leader gets one call a round, and the lines of one key keep their order.</summary>
 /// <param name="runAtLeader">Carries out steps at one leader.</param>
@@ -27,19 +27,25 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
     /// <param name="waitsForLeaders">False if lines whose shard has no leader are refused at once.</param>
     /// <param name="gone">Cancelled when the client has gone. Then a running group of lines ends, too.</param>
     public async Task RunAsync(
-        IShard own, IReadOnlyList<BatchStep> lines, Func<bool>? mayGoOn = null, bool waitsForLeaders = true,
+        IShard own, IReadOnlyList<ShardOperation> lines, Func<bool>? mayGoOn = null, bool waitsForLeaders = true,
         CancellationToken gone = default)
     {
-        BatchStep[] all = [.. lines.Where(line => !line.IsDone)];
-        List<BatchStep> open = [.. all];
+        ShardOperation[] all = [.. lines.Where(line => !line.IsDone)];
+        List<ShardOperation> open = [.. all];
         int inRound = 0; // the first open lines
         Declined? why = null; // the last try has ended no line
-        while (open.Count > 0 && await router.Loop.RunAsync<bool>(TryRoundAsync, CancellationToken.None).ConfigureAwait(false))
+        while (open.Count > 0)
         {
+            long began = router.Time.GetTimestamp();
+            Attempt<bool> first = await TryRoundAsync(false).ConfigureAwait(false);
+            bool goesOn = first.WantsRetry // no leader has taken a line
+                ? await router.Loop.RunAsync<bool>(TryRoundAsync, CancellationToken.None, (first, began)).ConfigureAwait(false)
+                : first.Result;
+            if (!goesOn) return;
             if (why is not null)
             {
-                for (int i = 0; i < inRound; i++) open[i].Fail(why.Problem, why.Detail);
-                await BatchStep.JudgeAsync(all).ConfigureAwait(false);
+                for (int i = 0; i < inRound; i++) open[i].Fail(why);
+                await ShardOperation.AuthorizeAsync(all).ConfigureAwait(false);
                 if (inRound == open.Count) return;
                 (why, waitsForLeaders) = (null, false); // the lines for other shards must not wait once for each line of this one
             }
@@ -56,7 +62,7 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
                 return new(false);
             }
 
-            await BatchStep.JudgeAsync(open).ConfigureAwait(false);
+            await ShardOperation.AuthorizeAsync(open).ConfigureAwait(false);
             open.RemoveAll(line => line.IsDone);
             if (open.Count == 0) return new(false);
             var groups = Group(own, open, waitsForLeaders, out inRound, out why);
@@ -65,36 +71,36 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
             foreach (Task<Declined?> one in running)
                 if (await one.ConfigureAwait(false) is { } refused) why ??= refused;
 
-            await BatchStep.JudgeAsync(all).ConfigureAwait(false); // also what was read in earlier rounds
+            await ShardOperation.AuthorizeAsync(all).ConfigureAwait(false); // also what was read in earlier rounds
             why = open.RemoveAll(line => line.IsDone) > 0 ? null : why ?? NoLeader;
             return new(true, WantsRetry: why is not null && waitsForLeaders);
         }
     }
 
     /// <summary>Groups lines by the leaders of their slots. All lines of one slot, and so of one key, go to the same leader in one round.</summary>
-    private Dictionary<NodeId, (ClusterPeer? Peer, List<BatchStep> Lines)> Group(
-        IShard own, List<BatchStep> open, bool waitsForLeaders, out int inRound, out Declined? nowhere)
+    private Dictionary<NodeId, (ClusterPeer? Peer, List<ShardOperation> Lines)> Group(
+        IShard own, List<ShardOperation> open, bool waitsForLeaders, out int inRound, out Declined? nowhere)
     {
         (inRound, nowhere) = (0, null);
         var round = default(Round);
         var basis = router.Basis(own);
         var bySlot = new Dictionary<int, SlotLeader>();
-        var groups = new Dictionary<NodeId, (ClusterPeer? Peer, List<BatchStep> Lines)>();
-        foreach (BatchStep line in open)
+        var groups = new Dictionary<NodeId, (ClusterPeer? Peer, List<ShardOperation> Lines)>();
+        foreach (ShardOperation line in open)
         {
             if (!bySlot.TryGetValue(line.Slot, out SlotLeader place)) bySlot.Add(line.Slot, place = router.Find(own, line.Slot));
             if (line.KeepsOrderInShard && !round.TryAdd(line, place)) break;
             inRound++;
             if (place.Nowhere is { } why)
             {
-                if (why.Problem == ProblemTable.SlotsUnassigned) line.Fail(why.Problem, why.Detail);
+                if (why.Problem == ProblemTable.SlotsUnassigned) line.Fail(why);
                 else nowhere = why;
                 continue;
             }
 
             if (!waitsForLeaders && place.Peer is null && basis.Role != ReplicaRole.Leader) continue; // the replica would wait for one
             NodeId at = place.Peer?.Node ?? default;
-            if (!groups.TryGetValue(at, out (ClusterPeer? Peer, List<BatchStep> Lines) group)) groups.Add(at, group = (place.Peer, []));
+            if (!groups.TryGetValue(at, out (ClusterPeer? Peer, List<ShardOperation> Lines) group)) groups.Add(at, group = (place.Peer, []));
             group.Lines.Add(line);
         }
 
@@ -109,9 +115,10 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
 
     /// <summary>Sends one leader its lines.</summary>
     /// <returns>The reason why some lines are still open; null if none is, or if they only wait for their turn.</returns>
-    private async Task<Declined?> RunAsync(IShard own, ClusterPeer? peer, List<BatchStep> lines, CancellationToken gone)
+    private async Task<Declined?> RunAsync(IShard own, ClusterPeer? peer, List<ShardOperation> lines, CancellationToken gone)
     {
-        StepEnd[] ends = await runAtLeader(own, peer, [.. lines.Select(line => line.Give())], gone).ConfigureAwait(false);
+        lines.ForEach(static line => line.BeginTry());
+        StepEnd[] ends = await runAtLeader(own, peer, lines, gone).ConfigureAwait(false);
         return Settle(lines, ends, mayGoElsewhere: followsLeader || peer is not null || router.Cluster is not null);
     }
 
@@ -120,7 +127,7 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
     /// <param name="ends">Their results.</param>
     /// <param name="mayGoElsewhere">True if another node can be asked.</param>
     /// <returns>The reason why some lines are still open; null if none is, or if they only wait for their turn.</returns>
-    public static Declined? Settle(IReadOnlyList<BatchStep> lines, StepEnd[] ends, bool mayGoElsewhere)
+    public static Declined? Settle(IReadOnlyList<ShardOperation> lines, StepEnd[] ends, bool mayGoElsewhere)
     {
         Declined? refused = null;
 
@@ -157,18 +164,19 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
     /// </summary>
     private struct Round
     {
-        private BatchStep? first;
+        private ShardOperation? first;
         private (NodeId Node, bool IsNowhere) firstPlace;
         private bool hasSeveralPlaces;
         private bool isMixed;
 
-        public bool TryAdd(BatchStep line, SlotLeader leader)
+        public bool TryAdd(ShardOperation line, SlotLeader leader)
         {
             (NodeId, bool) place = (leader.Peer?.Node ?? default, leader.Nowhere is not null);
             if (first is null) (first, firstPlace) = (line, place);
             hasSeveralPlaces |= place != firstPlace;
-            isMixed |= line.Publishes != first.Publishes; // a subscriber may read what was written before the message
-            isMixed |= line.RunsAlone || (line.IsRead != first.IsRead && !Planted.IsInFlow(PlantedFault.ReadsBesideWrites));
+            isMixed |= line.Call is { Publishes: true } != first.Call is { Publishes: true }; // a subscriber may read earlier writes
+            isMixed |= line is { Call.IsOnOneSlot: false, IsPart: false } or { Call: { Publishes: true, IsTransaction: true } };
+            isMixed |= line.IsRead != first.IsRead && !Planted.IsInFlow(PlantedFault.ReadsBesideWrites);
             return !(hasSeveralPlaces && isMixed);
         }
     }

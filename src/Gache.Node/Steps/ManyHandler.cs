@@ -30,9 +30,6 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
     private const int BytesOfEnd = 256; // the result of a step without its value
 
     /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer) => Handle(from, kind, body, answer, CancellationToken.None);
-
-    /// <inheritdoc/>
     public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
         // A call that cannot be read comes from a later version. It gets no answer, and its caller runs into its timeout.
@@ -57,7 +54,7 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
         _ => null,
     };
 
-    private static List<Step>? StepsOf(CallKind kind, ReadOnlySpan<byte> body) => kind switch
+    private static List<ShardOperation>? StepsOf(CallKind kind, ReadOnlySpan<byte> body) => kind switch
     {
         CallKind.Steps or CallKind.StepsOfLevel3 or CallKind.StepsOfLevel4 => ManyWire.ReadSteps(Grant.Forwarded, body),
         CallKind.StepsInTerm => ManyWire.ReadInTerm(Grant.Forwarded, body),
@@ -78,17 +75,17 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
             : ManyWire.Encode(ShardWork.NoRoom);
 
     private async Task<ReadOnlyMemory<byte>> RunAsync(
-        IShard here, CallKind kind, List<Step> steps, BudgetShare share, CancellationToken abandoned)
+        IShard here, CallKind kind, List<ShardOperation> steps, BudgetShare share, CancellationToken abandoned)
     {
         if (!share.TryGrow(steps.Count * BytesOfEnd)) return ManyWire.Encode(ShardWork.NoRoom);
         StepEnd[] ends = await RunAsync(here, steps, share, abandoned).ConfigureAwait(false);
         return ManyWire.Encode(kind == CallKind.Steps ? Array.ConvertAll(ends, ReleasedForms.Of) : ends);
     }
 
-    private async Task<StepEnd[]> RunAsync(IShard here, List<Step> steps, BudgetShare share, CancellationToken abandoned)
+    private async Task<StepEnd[]> RunAsync(IShard here, List<ShardOperation> steps, BudgetShare share, CancellationToken abandoned)
     {
         SlotSet? old = outdated();
-        List<Step> served = old is null ? steps : steps.FindAll(step => !old.Contains(step.Slot));
+        List<ShardOperation> served = old is null ? steps : steps.FindAll(step => !old.Contains(step.Slot));
         StepEnd[] ends = served.Count == 0 ? []
             : await ShardWork.RunAsync(router, here, served, share, abandoned: abandoned).ConfigureAwait(false);
         if (served.Count == steps.Count) return ends;

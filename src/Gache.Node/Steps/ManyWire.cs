@@ -190,39 +190,39 @@ internal static class ManyWire
     }
 
     /// <summary>Encodes steps.</summary>
-    public static ReadOnlyMemory<byte> Encode(IReadOnlyList<Step> steps)
+    public static ReadOnlyMemory<byte> Encode(IReadOnlyList<ShardOperation> steps)
     {
         var writer = new ByteWriter(sizeof(ushort) + steps.Sum(step => LeastBytesOfStep + step.Bytes));
         writer.WriteUInt16((ushort)steps.Count);
-        foreach (Step step in steps)
+        foreach (ShardOperation step in steps)
         {
             writer.WriteBoolean(!step.IsRead);
-            writer.WriteBlob(step.Command ?? step.Key.Span);
+            writer.WriteBlob(step.Write ?? step.Key.Span);
         }
 
         return writer.WrittenMemory;
     }
 
     /// <summary>Reads steps. Returns null if one of them is a command that clients may not send. Each step has its own copy of the bytes.</summary>
-    public static List<Step>? ReadSteps(Permit permit, ReadOnlySpan<byte> bytes)
+    public static List<ShardOperation>? ReadSteps(Permit permit, ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
         int count = reader.ReadUInt16();
         if (count is 0 or > ManyLimits.LinesAtOnce || count * LeastBytesOfStep > reader.Remaining) return null;
-        var steps = new List<Step>(count);
+        var steps = new List<ShardOperation>(count);
         for (int i = 0; i < count; i++)
         {
             bool isCommand = reader.ReadBoolean();
             byte[] what = reader.ReadBlob().ToArray();
             if (!reader.IsValid || (isCommand ? !Command.IsOfClient(what) : what.Length is 0 or > StoreLimits.MaxKeyBytes)) return null;
-            steps.Add(isCommand ? StepOf(permit, what) : new Step(permit, null, what));
+            steps.Add(isCommand ? StepOf(permit, what) : new ShardOperation(permit, null, what));
         }
 
         return reader.Remaining == 0 ? steps : null;
     }
 
     /// <summary>Encodes steps that have a term: the term (8 bytes), and then the steps.</summary>
-    public static ReadOnlyMemory<byte> EncodeInTerm(IReadOnlyList<Step> steps)
+    public static ReadOnlyMemory<byte> EncodeInTerm(IReadOnlyList<ShardOperation> steps)
     {
         var term = new ByteWriter();
         term.WriteUInt64(steps[0].Term);
@@ -230,19 +230,21 @@ internal static class ManyWire
     }
 
     /// <summary>Reads steps that have a term. Returns null as <see cref="ReadSteps"/> does.</summary>
-    public static List<Step>? ReadInTerm(Permit permit, ReadOnlySpan<byte> bytes)
+    public static List<ShardOperation>? ReadInTerm(Permit permit, ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
         ulong term = reader.ReadUInt64();
-        return reader.IsValid ? ReadSteps(permit, bytes[sizeof(ulong)..])?.ConvertAll(step => step with { Term = term }) : null;
+        List<ShardOperation>? steps = reader.IsValid ? ReadSteps(permit, bytes[sizeof(ulong)..]) : null;
+        steps?.ForEach(step => step.Term = term);
+        return steps;
     }
 
     /// <summary>Encodes reads of which some are joined: their number, and for each its flags (1 byte) and its key.</summary>
-    public static ReadOnlyMemory<byte> EncodeJoined(IReadOnlyList<Step> reads)
+    public static ReadOnlyMemory<byte> EncodeJoined(IReadOnlyList<ShardOperation> reads)
     {
         var writer = new ByteWriter(sizeof(ushort) + reads.Sum(read => LeastBytesOfStep + read.Bytes));
         writer.WriteUInt16((ushort)reads.Count);
-        foreach (Step read in reads)
+        foreach (ShardOperation read in reads)
         {
             writer.WriteByte((byte)((read.IsJoined ? JoinedFlag : 0) | (read.SkipsValue ? SkipsValueFlag : 0)));
             writer.WriteBlob(read.Key.Span);
@@ -252,25 +254,25 @@ internal static class ManyWire
     }
 
     /// <summary>Reads what <see cref="EncodeJoined"/> wrote. Returns null if it is malformed.</summary>
-    public static List<Step>? ReadJoined(Permit permit, ReadOnlySpan<byte> bytes)
+    public static List<ShardOperation>? ReadJoined(Permit permit, ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
         int count = reader.ReadUInt16();
         if (count is 0 or > ManyLimits.MaxJoinedReads || count * LeastBytesOfStep > reader.Remaining) return null;
-        var reads = new List<Step>(count);
+        var reads = new List<ShardOperation>(count);
         for (int i = 0; i < count; i++)
         {
             byte flags = reader.ReadByte();
             byte[] key = reader.ReadBlob().ToArray();
             if (!reader.IsValid || flags > (JoinedFlag | SkipsValueFlag) || key.Length is 0 or > StoreLimits.MaxKeyBytes) return null;
-            reads.Add(new Step(permit, null, key) { IsJoined = (flags & JoinedFlag) != 0, SkipsValue = (flags & SkipsValueFlag) != 0 });
+            reads.Add(new ShardOperation(permit, null, key) { IsJoined = (flags & JoinedFlag) != 0, SkipsValue = (flags & SkipsValueFlag) != 0 });
         }
 
         return reader.Remaining == 0 ? reads : null;
     }
 
     /// <summary>Returns the step for an encoded command of a client.</summary>
-    public static Step StepOf(Permit permit, byte[] command) => new(permit, command, Command.TryParse(command, out CommandView view) ? view.Key.ToArray() : default);
+    public static ShardOperation StepOf(Permit permit, byte[] command) => new(permit, command, Command.TryParse(command, out CommandView view) ? view.Key.ToArray() : default);
 
     /// <summary>Encodes the results of steps.</summary>
     public static ReadOnlyMemory<byte> Encode(StepEnd[] ends)

@@ -49,7 +49,7 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
     }
 
     /// <summary>Executes steps, and returns a result for each. Begins none after the client has gone.</summary>
-    public async Task<StepEnd[]> RunAsync(IShard own, ClusterPeer? peer, IReadOnlyList<Step> steps, CancellationToken gone)
+    public async Task<StepEnd[]> RunAsync(IShard own, ClusterPeer? peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone)
     {
         if (peer is null) return await ShardWork.RunAsync(router, own, steps, abandoned: gone).ConfigureAwait(false);
         if (ReadsInsteadOf(peer, own) && steps.All(step => step.IsRead && router.RouteOf(step.Slot).Kind == RouteKind.Here))
@@ -75,7 +75,7 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
     {
         CallResult result = await router.CallAsync(peer, slot, kind, body, isRead: true, default, timeout).ConfigureAwait(false);
         return (result.Outcome == CallOutcome.Answered ? parse(result.Body) : null)
-            ?? new(default, LeaderCall.RefusalOf(peer, result, isRead: true));
+            ?? new(default, Router.RefusalOf(peer, result, isRead: true));
     }
 
     /// <summary>Asks for the next keys. Earlier versions tell no types and no expiry, and the first one skips no slots.</summary>
@@ -96,11 +96,11 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
 
         return result.Outcome == CallOutcome.Answered && ManyWire.ReadPage(result.Body, passes) is { } page
             ? page
-            : new Inspected<ScanPage>(null, LeaderCall.RefusalOf(peer, result, isRead: true));
+            : new Inspected<ScanPage>(null, Router.RefusalOf(peer, result, isRead: true));
     }
 
     /// <summary>Sends steps in the latest kind of call that they need. If the peer does not know it, an earlier one follows.</summary>
-    private async Task<StepEnd[]> ForwardAsync(ClusterPeer peer, IReadOnlyList<Step> steps, CancellationToken gone)
+    private async Task<StepEnd[]> ForwardAsync(ClusterPeer peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone)
     {
         if (steps[0].Term != 0) return EndsOf(await AskAsync(CallKind.StepsInTerm, ManyWire.EncodeInTerm(steps)).ConfigureAwait(false));
         if (steps.Any(static step => step.IsJoined))
@@ -109,28 +109,31 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
             if (!joined.IsOfUnknownKind) return EndsOf(joined);
 
             // A leader of an earlier version reads the keys one by one. The reads that do not fit into its call are deferred.
-            Step[] first = [.. steps.Take(ManyLimits.LinesAtOnce).Select(static step => step with { IsJoined = false })];
+            ShardOperation[] first = [.. steps.Take(ManyLimits.LinesAtOnce).Select(Plain)];
             return [.. await ForwardAsync(peer, first, gone).ConfigureAwait(false), .. new StepEnd[steps.Count - first.Length]];
         }
 
-        if (steps.Any(static step => step.Command is { } command && Command.IsNumbered(command)))
+        if (steps.Any(static step => step.Write is { } command && Command.IsNumbered(command)))
         {
             CallResult numbered = await AskAsync(CallKind.StepsOfLevel4, ManyWire.Encode(steps)).ConfigureAwait(false);
             if (!numbered.IsOfUnknownKind) return EndsOf(numbered);
-            steps = [.. steps.Select(static step => step.Command is { } own ? step with { Command = Command.Unnumbered(own) } : step)];
+            steps = [.. steps.Select(Plain)];
         }
 
-        bool isOfLevel3 = steps.Any(static step => step.Command is { } command && FeatureLevels.Of(command) >= FeatureLevels.Third);
+        bool isOfLevel3 = steps.Any(static step => step.Write is { } command && FeatureLevels.Of(command) >= FeatureLevels.Third);
         CallKind kind = isOfLevel3 || steps.Any(static step => step.IsRead) ? CallKind.StepsOfLevel3 : CallKind.Steps;
         ReadOnlyMemory<byte> body = ManyWire.Encode(steps);
         CallResult result = await AskAsync(kind, body).ConfigureAwait(false);
         if (result.IsOfUnknownKind && !isOfLevel3) result = await AskAsync(CallKind.Steps, body).ConfigureAwait(false);
         return EndsOf(result);
 
+        static ShardOperation Plain(ShardOperation one) =>
+            new(one.Permit, one.Write is { } write ? Command.Unnumbered(write) : null, one.Key);
+
         Task<CallResult> AskAsync(CallKind how, ReadOnlyMemory<byte> bytes) =>
             router.CallAsync(peer, steps[0].Slot, how, bytes, isRead: steps.All(static step => step.IsRead), gone, timeout);
 
         StepEnd[] EndsOf(CallResult ended) => (ended.Outcome == CallOutcome.Answered ? ManyWire.ReadEnds(ended.Body, steps.Count) : null)
-            ?? [.. steps.Select(step => StepEnd.Refused(LeaderCall.RefusalOf(peer, ended, step.IsRead)))];
+            ?? [.. steps.Select(step => StepEnd.Refused(Router.RefusalOf(peer, ended, step.IsRead)))];
     }
 }

@@ -48,7 +48,7 @@ internal static class ShardWork
     /// <returns>One result for each step. Once the values fill the answer, or the steps take too long, the rest is deferred: it was not carried out, and the caller
     /// asks for it again.</returns>
     public static async Task<StepEnd[]> RunAsync(
-        Router router, IShard shard, IReadOnlyList<Step> steps, BudgetShare? share = null, ReadLevel level = ReadLevel.Linearizable,
+        Router router, IShard shard, IReadOnlyList<ShardOperation> steps, BudgetShare? share = null, ReadLevel level = ReadLevel.Linearizable,
         CancellationToken abandoned = default)
     {
         var ends = new StepEnd[steps.Count]; // all are deferred at first
@@ -69,7 +69,7 @@ internal static class ShardWork
             {
                 for (int i = from; i < end; i++)
                 {
-                    if (steps[i].Command is { } command)
+                    if (steps[i].Write is { } command)
                         writes[i - from] = shard.WriteUnlessAbandonedAsync(steps[i].Permit, command, steps[i].Term, abandoned).AsTask();
                     else reads.Add(steps[i].Key, Slot.Of(steps[i].Key.Span), steps[i].SkipsValue);
                 }
@@ -118,7 +118,7 @@ internal static class ShardWork
 
     /// <summary>Returns the end of the steps that need not wait for each other. Writes of one key are queued in their order. A read of the key must wait for them,
     /// and they for it.</summary>
-    private static int EndOfRound(IReadOnlyList<Step> steps, int from)
+    private static int EndOfRound(IReadOnlyList<ShardOperation> steps, int from)
     {
         int at = from;
         if (steps[from].Key.IsEmpty) // it may change any key of its slot
@@ -131,7 +131,7 @@ internal static class ShardWork
         int reads = 0;
         for (; at < steps.Count && !steps[at].Key.IsEmpty; at++)
         {
-            Step step = steps[at];
+            ShardOperation step = steps[at];
             if (step.IsRead && ++reads > ManyLimits.ReadsAtOnce && !step.IsJoined) break;
             if (seen.TryGetValue(step.Key, out bool wasRead) && wasRead != step.IsRead) break;
             seen[step.Key] = step.IsRead;

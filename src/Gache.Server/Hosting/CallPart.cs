@@ -122,12 +122,6 @@ internal sealed class CallPart : IAsyncDisposable
 internal sealed class NodeCalls(IReadOnlyDictionary<CallKind, ICallHandler> handlers) : ICallHandler
 {
     /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
-    {
-        if (handlers.TryGetValue(kind, out ICallHandler? handler)) handler.Handle(from, kind, body, answer);
-    }
-
-    /// <inheritdoc/>
     public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
         if (handlers.TryGetValue(kind, out ICallHandler? handler)) handler.Handle(from, kind, body, answer, abandoned);

@@ -85,7 +85,8 @@ internal sealed class LoneWatches : IDisposable
 
     private sealed class Handler(LoneWatches watches, ICallHandler others) : ICallHandler
     {
-        public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+        public void Handle(
+            Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
         {
             if (kind is CallKind.WatchPoint or CallKind.WatchRead or CallKind.WatchNews)
             {
@@ -94,11 +95,8 @@ internal sealed class LoneWatches : IDisposable
             }
             else
             {
-                others.Handle(from, kind, body, answer);
+                others.Handle(from, kind, body, answer, abandoned);
             }
         }
-
-        public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
-            others.Handle(from, kind, body, answer, abandoned);
     }
 }

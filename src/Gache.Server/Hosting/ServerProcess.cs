@@ -258,7 +258,7 @@ internal sealed partial class ServerProcess(
         IsJoinable = options.RaftListen is not null || options.ClusterListen is not null,
         ForwardTimeout = options.RequestTimeout + TimeSpan.FromSeconds(1),
         LeaderTimeout = Router.LeaderTimeoutFor(options.RequestTimeout),
-        RedisPatience = options.RequestTimeout * 4 / 5,
+        RedisTimeout = options.RequestTimeout * 4 / 5,
         OtlpEndpoint = options.OtlpEndpoint,
         IsAccessLogged = options.IsAccessLogged,
         SlowRequest = options.SlowRequest,

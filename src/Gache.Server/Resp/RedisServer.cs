@@ -29,7 +29,7 @@ internal sealed class RedisServer : SessionHost
         : base(settings, node.Router, node.Commands, node.Timer, RedisCommands.ByName)
     {
         (this.node, log, Arriving, Unread) = (node, new CommandLog(node), NewBudget(), NewBudget());
-        Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisPatience));
+        Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
         meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
         Refusals = new RefusalLog(node.Log, () => Timer.Now);
         node.Commands.OnCaughtError = error => Refusals.Count(CommandOutcome.OfError(error), "a script's command");

@@ -64,7 +64,8 @@ internal static class ScriptCommand
     {
         byte[][] hashes = [.. Enumerable.Range(2, args.Count - 2).Select(i => Lower(args.Span(i)))];
         bool[] areHere = [.. hashes.Select(hash => session.Server.Scripts.Find(hash) is not null)];
-        CommandStep? asked = areHere.Contains(false) ? await RunAsync(session, StoredScripts.Asking(hashes)).ConfigureAwait(false) : null;
+        CommandOperation? asked =
+            areHere.Contains(false) ? await RunAsync(session, StoredScripts.Asking(hashes)).ConfigureAwait(false) : null;
         ReadOnlySpan<byte> stored = asked is { Error: null } ? asked.Result.Value.Span : default;
         if (!stored.IsEmpty) Replies.TakeHead(ref stored);
         reply.Array(hashes.Length);
@@ -75,7 +76,7 @@ internal static class ScriptCommand
     {
         session.Login.Identify(out Grant grant);
         bool isAdmin = grant.For(Rights.Admin) is not null;
-        CommandStep? step = isAdmin ? await RunAsync(session, StoredScripts.Clearing()).ConfigureAwait(false) : null;
+        CommandOperation? step = isAdmin ? await RunAsync(session, StoredScripts.Clearing()).ConfigureAwait(false) : null;
         if (step is not { Error: null })
         {
             reply.Error(step?.Error ?? RedisErrors.Of(Refused.OfRole(grant, Rights.Admin)), step is { IsUnknown: true });

@@ -71,18 +71,14 @@ internal sealed class Port : IAsyncDisposable, ICallHandler
     /// <summary>For each long-waiting call, in the order of arrival, a token that is cancelled when its caller gives up.</summary>
     public ConcurrentQueue<CancellationToken> Abandoned { get; } = [];
 
-    void ICallHandler.Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
-    {
-        Abandoned.Enqueue(abandoned);
-        Handle(from, kind, body, answer);
-    }
-
     /// <summary>Handles a request. By default it returns the request's body.</summary>
     public Action<Caller, CallKind, ReadOnlyMemory<byte>, Action<ReadOnlyMemory<byte>>> Behaviour { get; set; } = (_, _, body, answer) => answer(body);
 
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+    public void Handle(
+        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
         Action<Caller, CallKind, ReadOnlyMemory<byte>, Action<ReadOnlyMemory<byte>>> behaviour = Behaviour; // a test may change it as soon as the request has arrived
+        if (abandoned.CanBeCanceled) Abandoned.Enqueue(abandoned);
         Arrived.Enqueue((from, kind, body.ToArray()));
         behaviour(from, kind, body, answer);
     }

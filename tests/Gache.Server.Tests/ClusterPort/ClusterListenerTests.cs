@@ -185,7 +185,8 @@ public sealed class ClusterListenerTests
 
     private sealed class Echo : ICallHandler
     {
-        public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer) => answer(body);
+        public void Handle(
+            Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) => answer(body);
     }
 
     private sealed class Holding : ICallHandler
@@ -194,7 +195,8 @@ public sealed class ClusterListenerTests
 
         public Action<ReadOnlyMemory<byte>>? Answer { get; private set; }
 
-        public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+        public void Handle(
+            Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
         {
             Answer = answer;
             Arrived.TrySetResult();

@@ -158,7 +158,7 @@ public sealed class CollectionValueTests
     public async Task The_released_calls_give_packed_bytes_or_a_refusal()
     {
         await using TestNode node = await StartAsync();
-        Step[] reads = [.. Keys.Select(static one => new Step(TestNode.Free, null, Encoding.ASCII.GetBytes(one.Key)))];
+        ShardOperation[] reads = [.. Keys.Select(static one => new ShardOperation(TestNode.Free, null, Encoding.ASCII.GetBytes(one.Key)))];
 
         StepEnd[] ends = ManyWire.ReadEnds(await CallAsync(CallKind.Steps, ManyWire.Encode(reads)), reads.Length)!;
 

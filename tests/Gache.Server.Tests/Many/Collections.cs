@@ -22,11 +22,8 @@ internal static class Collections
         RespArgs args = RespArgs.Of([.. line.Split(' ').Concat(more).Select(Encoding.Latin1.GetBytes)]);
         var call = new CommandCall([new(CommandTable.Find(args.Span(0))!, args)]) { Options = new(false, 8 << 20, 8 << 20) };
         var memory = new ByteBudget(1 << 30);
-        using var share = new BudgetShare(memory);
         var runner = new CommandRunner(TestNode.LoneRouter, TimeSpan.FromMinutes(1), memory, new CommandParts(memory, NullLogger.Instance));
-        ShardRequest request = runner.RequestOf([call], share, ReadLevel.Linearizable, isLong: true, default);
-        await request.RunAsync(shard, TestNode.Free);
-        StepEnd[] ends = request.End();
+        StepEnd[] ends = await runner.RunHereAsync(shard, TestNode.Free, [call], ReadLevel.Linearizable, isLong: true, default);
         Assert.Equal((StepEndKind.Replied, null), (ends[0].Kind, Replies.ErrorOf(ends[0].Value.Span)));
     }
 

@@ -27,7 +27,7 @@ public sealed class ManyHandlerTests
         using var shard = new MemoryShard();
         var sync = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         shard.Gate = sync.Task;
-        Step[] steps = [Set("1"), new Step(TestNode.Free, null, "k"u8.ToArray()), Set("2"), new Step(TestNode.Free, null, "k"u8.ToArray()), Set("3")];
+        ShardOperation[] steps = [Set("1"), new ShardOperation(TestNode.Free, null, "k"u8.ToArray()), Set("2"), new ShardOperation(TestNode.Free, null, "k"u8.ToArray()), Set("3")];
         var answered = new TaskCompletionSource();
         using var gone = new CancellationTokenSource();
         ICallHandler handler = TestNode.HandlerOf(shard);
@@ -62,7 +62,7 @@ public sealed class ManyHandlerTests
         using var shard = new MemoryShard();
         var answered = new TaskCompletionSource<ReadOnlyMemory<byte>>();
         ICallHandler handler = TestNode.HandlerOf(shard, outdated: SlotSet.Of(Slot.Of("k"u8), Slot.Of("k"u8)));
-        Step[] steps = [new Step(TestNode.Free, null, "a"u8.ToArray()), Set("1"), ManyWire.StepOf(TestNode.Free, Command.EncodeSet("b"u8, "2"u8))];
+        ShardOperation[] steps = [new ShardOperation(TestNode.Free, null, "a"u8.ToArray()), Set("1"), ManyWire.StepOf(TestNode.Free, Command.EncodeSet("b"u8, "2"u8))];
         handler.Handle(default, CallKind.Steps, ManyWire.Encode(steps), answer => answered.SetResult(answer.ToArray()), TestContext.Current.CancellationToken);
         StepEnd[] ends = ManyWire.ReadEnds(await answered.Task.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken), steps.Length)!;
         Assert.Equal([StepEndKind.Read, StepEndKind.Refused, StepEndKind.Written], ends.Select(static end => end.Kind));
@@ -76,16 +76,16 @@ public sealed class ManyHandlerTests
     public async Task Joined_reads_stop_copying_when_the_budget_is_used_up(int budgetBytes, string? refusal)
     {
         using var shard = new MemoryShard();
-        Step write = Set(new string('x', 2_000));
+        ShardOperation write = Set(new string('x', 2_000));
         await ShardWork.RunAsync(TestNode.LoneRouter, shard, [write], abandoned: TestContext.Current.CancellationToken);
         var budget = new ByteBudget(budgetBytes);
         using var share = new BudgetShare(budget);
-        Step[] steps = [.. Enumerable.Range(0, 400).Select(i => new Step(TestNode.Free, null, "k"u8.ToArray()) { IsJoined = i > 0 })];
+        ShardOperation[] steps = [.. Enumerable.Range(0, 400).Select(i => new ShardOperation(TestNode.Free, null, "k"u8.ToArray()) { IsJoined = i > 0 })];
         StepEnd[] ends = await ShardWork.RunAsync(
             TestNode.LoneRouter, shard, steps, share, abandoned: TestContext.Current.CancellationToken);
         Assert.All(ends, end => Assert.Equal(refusal, end.Answer.Refusal?.Detail));
         Assert.Equal(refusal is null ? 400 * 2_000 : 0, budget.Taken);
     }
 
-    private static Step Set(string value) => ManyWire.StepOf(TestNode.Free, Command.EncodeSet("k"u8, System.Text.Encoding.UTF8.GetBytes(value)));
+    private static ShardOperation Set(string value) => ManyWire.StepOf(TestNode.Free, Command.EncodeSet("k"u8, System.Text.Encoding.UTF8.GetBytes(value)));
 }

@@ -22,7 +22,7 @@ public sealed class ManyWireTests
     private static readonly ScanPage KeysPage = new(
         [new ScannedKey("a"u8.ToArray(), 7, "value"u8.ToArray()), new ScannedKey("b"u8.ToArray(), 9, null), new ScannedKey("c"u8.ToArray(), 1, Array.Empty<byte>())], ScanEnd.Bound, new ScanPosition(4, "c"u8.ToArray()));
 
-    private static readonly Step[] Steps = [new Step(TestNode.Free, null, "k"u8.ToArray()), ManyWire.StepOf(TestNode.Free, Command.EncodeSet("a"u8, "v"u8)), ManyWire.StepOf(TestNode.Free, Command.EncodeDelete("b"u8))];
+    private static readonly ShardOperation[] Steps = [new ShardOperation(TestNode.Free, null, "k"u8.ToArray()), ManyWire.StepOf(TestNode.Free, Command.EncodeSet("a"u8, "v"u8)), ManyWire.StepOf(TestNode.Free, Command.EncodeDelete("b"u8))];
 
     private static readonly StepEnd[] Ends =
     [
@@ -44,7 +44,7 @@ public sealed class ManyWireTests
         var refusal = new Refusal(RefusalCode.NotLeader, "words");
         Assert.Equal(refusal, ManyWire.ReadPage(ManyWire.Encode(refusal))!.Value.Refusal);
 
-        List<Step> steps = ManyWire.ReadSteps(TestNode.Free, ManyWire.Encode(Steps).Span)!;
+        List<ShardOperation> steps = ManyWire.ReadSteps(TestNode.Free, ManyWire.Encode(Steps).Span)!;
         Assert.Equal(Steps.Select(Describe), steps.Select(Describe));
         StepEnd[] ends = ManyWire.ReadEnds(ManyWire.Encode(Ends), Ends.Length)!;
         Assert.Equal(Ends.Select(Describe), ends.Select(Describe));
@@ -84,8 +84,8 @@ public sealed class ManyWireTests
     [Fact]
     public void A_command_that_clients_may_not_send_is_refused_from_other_nodes()
     {
-        Assert.Null(ManyWire.ReadSteps(TestNode.Free, ManyWire.Encode([new Step(TestNode.Free, Command.EncodeTime(5), default)]).Span));
-        Assert.Null(ManyWire.ReadSteps(TestNode.Free, ManyWire.Encode([new Step(TestNode.Free, new SlotsCommand(CommandKind.Leave, new ShardId(1), false, SlotSet.Of(0, 1)).Encode(), default)]).Span));
+        Assert.Null(ManyWire.ReadSteps(TestNode.Free, ManyWire.Encode([new ShardOperation(TestNode.Free, Command.EncodeTime(5), default)]).Span));
+        Assert.Null(ManyWire.ReadSteps(TestNode.Free, ManyWire.Encode([new ShardOperation(TestNode.Free, new SlotsCommand(CommandKind.Leave, new ShardId(1), false, SlotSet.Of(0, 1)).Encode(), default)]).Span));
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class ManyWireTests
     private static async Task<ReadOnlyMemory<byte>> AskAsync(ManyHandler handler, CallKind kind, ReadOnlyMemory<byte> body)
     {
         var answer = new TaskCompletionSource<ReadOnlyMemory<byte>>();
-        handler.Handle(default, kind, body, bytes => answer.SetResult(bytes.ToArray()));
+        handler.Handle(default, kind, body, bytes => answer.SetResult(bytes.ToArray()), CancellationToken.None);
         return await answer.Task.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
     }
 
@@ -123,7 +123,7 @@ public sealed class ManyWireTests
 
     private static string Describe(ScannedKey key) => $"{Convert.ToHexString(key.Key.Span)} {key.Revision} {(key.Value is { } value ? Convert.ToHexString(value.Span) : "none")}";
 
-    private static string Describe(Step step) => $"{step.IsRead} {Convert.ToHexString(step.Key.Span)} {Convert.ToHexString(step.Command ?? [])}";
+    private static string Describe(ShardOperation step) => $"{step.IsRead} {Convert.ToHexString(step.Key.Span)} {Convert.ToHexString(step.Write ?? [])}";
 
     private static string Describe(StepEnd end) => $"{end.Kind} {end.Answer with { Body = null }} {Convert.ToHexString(end.Answer.Body ?? [])} {Convert.ToHexString(end.Value.Span)} {end.ExpiresInMilliseconds}";
 }

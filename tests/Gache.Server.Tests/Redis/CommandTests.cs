@@ -109,7 +109,7 @@ public sealed class CommandTests
     [InlineData(true)]
     public async Task Many_clients_that_change_one_key_lose_nothing(bool isOld)
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         node.Shard.IsOld = isOld;
         await Task.WhenAll(Enumerable.Range(0, 8).Select(async _ =>
         {
@@ -124,7 +124,7 @@ public sealed class CommandTests
     [Fact]
     public async Task Two_hundred_clients_can_change_one_key_with_transactions()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         node.Shard.IsOld = true;
         using var done = new CancellationTokenSource();
         Task disk = SyncAsync(node.Shard, done.Token);

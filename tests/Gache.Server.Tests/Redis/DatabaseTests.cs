@@ -134,7 +134,7 @@ public sealed class DatabaseTests
     public async Task A_long_flush_is_answered_at_its_end()
     {
         var patience = TimeSpan.FromSeconds(1);
-        await using RedisNode node = await StartInMemoryAsync(Way.Leader, all => WithFlush(all) with { RedisPatience = patience });
+        await using RedisNode node = await StartInMemoryAsync(Way.Leader, all => WithFlush(all) with { RedisTimeout = patience });
         using RespClient client = await node.ConnectAsync();
         node.First.Fill(Enumerable.Range(0, 16).Select(database => $"{Encoding.UTF8.GetString(Databases.PrefixOf(database))}a"));
         node.First.GateOf = _ => Task.Delay(patience / 8, TestContext.Current.CancellationToken); // a slow leader

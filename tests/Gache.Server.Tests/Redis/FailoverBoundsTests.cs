@@ -44,7 +44,7 @@ public sealed class FailoverBoundsTests
     {
         const int Workers = BlockingRun.MaxTriesOfShard + 40;
         using var leader = new MemoryShard();
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(5) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(5) });
         LeaderCalls calls = LeaderCalls.Follow(node, leader, answered: 0);
         RespClient[] workers = await Task.WhenAll(Enumerable.Range(0, Workers).Select(_ => RespClient.OpenAsync(node.EndPoint)));
         try

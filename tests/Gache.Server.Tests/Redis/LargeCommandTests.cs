@@ -15,7 +15,7 @@ public sealed class LargeCommandTests
     [Fact]
     public async Task A_client_whose_command_waits_for_the_disk_is_not_slow()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         using var server = new PipedServer(node);
         await using PipedClient client = server.Connect();
         await using PipedClient slow = server.Connect();
@@ -42,7 +42,7 @@ public sealed class LargeCommandTests
     [Fact]
     public async Task A_client_that_sends_one_large_command_after_another_is_not_slow()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         using var server = new PipedServer(node);
         await using PipedClient client = server.Connect();
         await using PipedClient slow = server.Connect();
@@ -62,7 +62,7 @@ public sealed class LargeCommandTests
     [Fact]
     public async Task A_client_that_does_not_read_its_replies_is_slow()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         using var server = new PipedServer(node);
         await using PipedClient client = server.Connect();
         await client.SendAsync(Large.AsMemory(0, Half));

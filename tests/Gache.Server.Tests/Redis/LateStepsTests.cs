@@ -16,7 +16,7 @@ public sealed class LateStepsTests
     [Fact]
     public Task No_write_begins_after_its_client_was_told_that_the_outcome_is_unknown() => StallMeter.RoundAsync(Patience, async () =>
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = Patience });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = Patience });
         node.Shard.IsOld = true;
         var reading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.GateOf = key => key == "l" ? reading.Task : null;
@@ -31,7 +31,7 @@ public sealed class LateStepsTests
     [Fact]
     public async Task A_late_write_that_this_node_refuses_does_not_go_to_the_new_leader()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMilliseconds(200) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMilliseconds(200) });
         var queued = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         int tries = 0;
         node.Shard.RefusalOf = _ => Interlocked.Increment(ref tries) == 1 ? new Refusal(RefusalCode.NotLeader, "another node leads") : null;
@@ -50,7 +50,7 @@ public sealed class LateStepsTests
     [InlineData(false, true)]
     public async Task A_transaction_does_nothing_if_its_watch_was_refused(bool isLate, bool isRepeated)
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromSeconds(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromSeconds(1) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint), other = await RespClient.OpenAsync(node.EndPoint);
         var reading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (isLate) node.Shard.GateOf = key => key == "k" ? reading.Task : null;
@@ -94,7 +94,7 @@ public sealed class LateStepsTests
     public async Task A_transaction_that_waits_its_turn_does_not_read_large_watched_values()
     {
         const int Bytes = 5 * 1024 * 1024;
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { MaxValueBytes = Bytes, RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { MaxValueBytes = Bytes, RedisTimeout = TimeSpan.FromMinutes(1) });
         node.Shard.IsOld = true;
         using RespClient first = await RespClient.OpenAsync(node.EndPoint), second = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await first.AskAsync("SET", "{c}big", new string('x', Bytes)));
@@ -122,7 +122,7 @@ public sealed class LateStepsTests
     public async Task Keys_does_not_go_on_after_its_client_has_given_up()
     {
         const int Pages = 50;
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMilliseconds(200) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMilliseconds(200) });
         node.Shard.LooksAtKeys = true;
         node.Shard.Fill(Enumerable.Range(0, Pages * ScanQuery.MaxKeysOfPage).Select(static i => $"{i}"));
         int pages = 0;
@@ -163,7 +163,7 @@ public sealed class LateStepsTests
     [InlineData(Way.Follower, "BITFIELD {t}# INCRBY u8 0 1")]
     public async Task The_leader_itself_runs_a_long_transaction_on_strings_of_one_slot(Way way, string change)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way, static all => all with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using RedisNode node = await RedisNode.StartAsync(way, static all => all with { RedisTimeout = TimeSpan.FromMinutes(1) });
         using RespClient client = await node.ConnectAsync();
         for (int i = 0; i < 5; i++) Assert.Equal(":0", await client.AskLineAsync($"SETBIT {{t}}{i} 8000000 1"));
         IEnumerable<string> changes = Enumerable.Range(0, 100).SelectMany(i =>

@@ -25,7 +25,7 @@ public sealed class ManyFieldsTests
     [InlineData("HSET", 19_998, "f", ":0")]
     public async Task Many_fields_of_a_large_hash_take_little_time(string command, int words, string prefix, string expected)
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         using var server = new PipedServer(node);
         byte[] hash = RespClient.Encode("SET", "h", Hash(Fields));
         byte[] many = RespClient.Encode([command, "h", .. Enumerable.Range(Fields - words, words).Select(i => $"{prefix}{i:x5}")]);
@@ -43,7 +43,7 @@ public sealed class ManyFieldsTests
     [InlineData(30)]
     public async Task A_field_may_be_named_again_in_one_command(int others)
     {
-        await using TestNode node = await TestNode.StartRealAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartRealAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string[] names = [.. Enumerable.Range(0, others).Select(i => $"o{i}")];
         Assert.Equal(":1", await client.AskLineAsync("HSET h old 0"));
@@ -87,7 +87,7 @@ public sealed class ManyFieldsTests
     [InlineData("SCAN 12345", "*2")] // a cursor of another node
     public async Task Commands_that_may_take_long_leave_the_thread_of_the_socket(string line, string expected)
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         node.Shard.IsOld = true;
         node.Shard.LooksAtKeys = true;
         using var server = new PipedServer(node);
@@ -128,7 +128,7 @@ public sealed class ManyFieldsTests
         var runner = new CommandRunner(router, TimeSpan.FromMinutes(1), new ByteBudget(1 << 20), new(new(0), NullLogger.Instance));
         RespArgs args = RandomLines.ArgsOf(line.Split(' '));
         var call = new CommandCall([new Invocation(CommandTable.Find(args.Span(0))!, args)]) { Options = new(false, 100, 1_000) };
-        CommandStep step = new CommandStep().Begin(TestNode.Free, call);
+        CommandOperation step = new CommandOperation().Begin(TestNode.Free, call);
         Task run = Task.CompletedTask;
         Thread socket = RunToEnd(() => run = runner.RunAsync(shard, [step], null, CancellationToken.None));
         await run;

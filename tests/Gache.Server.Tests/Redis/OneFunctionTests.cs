@@ -53,7 +53,7 @@ public sealed class OneFunctionTests
                 throw new InvalidOperationException("planted");
             },
         };
-        CommandStep[] steps = [StepOf(set, "a"), StepOf(faulty, "b"), StepOf(set, "c")];
+        CommandOperation[] steps = [StepOf(set, "a"), StepOf(faulty, "b"), StepOf(set, "c")];
 
         await RunAsync(node, log, steps);
 
@@ -70,7 +70,7 @@ public sealed class OneFunctionTests
         await using TestNode node = await TestNode.StartAsync();
         node.Shard.IsOld = isOld;
         CommandRow set = CommandTable.Find("SET"u8)!;
-        CommandStep step = StepOf(set with { Plain = null, Run = RunLong }, "a");
+        CommandOperation step = StepOf(set with { Plain = null, Run = RunLong }, "a");
 
         await RunAsync(node, new Faults(), step);
 
@@ -93,10 +93,10 @@ public sealed class OneFunctionTests
         return hasFarDate || words[0] is "EXPIRETIME" or "PEXPIRETIME" ? NextLine(random) : string.Join(' ', words);
     }
 
-    private static CommandStep StepOf(CommandRow row, string key) => new CommandStep().Begin(
+    private static CommandOperation StepOf(CommandRow row, string key) => new CommandOperation().Begin(
         TestNode.Free, new Invocation(row, RandomLines.ArgsOf("SET", key, "1")), new CallOptions(false, 100, 1_000));
 
-    private static Task RunAsync(TestNode node, ILogger log, params CommandStep[] steps) =>
+    private static Task RunAsync(TestNode node, ILogger log, params CommandOperation[] steps) =>
         new CommandRunner(node.Host.Parts.Router, TimeSpan.FromMinutes(1), new ByteBudget(1 << 20), new(new ByteBudget(0), log))
             .RunAsync(node.Shard, steps, null, TestContext.Current.CancellationToken);
 

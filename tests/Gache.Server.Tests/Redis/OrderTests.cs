@@ -147,7 +147,7 @@ public sealed class OrderTests
     public async Task A_command_whose_time_ends_while_it_waits_for_a_leader_is_told_so()
     {
         await using TestNode node = await TestNode.StartAsync(
-            static settings => settings with { LeaderTimeout = TimeSpan.FromMinutes(1), RedisPatience = TimeSpan.FromSeconds(2) });
+            static settings => settings with { LeaderTimeout = TimeSpan.FromMinutes(1), RedisTimeout = TimeSpan.FromSeconds(2) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         node.Shard.Refusal = Election;
         await StallMeter.RoundAsync(TimeSpan.FromMilliseconds(200), async () => // the wait ends about this long before the command's time

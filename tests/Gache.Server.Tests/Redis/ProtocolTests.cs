@@ -212,7 +212,7 @@ public sealed class ProtocolTests
     public Task The_error_for_an_unknown_outcome_comes_before_the_client_gives_up() =>
         StallMeter.RoundAsync(TimeSpan.FromSeconds(2), async () =>
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromSeconds(2) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromSeconds(2) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         var gate = new TaskCompletionSource();
         node.Shard.Gate = gate.Task;
@@ -232,7 +232,7 @@ public sealed class ProtocolTests
     [Fact]
     public async Task Replies_that_are_ready_do_not_wait_for_later_commands()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.GateOf = key => key == "slow" ? gate.Task : null;

@@ -341,7 +341,7 @@ public sealed class RedisBoundsTests
     public async Task A_command_whose_shard_has_no_leader_is_not_blamed_for_the_large_values_of_others(int refusals, string expected)
     {
         int tries = 0;
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
@@ -356,7 +356,7 @@ public sealed class RedisBoundsTests
     public async Task Writes_wait_for_a_leader_together_although_large_values_fill_the_memory()
     {
         var tries = new ConcurrentQueue<string>();
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
@@ -377,7 +377,7 @@ public sealed class RedisBoundsTests
         StallMeter.RoundAsync(TestNode.LoneRouter.LeaderTimeout, static async () =>
     {
         const int Values = (ManyLimits.MaxBatchBytes / Half) + 1;
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
         var tries = new ConcurrentDictionary<string, int>();
@@ -393,7 +393,7 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task A_slow_reader_gets_all_values_of_a_pipeline()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromSeconds(3) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromSeconds(3) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.SendAllAsync([RespClient.Encode("SET", "k", Large), .. Enumerable.Repeat(RespClient.Encode("GET", "k"), 80)]);
         Assert.Equal("OK", await client.ReadAsync());
@@ -424,7 +424,7 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task Values_that_transactions_have_read_share_a_budget()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         node.Shard.IsOld = true;
         using RespClient first = await RespClient.OpenAsync(node.EndPoint);
         string[] keys = [.. Enumerable.Range(0, 7).Select(i => $"{{t}}{i}")];
@@ -456,7 +456,7 @@ public sealed class RedisBoundsTests
     {
         const int Keys = 24;
         const int Bytes = 2 * 1024 * 1024;
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1), MaxValueBytes = Bytes });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1), MaxValueBytes = Bytes });
         node.Shard.IsOld = true;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string[] keys = [.. Enumerable.Range(0, Keys).Select(i => $"{{t}}{i}")];

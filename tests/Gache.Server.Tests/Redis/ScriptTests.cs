@@ -93,7 +93,7 @@ public sealed class ScriptTests
     [InlineData(Way.OldFollower, "", "-ERR scripts, channels and the databases 1 to 15 need feature level 3")]
     public async Task A_script_that_gache_stops_has_no_effect(Way way, string rest, string error)
     {
-        await using RedisNode node = await RedisNode.StartAsync(way, static all => all with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using RedisNode node = await RedisNode.StartAsync(way, static all => all with { RedisTimeout = TimeSpan.FromMinutes(1) });
         using RespClient client = await node.ConnectAsync();
         string script = $"redis.call('SET', KEYS[1], 1) redis.call('PUBLISH', 'news', 1) {rest}";
         Assert.StartsWith(error, await client.AskAsync("EVAL", script, "1", "k"), StringComparison.Ordinal);

@@ -15,7 +15,7 @@ public sealed class SilentLeaderTests
     public Task A_read_is_refused_when_the_call_ends_and_not_tried_again() => StallMeter.RoundAsync(3 * Patience, async () =>
     {
         using var leader = new MemoryShard();
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = 3 * Patience });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = 3 * Patience });
         LeaderCalls calls = LeaderCalls.Follow(node, leader, answered: 1);
         await leader.WriteAsync(TestNode.Free, Store.Commands.Command.EncodeSet("a"u8, new byte[1024 * 1024]));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
@@ -33,7 +33,7 @@ public sealed class SilentLeaderTests
     public async Task A_command_does_not_hold_the_connection_after_its_client_has_given_up(string line)
     {
         using var leader = new MemoryShard();
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = Patience });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = Patience });
         LeaderCalls calls = LeaderCalls.Follow(node, leader, answered: 0);
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.StartsWith("-", await client.AskLineAsync(line), StringComparison.Ordinal);

@@ -41,7 +41,7 @@ public sealed class SteadyReaderTests
         StallMeter.RoundAsync(Store.Effects.CommandLimits.StepTime / 4, static async () =>
     {
         const int Keys = 3_000, Bytes = 1_500;
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         using var server = new PipedServer(node);
         await using PipedClient client = server.Connect();
         await client.SendAsync((byte[])[.. RespClient.Encode("SET", "large", string.Concat(Enumerable.Repeat(Part, 5))), .. RespClient.Encode("SET", "small", new string('x', Bytes))]);
@@ -63,7 +63,7 @@ public sealed class SteadyReaderTests
     public async Task Small_values_are_read_although_others_use_all_memory()
     {
         const int Gets = 300;
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisPatience = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
         using var server = new PipedServer(node);
         await using PipedClient client = server.Connect();
         await client.SendAsync(RespClient.Encode("SET", "small", new string('x', 1_500)));

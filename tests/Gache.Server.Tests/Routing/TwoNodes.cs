@@ -84,7 +84,7 @@ internal sealed class TwoNodes
         public void Call(string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done)
         {
             if (!world.IsCutOff && world.nodes.TryGetValue(address, out ClusterNode? to))
-                to.Handle(new Caller(own().Node, own().Cluster, 1), kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")));
+                to.Handle(new Caller(own().Node, own().Cluster, 1), kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")), CancellationToken.None);
             else
                 done(new CallResult(CallOutcome.NotSent, default, "nobody is there"));
         }
@@ -92,7 +92,8 @@ internal sealed class TwoNodes
 
     internal sealed class Nothing : ICallHandler
     {
-        public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+        public void Handle(
+            Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
         {
             // Nothing is forwarded here.
         }

@@ -60,7 +60,8 @@ internal sealed class RightsNode : ICallHandler
     public void Start() => Keeper.Start(AskAsync, new SavedAccess(new DataFolder(run.Machine.Disk, Machine.DataFolder), NullLogger.Instance));
 
     /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+    public void Handle(
+        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
         if (kind == CallKind.Forward && ForwardedRequest.Parse(body) is { } request) _ = HandleAsync(request, answer);
     }

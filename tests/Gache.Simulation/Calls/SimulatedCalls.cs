@@ -111,7 +111,7 @@ internal sealed class SimulatedCalls : ICalls
             process.Killed -= broken;
             byte[] answered = answer.ToArray();
             Carry(caller, kind, () => call.End(CallOutcome.Answered, "", answered));
-        });
+        }, CancellationToken.None);
     }
 
     /// <summary>Runs an action at the other end: now, late, or never.</summary>

@@ -57,7 +57,8 @@ internal sealed class ForeignNode : ICallHandler
     public void End() => process.Kill();
 
     /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+    public void Handle(
+        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
         if (kind is CallKind.GossipDigest or CallKind.GossipDelta && Gossip.Handle(from, kind, body.Span) is { } said) answer(said);
     }

@@ -87,7 +87,8 @@ internal sealed class ForwardingNode(World world, SeededRandom random)
 
     private sealed class Nobody : ICallHandler
     {
-        public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+        public void Handle(
+            Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
         {
             // No answer, because nobody sends requests here.
         }

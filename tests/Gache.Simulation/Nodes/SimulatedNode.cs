@@ -227,7 +227,8 @@ internal sealed class SimulatedNode : INodeThreads
     /// <summary>Handles no forwarded requests. Clients are redirected instead.</summary>
     private sealed class NoRequests : ICallHandler
     {
-        public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+        public void Handle(
+            Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
         {
             // No answer. The caller has a timeout.
         }

@@ -82,12 +82,13 @@ internal sealed class RedisPart : SessionHost, ICallHandler
     }
 
     /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+    public void Handle(
+        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
-        if (kind == CallKind.Commands) requests.Handle(from, kind, body, answer);
-        else if (kind == CallKind.AwaitItems) waits.Handle(from, kind, body, answer);
-        else if (kind == CallKind.Subscribers) reports.Handle(from, kind, body, answer);
-        else batches.Handle(from, kind, body, answer);
+        if (kind == CallKind.Commands) requests.Handle(from, kind, body, answer, abandoned);
+        else if (kind == CallKind.AwaitItems) waits.Handle(from, kind, body, answer, abandoned);
+        else if (kind == CallKind.Subscribers) reports.Handle(from, kind, body, answer, abandoned);
+        else batches.Handle(from, kind, body, answer, abandoned);
     }
 
     /// <inheritdoc/>

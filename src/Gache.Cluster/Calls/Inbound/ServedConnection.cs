@@ -225,8 +225,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
         options.Counters.RequestReceived(head.Kind);
         try
         {
-            if (head.Kind.EndsWithCaller()) options.Handler.Handle(caller, head.Kind, frame.Body, request.Answer, request.Abandoned);
-            else options.Handler.Handle(caller, head.Kind, frame.Body, request.Answer);
+            options.Handler.Handle(caller, head.Kind, frame.Body, request.Answer, request.Abandoned);
             return true;
         }
         catch (Exception e)

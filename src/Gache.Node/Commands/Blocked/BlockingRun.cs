@@ -1,6 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Commands;
+using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Steps;
 using Gache.Primitives;
@@ -16,8 +17,6 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
 {
     /// <summary>The most tries that are under way for one shard. All waits at a leader may end together.</summary>
     public const int MaxTriesOfShard = 256;
-
-    private const string NoTurn = "TRYAGAIN too many blocking commands of this node wait for their shard; nothing was changed";
 
     /// <summary>The commands that leaders have no memory for try this many arguments a second, all together.</summary>
     private const int ArgumentsPerSecond = 20_000;
@@ -43,6 +42,9 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <summary>A try goes on for this time after its client has stopped sending. The client may still read the item.</summary>
     private static readonly TimeSpan LastTry = TimeSpan.FromSeconds(1);
 
+    private static readonly Declined NoTurn =
+        new(ProblemTable.Overloaded, "too many blocking commands of this node wait for their shard; nothing was changed");
+
     private readonly KeyedSemaphore<ShardId> tries = new(router, MaxTriesOfShard);
     private long lastArrival;
     private long refusedArguments; // of the commands that pause because a leader has refused their wait
@@ -55,7 +57,8 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <param name="gone">Cancelled when the client has gone. No try begins then.</param>
     /// <param name="isAway">Returns true while the client's machine does not answer. No try follows a wait meanwhile.</param>
     public async Task RunAsync(
-        IShard own, CommandStep step, long timeout, Func<CancellationToken> beginWaiting, CancellationToken gone, Func<bool>? isAway = null)
+        IShard own, CommandOperation step, long timeout, Func<CancellationToken> beginWaiting, CancellationToken gone,
+        Func<bool>? isAway = null)
     {
         long began = router.Time.GetTimestamp(), arrival = NextArrival();
         using var late = new CancellationTokenSource(Timeout.InfiniteTimeSpan, router.Time);
@@ -66,22 +69,17 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             : Milliseconds(Math.Min(timeout - router.Time.GetElapsedTime(began).TotalMilliseconds, LongestWait.TotalMilliseconds));
         bool MayGoOn() => Stays() && !unblocked.IsCancellationRequested && Left() > TimeSpan.Zero;
 
-        for (Invocation command = step.Command; !await TryPinAsync(own, step, command, Stays, gone).ConfigureAwait(false);)
-        {
-            unblocked = beginWaiting();
-            if ((step.IsDone && !HasFoundNothing(step)) || !MayGoOn()) return;
-            await Task.Delay(Pause, router.Time, CancellationToken.None).ConfigureAwait(false);
-        }
-
+        Invocation command = step.Command;
+        RespArgs? pinning = command.Row.Blocking!.PinnedBy?.Invoke(command.Args);
         if (!Stays()) return;
-        await TryAsync(own, step, Stays, router.LeaderTimeout, [gone], late.Token).ConfigureAwait(false);
+        await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
         if (step is { IsDone: true, Error: null, Result.Kind: StepEndKind.MustQueue })
         {
             // The older commands get one turn. This try has not looked at the keys, so another one follows even after the timeout.
             CommandCall call = NextTry();
             await WaitAsync(own, step, call, Left() < Pause ? Left() : Pause, [gone]).ConfigureAwait(false);
             step.Retry(call);
-            if (Stays()) await TryAsync(own, step, Stays, router.LeaderTimeout, [gone], late.Token).ConfigureAwait(false);
+            if (Stays()) await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
         }
 
         if (step.IsDone && !HasFoundNothing(step)) return;
@@ -102,26 +100,40 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             if (!MayGoOn())
             {
                 // Without a try that has found the keys empty, a null would be a wrong answer.
-                if (wasEmpty || !step.IsDone) step.EndWith(nothing);
+                if (wasEmpty || !step.IsDone) step.End(nothing);
                 return;
             }
 
             step.Retry(call);
-            await TryAsync(own, step, MayGoOn, Left(), [gone, unblocked], late.Token).ConfigureAwait(false);
+            await PinAndTryAsync(MayGoOn, Left(), [gone, unblocked]).ConfigureAwait(false);
 
             // As in Redis, a value of another type that comes during the wait does not end it.
-            if (wasEmpty && !isWoken && step is { IsDone: true, Error: CommandErrors.WrongType }) step.EndWith(nothing);
+            if (wasEmpty && !isWoken && step is { IsDone: true, Error: CommandErrors.WrongType }) step.End(nothing);
         }
 
-        CommandCall NextTry() => new([step.Command], [.. step.Call?.Watched ?? []]) { Options = step.Options with { Arrival = arrival } };
+        CommandCall NextTry() => new([command], [.. step.Call?.Watched ?? []]) { Options = step.Options with { Arrival = arrival } };
+
+        // Arguments that mean "from now on" are replaced by their present values once. So no entry is missed between two tries.
+        async Task PinAndTryAsync(Func<bool> mayGoOn, TimeSpan most, CancellationToken[] ends)
+        {
+            if (pinning is { } args)
+            {
+                step.Retry(new([command with { Row = CommandTable.Find(args.Span(0))!, Args = args }]) { Options = step.Options });
+                await TryAsync(own, step, mayGoOn, most, ends, gone).ConfigureAwait(false);
+                if (!step.IsDone || step.Error is not null) return;
+                (command, pinning) = (command with { Args = Replies.ToArgs(step.Result.Value) }, null);
+                step.Retry(new([command]) { Options = step.Options });
+            }
+
+            await TryAsync(own, step, mayGoOn, most, ends, late.Token).ConfigureAwait(false);
+        }
     }
 
     private static TimeSpan Milliseconds(double left) => TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(left)));
 
     /// <summary>Returns true if a try has replied with a null, or surely had no effect and may succeed later.</summary>
-    private static bool HasFoundNothing(CommandStep step) => step.Error is { } error
-        ? CommandErrors.IsTemporary(error) && !step.HasLostRight
-        : Replies.IsNull(step.Result.Value.Span);
+    private static bool HasFoundNothing(CommandOperation step) =>
+        step.IsRefusedForNow || (step.Error is null && Replies.IsNull(step.Result.Value.Span));
 
     /// <summary>Runs a try when the node has a place for it. If none is free in time, the try ends with a temporary error.</summary>
     /// <param name="own">This node's shard.</param>
@@ -131,13 +143,13 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <param name="ends">End that wait, and keep the try from beginning after it.</param>
     /// <param name="late">Ends the try itself.</param>
     private async Task TryAsync(
-        IShard own, CommandStep step, Func<bool> mayGoOn, TimeSpan most, CancellationToken[] ends, CancellationToken late)
+        IShard own, CommandOperation step, Func<bool> mayGoOn, TimeSpan most, CancellationToken[] ends, CancellationToken late)
     {
         ShardId shard = router.Cluster?.Map.OwnerOf(step.Slot).Shard ?? default;
         bool hasPlace = await tries.EnterAsync(shard, most, ends).ConfigureAwait(false);
         try
         {
-            if (!hasPlace || Array.Exists(ends, static end => end.IsCancellationRequested)) step.EndWith(StepEnd.Error(NoTurn));
+            if (!hasPlace || Array.Exists(ends, static end => end.IsCancellationRequested)) step.Fail(NoTurn);
             else await runner.RunAsync(own, [step], mayGoOn, late).ConfigureAwait(false);
         }
         finally
@@ -146,21 +158,8 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         }
     }
 
-    /// <summary>Replaces arguments that mean "from now on" by their present values. So no entry is missed between two tries.</summary>
-    /// <returns>False if that has failed.</returns>
-    private async ValueTask<bool> TryPinAsync(IShard own, CommandStep step, Invocation command, Func<bool> stays, CancellationToken gone)
-    {
-        if (command.Row.Blocking!.PinnedBy?.Invoke(command.Args) is not { } args) return true;
-        var reading = new CommandCall([command with { Row = CommandTable.Find(args.Span(0))!, Args = args }]) { Options = step.Options };
-        step.Retry(reading);
-        await TryAsync(own, step, stays, router.LeaderTimeout, [gone], gone).ConfigureAwait(false);
-        if (!step.IsDone || step.Error is not null) return false;
-        step.Retry(new CommandCall([command with { Args = Replies.ToArgs(step.Result.Value) }]) { Options = step.Options });
-        return true;
-    }
-
     /// <summary>Waits at the leader until the command is woken. If it cannot wait there, pauses and returns false.</summary>
-    private async Task<bool> WaitAsync(IShard own, CommandStep step, CommandCall call, TimeSpan most, CancellationToken[] ends)
+    private async Task<bool> WaitAsync(IShard own, CommandOperation step, CommandCall call, TimeSpan most, CancellationToken[] ends)
     {
         using var timer = new CancellationTokenSource(most, router.Time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource([timer.Token, .. ends]);

@@ -15,10 +15,6 @@ internal sealed class WaitHandler(Func<IShard?> shard, Router router, CommandPar
     private static readonly byte[] Woken = [1];
 
     /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer) =>
-        Handle(from, kind, body, answer, CancellationToken.None);
-
-    /// <inheritdoc/>
     public void Handle(
         Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
         _ = AnswerAsync(body, answer, abandoned);

@@ -49,7 +49,7 @@ internal sealed class ComputedKeys(TimeProvider time) : Keyspace
     }
 
     /// <summary>Stores the result of a read.</summary>
-    public void Know(KeyStep step)
+    public void Know(KeyOperation step)
     {
         ReadBytes += step.Trim();
         read[step.Key] = step.Result;

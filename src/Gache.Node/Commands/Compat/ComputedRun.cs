@@ -58,14 +58,14 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     /// <summary>Executes the first steps: reads, or plain writes, or one other call.</summary>
     /// <remarks><paramref name="why"/> says how the leader has handed the first step back.</remarks>
     /// <returns>The results of these steps.</returns>
-    public async Task<StepEnd[]> RunAsync(IShard own, Step[] steps, StepEndKind why, CancellationToken gone)
+    public async Task<StepEnd[]> RunAsync(IShard own, ShardOperation[] steps, StepEndKind why, CancellationToken gone)
     {
         if (why == StepEndKind.MustCompute) return [await ComputeAsync(own, steps[0], RedisErrors.TooMuchWork, gone).ConfigureAwait(false)];
         CommandCall first = steps[0].Call!;
-        if (first.NeedsLeader) return [StepEnd.Error(NeedsUpgrade)];
+        if (first.NeedsLeader) return [Error(NeedsUpgrade)];
         steps = [.. steps.TakeWhile(static step => !step.Call!.NeedsLeader)];
         if (first is { IsReadOnly: true, IsTransaction: false }) return await ReadAsync(own, steps, gone).ConfigureAwait(false);
-        KeyStep[] writes = [.. steps.Select(PlainWriteOf).TakeWhile(static write => write is not null).OfType<KeyStep>()];
+        KeyOperation[] writes = [.. steps.Select(PlainWriteOf).TakeWhile(static write => write is not null).OfType<KeyOperation>()];
         if (writes.Length > 0)
         {
             await batch.RunAsync(own, writes, () => !gone.IsCancellationRequested, gone: gone).ConfigureAwait(false);
@@ -73,11 +73,13 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         }
 
         if (!IsRemoval(first) || FitsOneTxn(first))
-            return [first.IsOnOneSlot ? await ComputeAsync(own, steps[0], TooLarge, gone).ConfigureAwait(false) : StepEnd.Error(CrossSlot)];
+            return [first.IsOnOneSlot ? await ComputeAsync(own, steps[0], TooLarge, gone).ConfigureAwait(false) : Error(CrossSlot)];
 
         IEnumerable<int[]> parts = SplitCall.BySlot(first).SelectMany(static keys => keys.Chunk(TxnCommand.MaxOperations));
         return [await SplitCall.RunAsync(runner, own, steps[0], [.. parts.Select(Enumerable.ToList)], gone).ConfigureAwait(false)];
     }
+
+    private static StepEnd Error(string text) => StepEnd.Error(text) with { IsTemporary = CommandErrors.IsTemporary(text) };
 
     private static bool IsRemoval(CommandCall call) =>
         !call.IsTransaction && call.Commands[0].Row is { IsWrite: true, Merge: ReplyMerge.Sum };
@@ -86,20 +88,20 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         removal.IsOnOneSlot && removal.Commands[0].Args.Count - 1 <= TxnCommand.MaxOperations;
 
     /// <summary>Returns the write of a call that needs no read; null for any other call.</summary>
-    private KeyStep? PlainWriteOf(Step step)
+    private KeyOperation? PlainWriteOf(ShardOperation step)
     {
         if (step.Call is not { IsTransaction: false, Watched.Count: 0, Commands: [var one] } call) return null;
         var options = new PlainOptions(call.Options.MaxValueBytes, (ulong)router.Time.GetUtcNow().ToUnixTimeMilliseconds());
-        if (one.Row.Plain?.Encode(one.Args, options) is { } write) return new KeyStep(new Step(step.Permit, write, one.Args[1]));
+        if (one.Row.Plain?.Encode(one.Args, options) is { } write) return new KeyOperation(step.Permit, write, one.Args[1]);
         if (!IsRemoval(call) || !FitsOneTxn(call)) return null;
         var removals = new TxnCommand([], [.. call.Keys().Select(static key => new TxnOperation(TxnOperationKind.Delete, key))], []);
-        return new KeyStep(new Step(step.Permit, removals.Encode(), default));
+        return new KeyOperation(step.Permit, removals.Encode(), default);
     }
 
-    private static StepEnd EndOf(KeyStep write, CommandCall call)
+    private static StepEnd EndOf(KeyOperation write, CommandCall call)
     {
         if (write.IsUnknown) return StepEnd.Unknown(write.Failure!.Detail);
-        if (!write.IsDone || write.Error is not null) return StepEnd.Error(write.Error ?? RedisErrors.Late);
+        if (!write.IsDone || write.Error is not null) return Error(write.Error ?? RedisErrors.Late);
         WriteAnswer answer = write.Result.Answer;
         var bytes = new ByteWriter(32);
         var reply = new RespWriter(bytes) { IsVersion3 = call.Options.IsVersion3 };
@@ -109,35 +111,35 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     }
 
     /// <summary>Reads the keys of the first calls that only read, all at once, and then runs the calls.</summary>
-    private async Task<StepEnd[]> ReadAsync(IShard own, Step[] steps, CancellationToken gone)
+    private async Task<StepEnd[]> ReadAsync(IShard own, ShardOperation[] steps, CancellationToken gone)
     {
-        List<KeyStep[]> reads = [];
+        List<KeyOperation[]> reads = [];
         for (int count = 0; reads.Count < steps.Length && steps[reads.Count].Call is { IsReadOnly: true, IsTransaction: false } call;)
         {
-            KeyStep[] ofCall = [.. KeyStep.ReadsOf(steps[reads.Count].Permit, call, call.Keys())];
+            KeyOperation[] ofCall = [.. KeyOperation.ReadsOf(steps[reads.Count].Permit, call, call.Keys())];
             if ((count += ofCall.Length) > ManyLimits.LinesAtOnce && reads.Count > 0) break;
             reads.Add(ofCall);
         }
 
         using var share = new BudgetShare(runner.Replies);
         int maxBytes = steps[0].Call!.Options.MaxReplyBytes;
-        KeyStep[] all = [.. reads.SelectMany(static one => one)];
+        KeyOperation[] all = [.. reads.SelectMany(static one => one)];
         string? stopped = await RunAsync(own, all, share, (maxBytes, RedisErrors.ReplyTooLarge(maxBytes)), gone).ConfigureAwait(false);
         List<StepEnd> ends = [];
-        foreach (KeyStep[] ofCall in reads)
+        foreach (KeyOperation[] ofCall in reads)
         {
             bool isOpen = Array.Exists(ofCall, static read => !read.IsDone);
             if (isOpen && ends.Count > 0) break;
             var keys = new ComputedKeys(router.Time);
-            foreach (KeyStep read in ofCall) keys.Know(read);
+            foreach (KeyOperation read in ofCall) keys.Know(read);
             string? error = isOpen ? stopped ?? RedisErrors.Late : ErrorOf(ofCall);
-            ends.Add(error is null ? Execute(steps[ends.Count].Call!, keys, share) : StepEnd.Error(error));
+            ends.Add(error is null ? Execute(steps[ends.Count].Call!, keys, share) : Error(error));
         }
 
         return [.. ends];
     }
 
-    private async Task<StepEnd> ComputeAsync(IShard own, Step step, string tooLarge, CancellationToken gone)
+    private async Task<StepEnd> ComputeAsync(IShard own, ShardOperation step, string tooLarge, CancellationToken gone)
     {
         using var share = new BudgetShare(runner.Replies);
         int? turn = null; // taken only for a change that another client's could prevent
@@ -151,10 +153,10 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
                 share.Become(0);
                 var keys = new ComputedKeys(router.Time);
                 (StepEnd end, string? error) = await ReadAndExecuteAsync(own, step, keys, share, tooLarge, gone).ConfigureAwait(false);
-                if (error is not null) return StepEnd.Error(error);
+                if (error is not null) return Error(error);
                 if ((end.HasWatchedChanged && step.Call!.IsTransaction) || keys.ToTxn() is not { } txn) return end;
                 if (Math.Max(txn.Compare.Count, txn.Then.Count) > TxnCommand.MaxOperations || txn.Bytes > TxnCommand.MaxBytes)
-                    return StepEnd.Error(tooLarge);
+                    return Error(tooLarge);
 
                 if (turn is null && txn.Then.Count > 0 && txn.Compare.Count > 0)
                 {
@@ -169,7 +171,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
                 if (await TryCommitAsync(own, step.Permit, txn, end, gone).ConfigureAwait(false) is { } decided) return decided;
             }
 
-            return StepEnd.Error(Busy);
+            return Error(Busy);
         }
         finally
         {
@@ -180,17 +182,17 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     /// <summary>Proposes the transaction of a call. Returns null if another client has changed a key since it was read.</summary>
     private async Task<StepEnd?> TryCommitAsync(IShard own, Permit permit, TxnCommand txn, StepEnd end, CancellationToken gone)
     {
-        if (gone.IsCancellationRequested) return StepEnd.Error(RedisErrors.Late);
-        var write = new KeyStep(new Step(permit, txn.Encode(), default));
+        if (gone.IsCancellationRequested) return Error(RedisErrors.Late);
+        var write = new KeyOperation(permit, txn.Encode(), default);
         await batch.RunAsync(own, [write], () => !gone.IsCancellationRequested, gone: gone).ConfigureAwait(false);
-        if (write.IsUnknown) return txn.Then.Count == 0 ? StepEnd.Error(RedisErrors.Late) : StepEnd.Unknown(write.Failure!.Detail);
-        if ((write.IsDone ? write.Error : RedisErrors.Late) is { } error) return StepEnd.Error(error);
+        if (write.IsUnknown) return txn.Then.Count == 0 ? Error(RedisErrors.Late) : StepEnd.Unknown(write.Failure!.Detail);
+        if ((write.IsDone ? write.Error : RedisErrors.Late) is { } error) return Error(error);
         return TxnAnswer.Parse(write.Result.Answer.Body) is { Succeeded: true } ? end with { HasChanged = txn.Then.Count > 0 } : null;
     }
 
     /// <summary>Runs a call, and reads keys until all that it needs are known.</summary>
     private async Task<(StepEnd End, string? Error)> ReadAndExecuteAsync(
-        IShard own, Step step, ComputedKeys keys, BudgetShare share, string tooLarge, CancellationToken gone)
+        IShard own, ShardOperation step, ComputedKeys keys, BudgetShare share, string tooLarge, CancellationToken gone)
     {
         while (true)
         {
@@ -198,11 +200,11 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
             if (keys.IsRefused) return (end, Replies.ErrorOf(end.Value.Span));
             if (keys.Unread.Count == 0) return (end, null);
             if (keys.Unread.Count > TxnCommand.MaxOperations) return (end, tooLarge);
-            KeyStep[] reads = [.. KeyStep.ReadsOf(step.Permit, step.Call!, keys.Unread)];
+            KeyOperation[] reads = [.. KeyOperation.ReadsOf(step.Permit, step.Call!, keys.Unread)];
             long leftBytes = TxnCommand.MaxBytes - keys.ReadBytes;
             string? stopped = await RunAsync(own, reads, share, (leftBytes, tooLarge), gone).ConfigureAwait(false);
             if ((ErrorOf(reads) ?? stopped) is { } error) return (end, error);
-            foreach (KeyStep read in reads) keys.Know(read);
+            foreach (KeyOperation read in reads) keys.Know(read);
         }
     }
 
@@ -221,21 +223,21 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
             : RedisErrors.TooMuchWork;
         return error is null
             ? new StepEnd(StepEndKind.Replied, Value: reply.Written) { HasWatchedChanged = hasWatchedChanged }
-            : StepEnd.Error(error);
+            : Error(error);
     }
 
-    private static string? ErrorOf(KeyStep[] reads) =>
+    private static string? ErrorOf(KeyOperation[] reads) =>
         reads.Select(static read => read.Error).FirstOrDefault(static error => error is not null);
 
     /// <summary>Reads keys, as many at once as fit into one call. Memory is reserved for their values before more are read (P10).</summary>
     /// <returns>Why some reads stay open; null if none does.</returns>
     private async Task<string?> RunAsync(
-        IShard own, KeyStep[] reads, BudgetShare share, (long Bytes, string Error) limit, CancellationToken gone)
+        IShard own, KeyOperation[] reads, BudgetShare share, (long Bytes, string Error) limit, CancellationToken gone)
     {
         long before = share.Bytes;
         string? stopped = null;
-        bool areJoined = reads.Length > 1 && reads[^1].Give().IsJoined;
-        foreach (KeyStep[] some in reads.Chunk(areJoined ? reads.Length : ManyLimits.LinesAtOnce))
+        bool areJoined = reads.Length > 1 && reads[^1].IsJoined;
+        foreach (KeyOperation[] some in reads.Chunk(areJoined ? reads.Length : ManyLimits.LinesAtOnce))
             if (stopped is null) await batch.RunAsync(own, some, MayGoOn, gone: gone).ConfigureAwait(false);
 
         return stopped;

@@ -59,10 +59,10 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
     private Task Send(HttpContext context, in KeyRead read, ReadAnswer answer)
     {
         ValueTask<bool> holds = read.Permit.HoldsAsync();
-        return holds.IsCompletedSuccessfully ? Send(context, read, answer, holds.Result) : JudgeAsync(context, read, answer, holds);
+        return holds.IsCompletedSuccessfully ? Send(context, read, answer, holds.Result) : AuthorizeAsync(context, read, answer, holds);
     }
 
-    private async Task JudgeAsync(HttpContext context, KeyRead read, ReadAnswer answer, ValueTask<bool> holds) =>
+    private async Task AuthorizeAsync(HttpContext context, KeyRead read, ReadAnswer answer, ValueTask<bool> holds) =>
         await Send(context, read, answer, await holds.ConfigureAwait(false)).ConfigureAwait(false);
 
     private Task Send(HttpContext context, in KeyRead read, ReadAnswer answer, bool isAllowed)

@@ -118,10 +118,10 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
     private Task Propose(HttpContext context, IShard shard, KeyWrite write, CommandDraft command)
     {
         ValueTask<bool> holds = write.Permit.HoldsAsync();
-        return holds.IsCompletedSuccessfully ? Propose(context, shard, write, command, holds.Result) : JudgeAsync(context, shard, write, command, holds);
+        return holds.IsCompletedSuccessfully ? Propose(context, shard, write, command, holds.Result) : AuthorizeAsync(context, shard, write, command, holds);
     }
 
-    private async Task JudgeAsync(HttpContext context, IShard shard, KeyWrite write, CommandDraft command, ValueTask<bool> holds) =>
+    private async Task AuthorizeAsync(HttpContext context, IShard shard, KeyWrite write, CommandDraft command, ValueTask<bool> holds) =>
         await Propose(context, shard, write, command, await holds.ConfigureAwait(false)).ConfigureAwait(false);
 
     private Task Propose(HttpContext context, IShard shard, KeyWrite write, CommandDraft command, bool isAllowed)

@@ -68,7 +68,7 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
             if (context.RequestAborted.IsCancellationRequested) return;
             hasLostRight |= window.Exists(static line => line.HasLostRight); // later lines may follow from the refused one
             Declined refused = hasLostRight ? Refused.OfEnded(permit) : new Declined(ProblemTable.Overloaded, "this node is carrying out too many batches at once");
-            foreach (BatchLine line in window.Where(line => !line.IsDone)) line.Fail(refused.Problem, refused.Detail);
+            foreach (BatchLine line in window.Where(line => !line.IsDone)) line.Fail(refused);
 
             if (!context.Response.HasStarted && !rest.Span.ContainsAnyExcept(" \t\r\n"u8))
                 context.Response.Headers[FailedLines] = window.Count(line => line.HasError).ToString(CultureInfo.InvariantCulture);
@@ -88,7 +88,7 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
             isAlone = isAlone || !HasRoom(lines, share);
             await run.RunAsync(shard, isAlone ? lines[..1] : lines, () => !context.RequestAborted.IsCancellationRequested
                 && (isAlone || HasRoom(lines, share)), gone: context.RequestAborted).ConfigureAwait(false);
-            await JudgeAsync(lines).ConfigureAwait(false); // also what was read in earlier rounds
+            await AuthorizeAsync(lines).ConfigureAwait(false); // also what was read in earlier rounds
             share.Become(Math.Max(share.Bytes, BytesOf(lines)));
             int done = lines.FindIndex(static line => !line.IsDone);
             if (done < 0 || context.RequestAborted.IsCancellationRequested || lines.Exists(static line => line.HasLostRight)) return lines;
@@ -100,7 +100,7 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
         }
     }
 
-    private static ValueTask JudgeAsync(IEnumerable<BatchLine> lines) => BatchStep.JudgeAsync([.. lines.Where(static line => line.HasPermit)]);
+    private static ValueTask AuthorizeAsync(IEnumerable<BatchLine> lines) => ShardOperation.AuthorizeAsync([.. lines.Where(static line => line.HasPermit)]);
 
     private bool HasRoom(List<BatchLine> lines, BudgetShare share)
     {
@@ -118,12 +118,12 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
     {
         for (int i = 0; i < count; i++)
         {
-            using (var json = new Utf8JsonWriter(results, JsonText.Options)) lines[i].Write(json);
+            using (var json = new Utf8JsonWriter(results, JsonText.Options)) lines[i].WriteResult(json);
             results.WriteByte((byte)'\n');
             if (results.Length < FlushAt && i + 1 < count) continue;
             if (!await clients.SendAsync(context, results.WrittenMemory, bodies, answers).ConfigureAwait(false)) return false;
             results.ClearAndTrim(FlushAt);
-            await JudgeAsync(lines.Skip(i + 1)).ConfigureAwait(false); // the client may have read slowly (P13)
+            await AuthorizeAsync(lines.Skip(i + 1)).ConfigureAwait(false); // the client may have read slowly (P13)
         }
 
         return true;

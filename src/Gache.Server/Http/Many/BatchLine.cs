@@ -11,22 +11,26 @@ using Gache.Store.Transactions;
 namespace Gache.Server.Http.Many;
 
 /// <summary>One line of a batch, and its result.</summary>
-internal sealed class BatchLine : BatchStep
+internal sealed class BatchLine : ShardOperation
 {
     /// <inheritdoc/>
-    protected override bool MayLeadToLaterSteps => true;
+    protected override bool MayLeadToLaterOnes => true;
 
     private readonly OperationText? operation;
 
     private BatchLine(OperationText? operation, Permit? permit, Problem? problem, string detail)
+        : base(permit!, permit is null ? null : operation!.Encode(), operation?.Key)
     {
-        if (permit is not null) Begin(operation!.ToStep(permit), Store.Slots.Slot.Of(operation.Key));
-        (this.operation, Problem, Detail, IsDone) = (operation, problem, detail, permit is null);
+        (this.operation, HasPermit) = (operation, permit is not null);
+        if (problem is not null) Fail(new Declined(problem, detail));
     }
+
+    /// <summary>False for a line that was refused when it came.</summary>
+    public bool HasPermit { get; }
 
     /// <summary>True if the result is an error: the line was not carried out, is not known to be, or reads a key without a value.
     /// Read this only when the line is done.</summary>
-    public bool HasError => Problem is not null || Result.Answer.Refusal is not null || Result.Answer.Status != ApplyStatus.Done
+    public bool HasError => Failure is not null || Result.Answer.Status != ApplyStatus.Done
         || (Result.Kind == StepEndKind.Read && !Result.Answer.Existed) || Result.IsUnpacked;
 
     /// <summary>Parses a line.</summary>
@@ -53,19 +57,13 @@ internal sealed class BatchLine : BatchStep
     }
 
     /// <summary>Writes the result.</summary>
-    public void Write(Utf8JsonWriter json)
+    public void WriteResult(Utf8JsonWriter json)
     {
         WriteAnswer answer = Result.Answer;
-        if (Problem is null && answer.Refusal is { } refusal)
+        if (Failure is { Problem: var problem } failure)
         {
-            Problem = ProblemTable.Of(refusal.Code);
-            if (Problem.Outcome == Outcomes.Unknown) Problem = Problem with { IsRetryable = operation!.KeepsFromRepeating };
-            Detail = refusal.Detail;
-        }
-
-        if (Problem is not null)
-        {
-            ResultText.Write(json, Problem, Detail, 0);
+            if (failure.IsUnknown) problem = problem with { IsRetryable = operation!.KeepsFromRepeating };
+            ResultText.Write(json, problem, failure.Detail, 0);
             return;
         }
 

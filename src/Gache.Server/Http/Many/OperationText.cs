@@ -3,8 +3,6 @@ using System.Text.Json;
 using Gache.Node.Access;
 using Gache.Node.Json;
 using Gache.Node.Problems;
-using Gache.Node.Steps;
-using Gache.Replication.Node;
 using Gache.Server.Http.Keys;
 using Gache.Server.Http.Parameters;
 using Gache.Store;
@@ -100,11 +98,10 @@ internal sealed record OperationText(
         return (new OperationText(kind, key, value, counter, ttl, condition, idempotencyKey), null, "");
     }
 
-    /// <summary>Returns the operation as one step: a command, or a read.</summary>
-    /// <param name="permit">The permit for the operation.</param>
-    public Step ToStep(Permit permit)
+    /// <summary>Returns the encoded write; null for a read.</summary>
+    public byte[]? Encode()
     {
-        if (Kind == TxnOperationKind.Get) return new Step(permit, null, Key);
+        if (Kind == TxnOperationKind.Get) return null;
         CommandKind kind = Kind switch
         {
             TxnOperationKind.Set => CommandKind.Set,
@@ -125,7 +122,7 @@ internal sealed record OperationText(
         Key.CopyTo(command.Key);
         Value.CopyTo(command.Value.Span);
         command.Seal();
-        return new Step(permit, command.Bytes, Key);
+        return command.Bytes;
     }
 
     /// <summary>Returns the operation as a part of a transaction.</summary>

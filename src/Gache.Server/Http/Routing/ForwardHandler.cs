@@ -15,12 +15,6 @@ namespace Gache.Server.Http.Routing;
 internal sealed class ForwardHandler(RequestDelegate dispatch, ByteBudget budget) : ICallHandler
 {
     /// <inheritdoc/>
-    public void Handle(Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
-    {
-        if (kind == CallKind.Forward) Handle(from, kind, body, answer, CancellationToken.None);
-    }
-
-    /// <inheritdoc/>
     public void Handle(
         Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {

@@ -97,7 +97,7 @@ internal sealed class WatchedValues(Router router, ByteBudget memory, SlowClient
             if (here.Revision >= revision) return StepEnd.Of(here);
         }
 
-        var step = new KeyStep(new Step(permit, null, key));
+        var step = new KeyOperation(permit, null, key);
         await batch.RunAsync(own, [step]).ConfigureAwait(false);
         return step.Result;
     }

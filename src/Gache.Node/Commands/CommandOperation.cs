@@ -12,7 +12,7 @@ namespace Gache.Node.Commands;
 
 /// <summary>One command or transaction of a Redis client, from its arrival to its reply. Its owner can use it again.</summary>
 /// <remarks>A single command needs no <see cref="CommandCall"/> while it may still take the shortcut for plain commands.</remarks>
-internal sealed class CommandStep : BatchStep
+internal sealed class CommandOperation() : ShardOperation(null!, null, default)
 {
     private ReadAnswer held;
 
@@ -22,9 +22,6 @@ internal sealed class CommandStep : BatchStep
     /// <summary>The options of the client's connection and node.</summary>
     public CallOptions Options { get; private set; }
 
-    /// <summary>The call; null until <see cref="MakeCall"/>.</summary>
-    public CommandCall? Call => Step.Call;
-
     /// <inheritdoc/>
     public override bool KeepsOrderInShard => true;
 
@@ -32,6 +29,9 @@ internal sealed class CommandStep : BatchStep
     public string? Error => Failure is { } failure ? RedisErrors.Of(failure)
         : Result.Kind == StepEndKind.Replied ? Replies.ErrorOf(Result.Value.Span)
         : null;
+
+    /// <summary>True if the operation surely had no effect, and may succeed in a moment.</summary>
+    public bool IsRefusedForNow => Failure is { } failure ? failure.Problem.Status is 429 or 503 && !HasLostRight : Result.IsTemporary;
 
     /// <summary>The bytes of the reply, or of a value that was read if it is a copy and not the store's own memory.</summary>
     public int CopiedBytes => held.MustDispose ? 0 : Result.Value.Length;
@@ -53,47 +53,38 @@ internal sealed class CommandStep : BatchStep
     /// <param name="command">The command.</param>
     /// <param name="options">The options of its connection.</param>
     /// <param name="watched">The watched keys among the command's keys; null for none.</param>
-    public CommandStep Begin(Permit permit, in Invocation command, in CallOptions options, WatchedKey[]? watched = null)
+    public CommandOperation Begin(Permit permit, in Invocation command, in CallOptions options, WatchedKey[]? watched = null)
     {
         // Such a step has no key for which its permit could be renewed. So it ends if any of the rights that it carries does (P13).
         KeyIndexes keys = command.Row.Keys.In(command.Args);
         if (command.Row.ReachOf is not null || keys.Count == 0)
             return Begin(permit, new CommandCall([command], watched) { Options = options });
 
-        (Command, Options) = (command, options);
+        Reopen();
+        (Permit, Command, Options, Call) = (permit, command, options, null);
         ReadOnlyMemory<byte> key = command.Args[keys.First];
-        Begin(new Step(permit, null, keys.Count == 1 ? key : default), Databases.SlotOf(command.Database, key));
+        (Key, Slot) = (keys.Count == 1 ? key : default, Databases.SlotOf(command.Database, key));
         if (command.Database != 0 || watched is not null) MakeCall(watched);
         return this;
     }
 
     /// <summary>Makes this the step of a call.</summary>
-    public CommandStep Begin(Permit permit, CommandCall call, bool isPart = false)
+    public CommandOperation Begin(Permit permit, CommandCall call)
     {
-        (Command, Options) = (call.IsTransaction ? default : call.Commands[0], call.Options);
-        Begin(new Step(permit, null, default) { Call = call, IsPart = isPart }, call.Slot);
+        (Permit, Key) = (permit, default);
+        Retry(call);
         return this;
     }
 
     /// <summary>Gives an open step its call, unless it has one. It then takes no shortcut.</summary>
     /// <param name="watched">The watched keys among the command's keys; null for none.</param>
-    public void MakeCall(WatchedKey[]? watched = null)
-    {
-        if (Call is null) Begin(Step with { Call = new CommandCall([Command], watched) { Options = Options } }, Slot);
-    }
+    public void MakeCall(WatchedKey[]? watched = null) => Call ??= new CommandCall([Command], watched) { Options = Options };
 
-    /// <summary>Opens the step of a blocking command again, for another call. The call must need no other rights.</summary>
+    /// <summary>Opens the operation again, for another call. The call must need no other rights.</summary>
     public void Retry(CommandCall call)
     {
-        (Command, Options) = (call.Commands[0], call.Options);
-        Begin(Step with { Call = call }, call.Slot);
-    }
-
-    /// <summary>Replaces the result of the step, also a failure.</summary>
-    public void EndWith(StepEnd end)
-    {
-        Problem = null;
-        End(end);
+        Reopen();
+        (Command, Options, Call, Slot) = (call.IsTransaction ? default : call.Commands[0], call.Options, call, call.Slot);
     }
 
     /// <summary>Ends a plain read. The value stays in the store's memory until <see cref="Release"/>.</summary>
@@ -117,7 +108,7 @@ internal sealed class CommandStep : BatchStep
         command.Plain!.Reply(reply, new ApplyResult(answer.Status, answer.Revision, answer.Existed, answer.Number));
 
     /// <summary>Refuses an open step whose time is over.</summary>
-    public void FailAsLate() => Fail(WaitsBecause?.Problem ?? ProblemTable.QueueTimeout, WaitsBecause?.Detail ?? RedisErrors.LateDetail);
+    public void FailAsLate() => Fail(WaitsBecause ?? new(ProblemTable.QueueTimeout, RedisErrors.LateDetail));
 
     /// <summary>Releases the value or the reply, because it was sent to the client.</summary>
     public void Release()
@@ -131,18 +122,17 @@ internal sealed class CommandStep : BatchStep
         if (!Result.Value.IsEmpty) Result = Result with { Value = default };
     }
 
-    /// <summary>Forgets the result of a read, so that it is executed again.</summary>
-    public void Reopen()
+    /// <inheritdoc/>
+    public override void Reopen()
     {
         Release();
-        (Problem, Result, IsDone) = (null, default, false);
+        base.Reopen();
     }
 
     /// <summary>Forgets the command and its result, so that the object keeps no memory.</summary>
     public void Forget()
     {
-        Release();
-        Command = default;
-        Begin(default(Step), 0);
+        Reopen();
+        (Permit, Command, Call, Key) = (null!, default, null, default);
     }
 }

@@ -6,11 +6,8 @@ using Gache.Replication.Node;
 namespace Gache.Node.Commands.Compat;
 
 /// <summary>A plain read or write, as leaders of all versions take it.</summary>
-internal sealed class KeyStep : BatchStep
+internal sealed class KeyOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte> key) : ShardOperation(permit, write, key)
 {
-    /// <summary>Creates the step.</summary>
-    public KeyStep(Step step) => Begin(step, step.Slot);
-
     /// <inheritdoc/>
     public override bool KeepsOrderInShard => true;
 
@@ -23,18 +20,18 @@ internal sealed class KeyStep : BatchStep
     /// <returns>The bytes that the step holds.</returns>
     public long Trim()
     {
-        if (Step.SkipsValue) Result = Result with { Value = default };
+        if (SkipsValue) Result = Result with { Value = default };
         return Result.Value.Length;
     }
 
     /// <summary>Returns reads for keys of a call. If all keys of the call are in one slot, the reads see one state.</summary>
-    public static IEnumerable<KeyStep> ReadsOf(Permit permit, CommandCall call, IEnumerable<ReadOnlyMemory<byte>> keys)
+    public static IEnumerable<KeyOperation> ReadsOf(Permit permit, CommandCall call, IEnumerable<ReadOnlyMemory<byte>> keys)
     {
         HashSet<ReadOnlyMemory<byte>> needValues = new(ByteKeys.Instance);
         foreach ((CommandRow row, RespArgs args) in call.Commands)
             foreach (int i in row.IgnoresValues ? default : row.Keys.In(args)) needValues.Add(args[i]);
 
-        return keys.Select((key, i) => new KeyStep(
-            new Step(permit, null, key) { IsJoined = i > 0 && call.IsOnOneSlot, SkipsValue = !needValues.Contains(key) }));
+        return keys.Select((key, i) =>
+            new KeyOperation(permit, null, key) { IsJoined = i > 0 && call.IsOnOneSlot, SkipsValue = !needValues.Contains(key) });
     }
 }

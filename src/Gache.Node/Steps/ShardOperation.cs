@@ -1,0 +1,211 @@
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Problems;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Proposals;
+using Gache.Replication.Reads;
+using Gache.Store.Commands;
+using Gache.Store.Items;
+
+namespace Gache.Node.Steps;
+
+/// <summary>One request to the leader of a slot, and its result: an encoded write, a key to read, or a call of a Redis command.</summary>
+internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte> key)
+{
+    private bool wasTried;
+    private Declined? failure;
+
+    /// <summary>The permit for the operation.</summary>
+    public Permit Permit { get; protected set; } = permit;
+
+    /// <summary>The encoded write; null for a read or a call. The replica that executes it owns the array.</summary>
+    public byte[]? Write { get; private set; } = write;
+
+    /// <summary>The call of a Redis command; null for all other operations.</summary>
+    public CommandCall? Call { get; protected set; }
+
+    /// <summary>The key, or empty for a command on several keys.</summary>
+    public ReadOnlyMemory<byte> Key { get; protected set; } = key;
+
+    /// <summary>The slot of the keys.</summary>
+    public int Slot
+    {
+        get => field >= 0 ? field : field = Write is null ? Store.Slots.Slot.Of(Key.Span) : Command.SlotOf(Write);
+        protected set;
+    } = -1;
+
+    /// <summary>True for a read that must see the same state as the read before it, which is in the same slot.</summary>
+    public bool IsJoined { get; init; }
+
+    /// <summary>True for a read whose caller needs only the revision and the expiry.</summary>
+    public bool SkipsValue { get; init; }
+
+    /// <summary>True for a part of a call that was split. The parts have no order among each other.</summary>
+    public bool IsPart { get; init; }
+
+    /// <summary>The only term in which the write may be proposed; 0 for any. All operations for one leader have the same.</summary>
+    public ulong Term { get; set; }
+
+    /// <summary>True if it keeps its order with all operations of its shard (P14). Otherwise it does so with those of its key.</summary>
+    public virtual bool KeepsOrderInShard => false;
+
+    /// <summary>True if the operation changes nothing.</summary>
+    public bool IsRead => Call?.IsReadOnly ?? Write is null;
+
+    /// <summary>The size of the request in bytes.</summary>
+    public int Bytes => Call?.Bytes ?? Write?.Length ?? Key.Length;
+
+    /// <summary>True if the result is decided.</summary>
+    public bool IsDone { get; private set; }
+
+    /// <summary>The answer of the leader. It counts only without a <see cref="Failure"/>.</summary>
+    public StepEnd Result { get; protected set; }
+
+    /// <summary>Why the operation was not executed, or is not known to be; null if it was.</summary>
+    public Declined? Failure => failure ?? (Result.Answer.Refusal is { } why ? Declined.Of(why) : null);
+
+    /// <summary>True if the operation has failed, but may have had an effect.</summary>
+    public bool IsUnknown => Failure is { IsUnknown: true };
+
+    /// <summary>True if the operation was refused because a right ended while it was under way.</summary>
+    public bool HasLostRight => failure?.Problem == ProblemTable.AccessChanged || failure?.Problem == ProblemTable.LoginUnknown;
+
+    /// <summary>Why no leader took the operation before its caller stopped it; null if it did not wait for one.</summary>
+    public Declined? WaitsBecause { get; set; }
+
+    /// <summary>True if later operations may follow from this one. They are then refused with it when a right ends.</summary>
+    protected virtual bool MayLeadToLaterOnes => false;
+
+    /// <summary>The rights that the operation needs for its key.</summary>
+    protected virtual Rights Needs => Write is null ? Rights.Read
+        : (CommandKind)Write[0] == CommandKind.Add ? Rights.Read | Rights.Write // its answer is the sum
+        : Rights.Write;
+
+    /// <summary>Refuses operations whose right has ended: open ones, and reads, whose values the client may not get any more.</summary>
+    /// <remarks>If the user has lost another right, they continue.</remarks>
+    public static async ValueTask AuthorizeAsync(IReadOnlyList<ShardOperation> operations)
+    {
+        Permit? last = null; // most operations have the same
+        bool holds = true, hasRefused = false;
+        for (int i = 0; i < operations.Count; i++)
+        {
+            ShardOperation one = operations[i];
+            if (one.Permit != last) holds = await (last = one.Permit).HoldsAsync().ConfigureAwait(false);
+            bool isWritten = one.IsDone && !one.IsRead;
+            if (holds || (isWritten && !(one.Result.Kind == StepEndKind.Replied && one.Needs.HasFlag(Rights.Read)))) continue;
+            if (!hasRefused && Grant.Renew(one.Permit, one.Needs, one.Key.Span) is { } renewed)
+            {
+                one.Permit = renewed;
+                continue;
+            }
+
+            hasRefused = one.MayLeadToLaterOnes;
+            one.Fail(isWritten ? new(ProblemTable.Timeout, "your rights changed before the reply was sent") : Refused.OfEnded(last!));
+        }
+    }
+
+    /// <summary>Gives each further try its own copy of the write. A replica may have the bytes in its log, even after a refusal.</summary>
+    public void BeginTry() => (Write, wasTried) = (wasTried ? Write?.ToArray() : Write, true);
+
+    /// <summary>Ends the operation with a result, in place of any earlier result or failure.</summary>
+    public void End(StepEnd result) => (Result, failure, IsDone) = (result, null, true);
+
+    /// <summary>Ends the operation with an error of this node.</summary>
+    public void Fail(Declined why) => (failure, IsDone) = (why, true);
+
+    /// <summary>Forgets the result, so that the operation is executed again.</summary>
+    public virtual void Reopen() => (Result, failure, IsDone, WaitsBecause) = (default, null, false, null);
+}
+
+/// <summary>How an operation ended.</summary>
+internal enum StepEndKind : byte
+{
+    /// <summary>The operation was not executed, because the answer is full or took too long. The caller asks again.</summary>
+    Deferred,
+
+    /// <summary>A command was executed, or declined by apply.</summary>
+    Written,
+
+    /// <summary>A key was read.</summary>
+    Read,
+
+    /// <summary>The operation was refused.</summary>
+    Refused,
+
+    /// <summary>The values of joined reads exceed <see cref="ManyLimits.MaxJoinedBytes"/>.</summary>
+    TooLarge,
+
+    /// <summary>A call was executed, or refused for good. The value is its reply.</summary>
+    Replied,
+
+    /// <summary>A call has changed nothing, and must be split because the shard does not serve all of its keys.</summary>
+    MustSplit,
+
+    /// <summary>A leader of an earlier version finds a transaction on strings too long. The client's node must compute it.</summary>
+    MustCompute,
+
+    /// <summary>A call has changed nothing, and takes too long for the leader's step. It must come again as a long request.</summary>
+    MustRunLong,
+
+    /// <summary>The first try of a blocking command has not run, because older commands wait for the same items.</summary>
+    MustQueue,
+}
+
+/// <summary>The result of an operation.</summary>
+/// <param name="Kind">How the operation ended.</param>
+/// <param name="Answer">The answer of the replica. For a read it has the revision, and whether the key exists.</param>
+/// <param name="Value">The value of a read, in memory of its own.</param>
+/// <param name="ExpiresInMilliseconds">The time until a read key expires; null if it never does, or if its node cannot tell.</param>
+internal readonly record struct StepEnd(
+    StepEndKind Kind, WriteAnswer Answer = default, ReadOnlyMemory<byte> Value = default, ulong? ExpiresInMilliseconds = null)
+{
+    /// <summary>See <see cref="ReadAnswer.Collection"/>.</summary>
+    public CollectionSize? Collection { get; init; }
+
+    /// <summary>True if a read has found a collection, and has no packed form of it.</summary>
+    public bool IsUnpacked => Collection is not null && Value.IsEmpty;
+
+    /// <summary>True if the reply is an error after which a retry may succeed. Only code for earlier versions gives such replies.</summary>
+    public bool IsTemporary { get; init; }
+
+    /// <summary>True if a call has changed keys.</summary>
+    public bool HasChanged { get; init; }
+
+    /// <summary>True if a call has found that one of its watched keys has changed.</summary>
+    public bool HasWatchedChanged { get; init; }
+
+    /// <summary>True if the operation was refused, but may have had an effect.</summary>
+    public bool IsUnknown => Answer.Refusal is { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost };
+
+    /// <summary>True if the leader has handed a call back, because the client's node must execute it in another way.</summary>
+    public bool IsHandedBack => Kind is StepEndKind.MustSplit or StepEndKind.MustCompute or StepEndKind.MustRunLong;
+
+    /// <summary>True if the shard's level or its leader's version is too old to execute a call.</summary>
+    public bool NeedsCompat => Kind == StepEndKind.MustCompute || Answer.Refusal is { Code: RefusalCode.MemberTooOld };
+
+    /// <summary>Returns the result of a call that is refused for good.</summary>
+    public static StepEnd Error(string text) => new(StepEndKind.Replied, Value: Replies.Error(text));
+
+    /// <summary>Returns the result of a call that may have had an effect.</summary>
+    public static StepEnd Unknown(string detail) => Refused(new Refusal(RefusalCode.Timeout, detail));
+
+    /// <summary>Returns the result of a command.</summary>
+    public static StepEnd Of(WriteAnswer answer) => new(answer.Refusal is null ? StepEndKind.Written : StepEndKind.Refused, answer);
+
+    /// <summary>Returns the result of a refused operation.</summary>
+    public static StepEnd Refused(Refusal refusal) => Of(new WriteAnswer(refusal));
+
+    /// <summary>Returns the result of a read. It copies the value.</summary>
+    public static StepEnd Of(in ReadAnswer read) => read.Refusal is { } refusal
+        ? Refused(refusal)
+        : new StepEnd(StepEndKind.Read, new(null, read.Revision, read.IsFound), read.Value.ToArray(), read.ExpiresInMilliseconds)
+        {
+            Collection = read.Collection,
+        };
+
+    /// <summary>True if the operation was surely not executed, and may succeed at another node or in a moment.</summary>
+    public bool MayGoElsewhere => Kind == StepEndKind.Deferred
+        || Answer.Refusal is { Code: RefusalCode.NotLeader or RefusalCode.NotServed or RefusalCode.NotServing or RefusalCode.ShuttingDown }
+        || Answer.Refusal is { Code: RefusalCode.Superseded or RefusalCode.NoLeader };
+}
