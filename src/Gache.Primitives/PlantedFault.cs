@@ -150,6 +150,15 @@ public enum PlantedFault
 
     /// <summary>A follower forwards the writes of a pipeline before it has answered an earlier read itself (breaks P14).</summary>
     WriteOvertakesLocalRead,
+
+    /// <summary>A replica applies the committed parts of a group of entries, although its rest may never come (breaks P14).</summary>
+    IncompleteGroupApplied,
+
+    /// <summary>A replica drops a group of entries because of an entry that is not committed (breaks P5).</summary>
+    UncommittedEntryVoidsGroup,
+
+    /// <summary>A replica stops at a fixed index inside a whole group of entries, and may begin a snapshot there (breaks P5).</summary>
+    SnapshotInsideGroup,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -52,6 +52,15 @@ public sealed partial class RaftCore
     /// <returns>The index of the entry, or 0 if this node takes no proposals now.</returns>
     public ulong Propose(ReadOnlyMemory<byte> command) => TakesProposals ? AppendOwn(EntryKind.Command, command) : 0;
 
+    /// <summary>Appends commands at consecutive indexes: all of them, even above the limit of uncommitted bytes, or none.</summary>
+    /// <returns>The index of the last entry, or 0 if this node takes no proposals now.</returns>
+    public ulong ProposeAll(ReadOnlySpan<byte[]> commands)
+    {
+        if (!TakesProposals) return 0;
+        foreach (byte[] command in commands) AppendOwn(EntryKind.Command, command);
+        return log.LastIndex;
+    }
+
     /// <summary>Appends a new configuration. It is in force at once. Only one change can run at a time (thesis §4.1, §4.3).</summary>
     /// <returns>The index of the entry, or 0 if this node takes no proposals, has committed nothing in its term yet, or another change is running.</returns>
     public ulong ProposeConfiguration(Configuration next)

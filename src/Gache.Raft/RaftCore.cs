@@ -313,7 +313,7 @@ public sealed partial class RaftCore
         outputs.Reads.AddRange(confirmedReads);
         messages.Clear();
         confirmedReads.Clear();
-        log.TrimCache(upTo: Math.Min(ApplyLimit, handedToApply));
+        log.TrimCache(upTo: Math.Min(durableIndex, handedToApply));
     }
 
     /// <summary>Tells the core that the owner has applied the entries up to this index, or will read them from disk. They may then leave memory.</summary>

@@ -57,6 +57,9 @@ public enum RefusalCode
 
     /// <summary>The shard cannot be upgraded while it moves slots to other shards. Surely not applied.</summary>
     SlotsLeaving,
+
+    /// <summary>A large command has stopped the shard for most of the request's time. Surely not applied.</summary>
+    Busy,
 }
 
 /// <summary>An answer without a result. It is a value, not an exception, because exceptions are for faults.</summary>

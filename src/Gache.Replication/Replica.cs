@@ -64,6 +64,7 @@ public sealed class Replica : ITransportEvents
     private readonly Rehearser rehearser;
     private readonly StoreLoan loan;
     private readonly OverdueLoan overdueLoan;
+    private readonly StoppedRequests stoppedRequests;
     private readonly Receipts receipts;
     private readonly TimeEntries expiry;
     private readonly ReadQueue reads;
@@ -147,6 +148,7 @@ public sealed class Replica : ITransportEvents
         proposer = new WriteProposer(state, writes, answers, waits, space, levels, parts.Pacer);
         overdueLoan = new OverdueLoan(state, loan);
         rehearser = new Rehearser(state, answers, reads, space, levels, loan);
+        stoppedRequests = new StoppedRequests(state, incoming, writes, rehearser, reads, answers);
         receipts = new Receipts(parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, answers.AfterStep);
         applier = new Applier(
             state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, parts.RememberAdopted);
@@ -253,7 +255,10 @@ public sealed class Replica : ITransportEvents
     {
         ArgumentNullException.ThrowIfNull(request);
         RequestOperation operation = request.Operation;
-        ValueTask answer = operation.Begin();
+
+        // The caller's budget has the commands. The queue's limit is for their effects, and a long request has none before its turn.
+        long maxBytes = request.IsLong ? 0 : Math.Min(parts.Options.MaxEffectsBytes, parts.Options.MaxQueuedBytes / 2);
+        ValueTask answer = operation.Begin(maxBytes);
         (bool isWrite, int count, ReadLevel level) = (operation.IsWrite, operation.Count, operation.Level);
         if (!Enqueue(operation)) return answer;
         if (isWrite) SignalWrites(count);
@@ -572,7 +577,9 @@ public sealed class Replica : ITransportEvents
 
     private bool Enqueue(Operation operation)
     {
-        operation.DeadlineTick = state.NowTick + ReplicaOptions.InTicks(parts.Options.RequestTimeout);
+        operation.DeadlineTick = state.NowTick + (operation is RequestOperation { Request.IsLong: true }
+            ? parts.Options.LongRequestTicks
+            : ReplicaOptions.InTicks(parts.Options.RequestTimeout));
         operation.Caller = CallerThread.Current;
         parts.Pacer.Writer.Count(operation.Count, operation.IsWrite ? operation.Caller : null);
         bool fits = limits.TryEnter(operation);
@@ -639,6 +646,7 @@ public sealed class Replica : ITransportEvents
                 while (inspections.TryDequeue(out Action<bool>? look)) look(!state.IsLoading);
                 Observe();
                 isLent = !state.HasEnded && (applier.TryLend() || (mayLend && rehearser.TryLend()));
+                NoteStop(isLent || applier.AwaitsGroup || rehearser.IsLongPending);
             }
         }
         catch (Exception failure) // after any fault the node ends, because it could give wrong answers
@@ -661,12 +669,13 @@ public sealed class Replica : ITransportEvents
         TakeMessages(isLent: true);
         TakeDurableWrites();
         CheckFollowerReads();
-        bool isOverdue = overdueLoan.Tick(state.Since(before));
+        overdueLoan.Tick(state.Since(before));
         if (state.HasEnded) return;
-        if (state.IsLeader) state.Clock.Lead(core.Term);
+        NoteStop(isStopped: true);
         DrainCore();
         PerformOutputs();
-        if (!isOverdue) return;
+        if (state.NowTick / StatusEveryTicks == before / StatusEveryTicks) return;
+        stoppedRequests.RefuseLate(isLent: true);
         (ulong Term, NodeId Leader) told = (Status.Term, Status.Leader);
         Status = status.Describe();
         if (told != (Status.Term, Status.Leader)) parts.Changed();
@@ -675,13 +684,26 @@ public sealed class Replica : ITransportEvents
     private void EndLoan()
     {
         loan.ThrowIfFailed();
-        applier.EndLoan();
-        if (!rehearser.HasLent) return;
+        if (!state.IsBusyWithLargeCommand) return;
         PassTicks();
-        (int commands, long bytes) = rehearser.EndLoan(mayPropose: !transfer.HoldsProposals);
-        if (commands == 0) return;
-        expiry.PassDates(); // the entry has the date at which its rehearsal began
-        proposer.ProposeBatch(commands, bytes);
+        stoppedRequests.EndLoan();
+        applier.EndLoan();
+        if (rehearser.HasLent) rehearser.EndLoan(mayPropose: !transfer.HoldsProposals);
+    }
+
+    /// <summary>Records whether a large command stops this replica. See DESIGN.md, "Long requests".</summary>
+    private void NoteStop(bool isStopped)
+    {
+        state.IsBusyWithLargeCommand = isStopped;
+        if (state.IsLeader)
+        {
+            state.Clock.Lead(core.Term);
+            state.Clock.NoteStop(isStopped);
+        }
+        else if (isStopped)
+        {
+            core.Applied(core.DurableIndex); // the leader does not wait for apply here, so entries wait on the disk (P10)
+        }
     }
 
     /// <summary>
@@ -720,6 +742,7 @@ public sealed class Replica : ITransportEvents
         if (now == before) return;
         int passed = (int)(now - before);
         observedTick = now;
+        if (state.IsBusyWithLargeCommand) stoppedRequests.RefuseLate(isLent: false);
         proposer.Expire();
         rehearser.Expire();
         reads.Expire();
@@ -737,7 +760,10 @@ public sealed class Replica : ITransportEvents
         files.Tick(now);
         snapshots.Look(isNeededNow: supply.NeedSnapshotNow());
         if (now / DiskEveryTicks != before / DiskEveryTicks) LookAtTheDisk();
-        outgoing.Report = new MemberReport(state.AppliedIndex, comparison.Latest.Index, comparison.Latest.Checksum, parts.Options.MaxStoreBytes, space.IsOwnLow);
+        outgoing.Report = new MemberReport(state.AppliedIndex, comparison.Latest.Index, comparison.Latest.Checksum, parts.Options.MaxStoreBytes, space.IsOwnLow)
+        {
+            MaxGroupBytes = space.OwnMaxGroupBytes,
+        };
         Status = status.Describe();
     }
 
@@ -860,7 +886,7 @@ public sealed class Replica : ITransportEvents
     {
         if (state.IsStopping) answers.Refuse(operation, Refusals.ShuttingDown);
         else if (members.Own.NotServing is { } why) answers.Refuse(operation, why);
-        else if (state.NoWrites is { } stopped && operation.IsWrite) answers.Refuse(operation, stopped);
+        else if (state.NoWrites is { } readOnly && operation.IsWrite) answers.Refuse(operation, readOnly);
         else if (operation is RoundOperation { Level: ReadLevel.Stale } stale) reads.ServeStale(stale);
         else if (state.IsLeader) StartAtLeader(operation);
         else if (operation is RoundOperation { Level: ReadLevel.LinearizableAtAnyMember, Waiting: null } read && followerReads.CanServe)
@@ -903,6 +929,7 @@ public sealed class Replica : ITransportEvents
     {
         mayLend = false;
         if (!state.IsLeader || core.IsWriting || state.IsLoading || taker.IsFull || transfer.HoldsProposals) return true;
+        if (rehearser.IsLongPending) return false;
         if (snapshots.WantsFixedIndex) snapshots.LeadToFixedIndex();
         if (!expiry.TryBeginTerm()) return false;
         if (rehearser.IsLongDue) return mayLend = rehearser.IsLogApplied;
@@ -1095,6 +1122,7 @@ public sealed class Replica : ITransportEvents
         proposer.LoseLeadership();
         while (writes.TryTake(out WriteOperation? write)) answers.Refuse(write, Refusals.ShuttingDown);
         rehearser.RefuseAll();
+        stoppedRequests.EndLoan();
         receipts.End();
         reads.RefuseAll(Refusals.ShuttingDown);
         foreach ((Operation operation, _) in parked.TakeAll()) answers.Refuse(operation, Refusals.ShuttingDown);

@@ -1,4 +1,5 @@
 using Gache.Replication.History;
+using Gache.Store.Effects;
 using Gache.Store.Snapshots;
 
 namespace Gache.Replication;
@@ -11,6 +12,12 @@ public sealed record ReplicaOptions
 
     /// <summary>How long a request may take. After that it is answered without a result.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long the rehearsal of a long request may take. The request itself must see to that.</summary>
+    public TimeSpan MaxCommandTime { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>The most bytes that one large command may write. The store may hold them beside the records that they replace.</summary>
+    public long MaxGroupBytes { get; init; } = long.MaxValue;
 
     /// <summary>How long a request waits for a leader.</summary>
     public TimeSpan LeaderWait { get; init; } = TimeSpan.FromSeconds(1);
@@ -76,6 +83,9 @@ public sealed record ReplicaOptions
 
     /// <summary>How often all files on disk are read again, to find damage while there is another copy.</summary>
     public TimeSpan CheckFilesEvery { get; init; } = TimeSpan.FromDays(1);
+
+    /// <summary>How long a long request may wait for its turn, and how long it may take from then on.</summary>
+    internal long LongRequestTicks => InTicks(CommandLimits.TimeoutFor(MaxCommandTime) / 2);
 
     internal static long InTicks(TimeSpan time) => Math.Max(1, (time.Ticks + Tick.Ticks - 1) / Tick.Ticks);
 }

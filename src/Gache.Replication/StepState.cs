@@ -48,6 +48,9 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
     /// <summary>True while a snapshot replaces the store. Do not read from the store then.</summary>
     public bool IsLoading { get; set; }
 
+    /// <summary>True while a large command is rehearsed, replicated or applied here. Other requests wait.</summary>
+    public bool IsBusyWithLargeCommand { get; set; }
+
     /// <summary>True once the replica takes no more requests, because the node stops.</summary>
     public bool IsStopping { get; set; }
 

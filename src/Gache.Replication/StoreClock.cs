@@ -11,6 +11,10 @@ namespace Gache.Replication;
 /// </remarks>
 internal sealed class StoreClock(TimeProvider time)
 {
+    /// <summary>So much of a stop counts. Holders of locks cannot renew them during the rest.</summary>
+    private const ulong CountedStopMilliseconds = 500;
+
+    private ulong? standsAt;
     private ulong applied;
     private ulong told;
     private ulong toldInTerm;
@@ -46,7 +50,7 @@ internal sealed class StoreClock(TimeProvider time)
     public void Lead(ulong term)
     {
         if (term == leadsInTerm) return;
-        leadsInTerm = term;
+        (leadsInTerm, standsAt) = (term, null);
         StartFromHeard();
     }
 
@@ -55,6 +59,7 @@ internal sealed class StoreClock(TimeProvider time)
     public ulong Now()
     {
         ulong now = startMilliseconds + (ulong)Math.Max(0, (long)time.GetElapsedTime(startTimestamp).TotalMilliseconds);
+        if (standsAt < now) (now, startMilliseconds, startTimestamp) = (standsAt.Value, standsAt.Value, time.GetTimestamp());
         if (HeardMilliseconds > now)
         {
             StartFromHeard();
@@ -63,6 +68,14 @@ internal sealed class StoreClock(TimeProvider time)
 
         Hear(leadsInTerm, now); // if this node leads again, it continues from here
         return now;
+    }
+
+    /// <summary>Records whether a large command stops the shard. Call this only while leading.</summary>
+    public void NoteStop(bool isStopped)
+    {
+        if (isStopped == standsAt.HasValue) return;
+        ulong now = Now();
+        standsAt = isStopped ? now + CountedStopMilliseconds : null;
     }
 
     private void StartFromHeard() => (startMilliseconds, startTimestamp) = (HeardMilliseconds, time.GetTimestamp());

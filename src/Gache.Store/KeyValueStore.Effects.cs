@@ -10,18 +10,25 @@ namespace Gache.Store;
 /// <summary>Entries with effects.</summary>
 public sealed partial class KeyValueStore
 {
+    private bool isInsideGroup; // the last entry was a part
+
     /// <summary>The records. Only apply changes them for good; a <see cref="Rehearsal"/> takes its changes back.</summary>
     internal SlotTable Table => table;
 
     /// <summary>Counts the native memory.</summary>
     internal Memory.NativeLedger Ledger => ledger;
 
-    private ApplyResult ApplyEffects(in CommandView view)
+    private ApplyResult ApplyEffects(ReadOnlySpan<byte> command)
     {
-        Invariant.Holds(EffectsEntry.TryParse(view.Value, out EffectsEntry entry), $"entry {AppliedIndex} has effects that cannot be read");
-        PassDate(entry.Date);
-        DeleteWhatIsOver(entry.HasEffects ? DeletedBesideACommand : DeletedByATime);
-        if (sweeping.Count > 0) Sweep(entry.Changes); // so that dropped items go as fast as new ones come
+        Invariant.Holds(EffectsEntry.TryParse(command, out EffectsEntry entry), $"entry {AppliedIndex} has effects that cannot be read");
+        if (!isInsideGroup) // nothing may come between the effects of one command
+        {
+            PassDate(entry.Date);
+            DeleteWhatIsOver(entry.HasEffects ? DeletedBesideACommand : DeletedByATime);
+            if (sweeping.Count > 0) Sweep(entry.Changes); // so that dropped items go as fast as new ones come
+        }
+
+        isInsideGroup = EffectsEntry.FollowingOf(command) > 0;
         while (entry.TryReadEffect(out KeyEffect effect))
         {
             int slot = effect.IsOfKey ? Slot.Of(effect.Key) : effect.Slot;

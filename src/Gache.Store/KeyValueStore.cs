@@ -100,10 +100,11 @@ public sealed partial class KeyValueStore : IDisposable
     {
         MoveTo(index);
         Invariant.Holds(Command.TryParse(command, out CommandView view), $"entry {index} of {command.Length} bytes is not a command");
+        if (isInsideGroup) return ApplyEffects(command);
         if (ledger.Values.IsFragmented) ledger.Values.Compact(table); // first, while no code holds the address of a value
         if (clocks.PassedDate != 0) clocks.PassedDate = PassedDate;
         time.Apply(view.StoreTimeMilliseconds);
-        if (view.Kind == CommandKind.Effects) return ApplyEffects(view);
+        if (view.Kind is CommandKind.Effects or CommandKind.EffectsPart) return ApplyEffects(command);
         DeleteWhatIsOver(view.Kind == CommandKind.Time ? DeletedByATime : DeletedBesideACommand);
 
         if (view.Kind.IsOfSlots()) return ApplySlots(view, out int taken) ? new ApplyResult(ApplyStatus.Done, Revision, false, taken) : new ApplyResult(ApplyStatus.Outdated, Revision, false);
@@ -125,9 +126,13 @@ public sealed partial class KeyValueStore : IDisposable
         return new ApplyResult(ApplyStatus.Done, Revision, false);
     }
 
-    /// <summary>Moves the applied index past an entry that does not concern the store (a no-op, a configuration).</summary>
+    /// <summary>Moves the applied index past an entry that does not concern the store (a no-op, a configuration, a void part).</summary>
     /// <param name="index">The entry's index: one more than <see cref="AppliedIndex"/>.</param>
-    public void ApplyNothing(ulong index) => MoveTo(index);
+    public void ApplyNothing(ulong index)
+    {
+        Invariant.Holds(!isInsideGroup, $"entry {index} follows a group of entries that is applied only in part");
+        MoveTo(index);
+    }
 
     /// <summary>Reads a key.</summary>
     /// <param name="key">1 to 2,048 bytes.</param>
@@ -161,6 +166,7 @@ public sealed partial class KeyValueStore : IDisposable
     {
         if (table.Capture is { IsAbandoned: true } abandoned) abandoned.Abandon();
         Invariant.Holds(table.Capture is null && restore is null, "a snapshot begins while another one is taken or restored");
+        Invariant.Holds(!isInsideGroup, "a snapshot begins inside a group of entries");
         var head = new SnapshotHead(AppliedIndex, Revision, StoreTimeMilliseconds, FeatureLevel, KeyCount, Checksum, EncodeSlots());
         table.Capture = new SnapshotCapture(head, table, ledger, preimageBytesMax);
         return table.Capture;
@@ -215,7 +221,7 @@ public sealed partial class KeyValueStore : IDisposable
         restore = null;
         table.Clear();
         ResetSlots();
-        AppliedIndex = 0;
+        (AppliedIndex, isInsideGroup) = (0, false);
         Revision = 0;
         FeatureLevel = FeatureLevels.First;
         time.Restore(0);

@@ -76,9 +76,9 @@ internal sealed class TestKeys : IDisposable
         call.Execute(new CommandContext(keys, reply) { Random = random });
         CommandEnd end = keys.EndCommand(out bool hasChanged);
         Assert.False(hasChanged && call.IsReadOnly);
-        byte[]? effects = keys.End();
-        if (effects is not null) Apply(effects);
-        LoggedBytes = effects?.Length ?? 0;
+        byte[][] effects = keys.End();
+        foreach (byte[] entry in effects) Apply(entry);
+        LoggedBytes = effects.Sum(static entry => entry.Length);
         return (end, Encoding.Latin1.GetString(reply.Written.Span));
     }
 

@@ -172,9 +172,9 @@ internal sealed class MemoryShard : IShard, IDisposable
             view.IsLong = request.IsLong;
             view.Begin(Now);
             request.Run(view, noSpace: null);
-            if ((view as Rehearsal)?.End() is not { } effects || isLost) return;
+            if ((view as Rehearsal)?.End() is not [_, ..] effects || isLost) return;
             Writes++;
-            keys.Apply(keys.AppliedIndex + 1, effects);
+            foreach (byte[] entry in effects) keys.Apply(keys.AppliedIndex + 1, entry);
         }
     }
 

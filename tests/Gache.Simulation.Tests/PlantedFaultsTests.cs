@@ -47,6 +47,8 @@ public class PlantedFaultsTests
             : fault is >= PlantedFault.ReadJoinsSentQuestion and <= PlantedFault.OverdueKeyHidden
             ? FollowerReadSeedsTests.Options with { Planted = fault }
             : fault == PlantedFault.WriteOvertakesLocalRead ? RedisSeedsTests.Options with { Planted = fault }
+            : fault is >= PlantedFault.IncompleteGroupApplied and <= PlantedFault.SnapshotInsideGroup
+            ? RedisSeedsTests.OfLargeCommands with { Planted = fault }
             : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
             : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
         if (SeedVariables.One is ulong one)

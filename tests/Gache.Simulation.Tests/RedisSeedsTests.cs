@@ -33,6 +33,18 @@ public class RedisSeedsTests
         ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts(), RedisPlot.CalmQueues),
     };
 
+    /// <summary>Transactions that fill groups of entries.</summary>
+    internal static WorldOptions OfLargeCommands { get; } = Options with
+    {
+        ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts(), RedisPlot.LargeCommands),
+    };
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void No_seed_tears_loses_or_doubles_a_large_transaction(bool hasShards) =>
+        Play(hasShards ? OfShards : Options, RedisPlot.LargeCommands, count: 2);
+
     [Fact]
     public void No_seed_breaks_a_Redis_command_in_one_shard()
     {
@@ -76,6 +88,7 @@ public class RedisSeedsTests
         int worlds = PlayedSeeds.Play(options, count, test).Count;
         TestContext.Current.TestOutputHelper?.WriteLine($"{counts}");
         string[] checks = plot == RedisPlot.CalmQueues ? [RedisCounts.Jobs, RedisCounts.Wakings] :
+            plot == RedisPlot.LargeCommands ? [RedisCounts.Groups, RedisCounts.Tallies] :
         [
             RedisCounts.Tallies, RedisCounts.Conflicts, RedisCounts.SumsAcrossSlots, RedisCounts.Orders, RedisCounts.Expiries,
             RedisCounts.Scripts, RedisCounts.Jobs, RedisCounts.Wakings,

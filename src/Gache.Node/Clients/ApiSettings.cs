@@ -84,8 +84,11 @@ internal sealed record ApiSettings
     /// <summary>How long a command of the Redis protocol may take before its client gets an error. Clients wait a little longer.</summary>
     public TimeSpan RedisTimeout { get; init; } = TimeSpan.FromSeconds(4);
 
-    /// <summary>How long one command may hold the store. Its client then still gets the error in time.</summary>
-    public TimeSpan LongestCommand => TimeSpan.FromSeconds(Math.Max(1, RedisTimeout.TotalSeconds * 3 / 4));
+    /// <summary>How long one command may hold the store.</summary>
+    public TimeSpan MaxCommandTime { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>The memory for the store, and the live heap up to which a large command may go on, in bytes.</summary>
+    public (long StoreBytes, long HeapBytes) LargeCommandMemory { get; init; } = (long.MaxValue, long.MaxValue);
 
     /// <summary>True if every request is logged.</summary>
     public bool IsAccessLogged { get; init; }

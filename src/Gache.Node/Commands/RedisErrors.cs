@@ -12,7 +12,12 @@ internal static class RedisErrors
         + "give them the same {tag}, or use them in separate commands outside a transaction";
 
     public const string TooMuchWork = "ERR these commands take too long together; nothing was done. "
-        + "Send fewer, or work on a large collection in parts. RENAME is quick between keys with the same {tag}";
+        + "Send fewer, or allow large commands with gache cluster upgrade";
+
+    public const string TooMuchTime = "ERR these commands take too long; nothing was done. Raise --max-command-time, or do less at once";
+
+    public const string NoFreeMemory = "ERR this call needs more memory than the shard's leader has free; nothing was done. "
+        + "Give the nodes more memory, or lower --max-memory";
 
     public const string NoMemoryDetail = "this node holds too many large values at once; nothing was changed";
     public const string TooManyValues = $"TRYAGAIN {NoMemoryDetail}";
@@ -36,13 +41,20 @@ internal static class RedisErrors
     public static string ReplyTooLarge(int mostBytes) => $"ERR a reply has at most {mostBytes} bytes: ask for less at once";
 
     public static string TooMuchMemory(long maxBytes) => $"ERR a command, a script or a transaction may allocate {maxBytes} bytes here; "
-        + "nothing was done. Work in smaller parts, or give the nodes more memory";
+        + "nothing was done. Work in smaller parts, or allow large commands with gache cluster upgrade";
 
     public static readonly string JoinedTooLarge = "ERR the keys of a command are read together, so they and their values have at most "
         + $"{ManyLimits.MaxJoinedBytes} bytes: ask for fewer";
 
     public static string TooManyChanges(int maxBytes) =>
-        $"ERR a command or a transaction stores at most {maxBytes >> 20} MiB; nothing was done";
+        $"ERR a command or a transaction stores at most {maxBytes >> 20} MiB; nothing was done. gache cluster upgrade ends this limit";
+
+    public static string ItemTooLarge(int maxBytes) =>
+        $"ERR a value has at most {maxBytes >> 20} MiB, also as one item of a collection; nothing was done";
+
+    public static string GroupTooLarge(long maxBytes) =>
+        $"ERR this call needs more memory or disk space than a member has free, which takes {maxBytes >> 20} MiB of changes; "
+        + "nothing was done. Free disk space, give the nodes more memory, or lower --max-memory";
 
     /// <summary>Returns the error of an unknown outcome as the client of this command gets it.</summary>
     /// <remarks>phpredis returns false both for <c>ERR</c> and for a condition that does not hold. It throws for other codes.</remarks>

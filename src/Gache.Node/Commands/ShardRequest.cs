@@ -19,13 +19,16 @@ internal sealed class ShardRequest : StoreRequest
     /// <summary>No further call begins once the replies have this many bytes. The client must read them first.</summary>
     private const int EnoughReplyBytes = 512 * 1024;
 
-    /// <summary>Released versions give a transaction on strings of one slot 40 budgets. One more pays for finding its keys.</summary>
+    /// <summary>Below level 4 a transaction on strings of one slot has 40 budgets as released, and one for its keys.</summary>
     private const long MaxWorkOnStrings = 41 * AppliedKeys.MaxCommandWork;
 
     private static readonly Refusal NotServed = new(
         RefusalCode.NotServed, "this shard does not serve the slot of a key, or the slot is moving", RetryAfter: TimeSpan.FromSeconds(1));
 
     private static readonly Refusal TooManyValues = new(RefusalCode.Overloaded, RedisErrors.NoMemoryDetail);
+
+    private static readonly Refusal WouldFillMemory = new(
+        RefusalCode.MemoryFull, "the command would take the store beyond its limit. Delete keys, or raise --max-memory");
 
     private readonly IReadOnlyList<CommandCall> calls;
     private readonly BudgetShare share;
@@ -135,7 +138,7 @@ internal sealed class ShardRequest : StoreRequest
         context.Refusal = null;
         replies.BeginReply(from, maxBytes);
         keys.BeginCommand(call.Slot, Outdated);
-        if (IsLong && IsOnStringsOfOneSlot(call)) keys.AllowWork(MaxWorkOnStrings);
+        if (IsLong && !keys.IsLarge && IsOnStringsOfOneSlot(call)) keys.AllowWork(MaxWorkOnStrings);
         if (IsLong && call.Commands.Any(static one => one.Script is not null)) context.Kill = Parts.LongScript.Begin();
         try
         {
@@ -192,13 +195,19 @@ internal sealed class ShardRequest : StoreRequest
             CommandEnd.NotServed or CommandEnd.Moving => (StepEnd.Refused(NotServed), null),
             CommandEnd.OtherShard => (default, RedisErrors.CrossSlot),
             CommandEnd.TooMuchWork when !IsLong => (new StepEnd(StepEndKind.MustRunLong), null),
+            CommandEnd.TooLarge or CommandEnd.TooMuchMemory when !IsLong && keys.TakesLargeCommands =>
+                (new StepEnd(StepEndKind.MustRunLong), null),
             _ when own is not null => (default, own),
+            CommandEnd.TooMuchWork when keys.IsLarge => (default, RedisErrors.TooMuchTime),
+            CommandEnd.TooMuchMemory when keys.IsLarge => (default, RedisErrors.NoFreeMemory),
+            CommandEnd.TooLarge when keys.IsLarge => (default, RedisErrors.ItemTooLarge(((Rehearsal)keys).MaxEntryBytes)),
+            CommandEnd.GroupTooLarge => (default, RedisErrors.GroupTooLarge(((Rehearsal)keys).MaxGroupBytes)),
             CommandEnd.TooMuchWork => (default, RedisErrors.TooMuchWork),
             CommandEnd.TooMuchMemory => (default, RedisErrors.TooMuchMemory(Parts.Limits!.MaxBytes)),
             CommandEnd.NoMemory => (WithoutMemory(from), null),
             CommandEnd.TooLarge => (default, RedisErrors.TooManyChanges(((Rehearsal)keys).MaxEntryBytes)),
             CommandEnd.EntryFull => (default, null),
-            CommandEnd.NoSpace => (StepEnd.Refused(noSpace!), null),
+            CommandEnd.NoSpace => (StepEnd.Refused(noSpace ?? WouldFillMemory), null),
             _ when reply == ReplyState.TooLarge => (default, RedisErrors.ReplyTooLarge(call.Options.MaxReplyBytes)),
             _ when reply == ReplyState.NoMemory => (WithoutMemory(from), null),
             _ => (default, "ERR the command met a fault in gache, and has changed nothing. The log of the shard's leader tells more"),

@@ -126,7 +126,7 @@ internal static class ProblemTable
         RefusalCode.NotLeader or RefusalCode.NoLeader => NoLeader,
         RefusalCode.NoQuorum => NoQuorum,
         RefusalCode.ShuttingDown => ShuttingDown,
-        RefusalCode.DeadlineInQueue => QueueTimeout,
+        RefusalCode.DeadlineInQueue or RefusalCode.Busy => QueueTimeout,
         RefusalCode.Timeout => Timeout,
         RefusalCode.LeadershipLost => LeadershipLost,
         RefusalCode.Overloaded => Overloaded,

@@ -29,9 +29,13 @@ internal sealed class Applier(
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly Backlog backlog = new(state.Log);
-    private readonly ApplyGroup next = new();
+    private readonly ApplyBatch next = new();
     private Entry? longEntry; // the next one, from the step that finds it until the end of its loan
-    private ApplyResult longResult;
+    private (Entry Last, long Bytes, ApplyResult Result) longRun; // set during the loan
+    private Entry? awaitedGroup; // the first entry of a group that is not whole yet
+
+    /// <summary>True if the next entry begins a group whose rest is not committed here.</summary>
+    public bool AwaitsGroup => awaitedGroup?.Index == state.AppliedIndex + 1;
 
     /// <summary>Applies what is committed and durable here, up to a limit.</summary>
     /// <returns>True if more is left.</returns>
@@ -44,7 +48,8 @@ internal sealed class Applier(
         }
 
         ulong limit = core.ApplyLimit;
-        if (state.AppliedIndex < limit)
+        if (!AwaitsGroup || EntryGroups.FateOf(awaitedGroup!.Value, core, limit) != GroupFate.Incomplete) awaitedGroup = null;
+        if (state.AppliedIndex < limit && awaitedGroup is null)
         {
             long began = writes.NoteCommitted(Math.Min(limit, state.AppliedIndex + MaxPerStep), answers);
             long lastChange = store.RecordChanges + MaxChangesInStep; // time entries delete many records, too
@@ -55,6 +60,12 @@ internal sealed class Applier(
                 {
                     Entry entry = EntryAt(index, limit);
                     left--;
+                    if (EntryGroups.LastIndexOf(entry) != index && StopsAtGroup(ref entry, limit))
+                    {
+                        left = 0;
+                        break;
+                    }
+
                     if (entry.Kind == EntryKind.Command && EffectsEntry.TryOpen(entry.Payload.Span, out EffectsEntry effects))
                     {
                         left -= effects.Changes + (entry.Payload.Length / BytesOfEntry);
@@ -79,15 +90,20 @@ internal sealed class Applier(
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);
-        return state.AppliedIndex < limit;
+        return state.AppliedIndex < limit && awaitedGroup is null;
     }
 
-    /// <summary>Lends the store if <see cref="Apply()"/> has stopped before a long entry. Call this at the end of the same step.</summary>
+    /// <summary>Lends the store if <see cref="Apply()"/> has stopped at a long entry or a whole group. It ends the step.</summary>
     /// <returns>True if the store is lent.</returns>
     public bool TryLend()
     {
         if (longEntry is not { } entry) return false;
-        loan.Begin(() => longResult = store.Apply(entry.Index, entry.Payload.Span));
+        ulong last = EntryGroups.LastIndexOf(entry);
+        var cached = new Dictionary<ulong, Entry>(); // the other thread must not ask the core
+        for (ulong index = entry.Index + 1; index <= last; index++)
+            if (core.TryGetCached(index, out Entry later)) cached[index] = later;
+
+        loan.Begin(() => ApplyLong(entry, last, cached));
         return true;
     }
 
@@ -96,7 +112,41 @@ internal sealed class Applier(
     {
         if (longEntry is not { } entry) return;
         longEntry = null;
-        Applied(entry, longResult);
+        bool isOwn = state.IsLeader && entry.Term == core.Term;
+        if (!isOwn && EffectsEntry.TryOpen(longRun.Last.Payload.Span, out EffectsEntry effects)) store.ScriptClock.Follow(effects.Date);
+        Applied(longRun.Last, longRun.Result, longRun.Bytes);
+        longRun = default;
+    }
+
+    /// <summary>Decides about a part of a group. Returns false if it is void: then it has become a no-op.</summary>
+    private bool StopsAtGroup(ref Entry part, ulong limit)
+    {
+        switch (EntryGroups.FateOf(part, core, limit))
+        {
+            case GroupFate.Incomplete when Planted.Is(PlantedFault.IncompleteGroupApplied):
+            case GroupFate.Whole when Planted.Is(PlantedFault.SnapshotInsideGroup):
+                return false;
+            case GroupFate.Incomplete:
+                awaitedGroup = part;
+                return true;
+            case GroupFate.Whole:
+                longEntry = part;
+                return true;
+            default:
+                part = part with { Kind = EntryKind.NoOp };
+                return false;
+        }
+    }
+
+    /// <summary>Applies a long entry and the rest of its group, on the thread that has borrowed the store.</summary>
+    private void ApplyLong(Entry first, ulong last, Dictionary<ulong, Entry> cached)
+    {
+        for (ulong index = first.Index; index <= last; index++)
+        {
+            Entry entry = index == first.Index ? first : cached.Remove(index, out Entry known) ? known : backlog.Take(index, last);
+            Invariant.Holds(entry.Term == first.Term, $"entry {index} of term {entry.Term} is in a group of term {first.Term}");
+            longRun = (entry, longRun.Bytes + entry.Weight, store.Apply(index, entry.Payload.Span));
+        }
     }
 
     private void Apply(in Entry entry)
@@ -104,16 +154,18 @@ internal sealed class Applier(
         ApplyResult result = default;
         if (entry.Kind == EntryKind.Command) result = store.Apply(entry.Index, entry.Payload.Span);
         else store.ApplyNothing(entry.Index);
-        Applied(entry, result);
+        Applied(entry, result, entry.Weight);
     }
 
-    private void Applied(in Entry entry, in ApplyResult result)
+    /// <summary>Does what follows from an entry. A group counts as its last entry, so all replicas skip a fixed index inside it.</summary>
+    private void Applied(in Entry entry, in ApplyResult result, long bytes)
     {
+        ulong before = state.AppliedIndex;
         state.AppliedIndex = entry.Index;
-        state.Counters.Applied++;
+        state.Counters.Applied += (long)(entry.Index - before);
         if (entry.Kind == EntryKind.Command && AdoptCommand.IsOne(entry.Payload.Span)) NoteAdoption(entry);
-        snapshots.Applied(entry);
-        space.Wrote(entry.Weight);
+        snapshots.Applied(entry.Index, bytes);
+        space.Wrote(bytes);
         if (comparison.IsPoint(entry.Index))
         {
             comparison.Note();
@@ -122,7 +174,7 @@ internal sealed class Applier(
 
         proposer.Applied(entry, result);
         rehearser.Applied(entry);
-        receipts.Applied(entry);
+        receipts.Applied(entry, before);
     }
 
     private void NoteAdoption(in Entry entry)

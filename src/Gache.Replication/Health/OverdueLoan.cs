@@ -8,29 +8,25 @@ namespace Gache.Replication.Health;
 /// </summary>
 internal sealed class OverdueLoan(StepState state, StoreLoan loan)
 {
-    private const long LeastTicks = 500;
-
     /// <summary>The node ends after this many times as long, so that its service manager starts it again.</summary>
     private const int EndFactor = 10;
 
     private readonly RaftCore core = state.Core;
 
-    // By then the client of the command has given up, so the next leader does not get the command.
-    private readonly long limitTicks = Math.Max(LeastTicks, ReplicaOptions.InTicks(state.Options.RequestTimeout));
+    // No rehearsal with its undoing, and no apply, takes so long.
+    private readonly long limitTicks = state.Options.LongRequestTicks;
 
     /// <summary>The reason why this node cannot serve; null unless the store is overdue.</summary>
     public Alarm? Alarm => loan.IsOut && loan.Ticks >= limitTicks ? new Alarm(AlarmCode.StoreBlocked, Describe()) : null;
 
     /// <summary>Counts ticks that have passed during a loan.</summary>
-    /// <returns>True if the store is overdue.</returns>
-    public bool Tick(long passed)
+    public void Tick(long passed)
     {
         bool wasOverdue = loan.Ticks >= limitTicks;
-        if (passed == 0 || (loan.Ticks += passed) < limitTicks) return false;
+        if (passed == 0 || (loan.Ticks += passed) < limitTicks) return;
         if (!wasOverdue) state.Logger.StoreBlocked(Describe());
         if (loan.Ticks >= EndFactor * limitTicks) state.End(new NodeEnd(NodeEndReason.Broken, Describe()));
         else if (state.IsLeader) Resign();
-        return true;
     }
 
     private string Describe() =>

@@ -33,6 +33,9 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
     /// <summary>The warning for operators after this node has handed over, for ten minutes. Null otherwise.</summary>
     public string? Alarm => last is null ? null : $"this node handed leadership over in the last ten minutes: {last.Why}";
 
+    /// <summary>True while a large command makes progress. Its time says nothing about this node: a successor would repeat it.</summary>
+    private bool IsExcused => state.IsBusyWithLargeCommand && !stall.IsStalled;
+
     /// <summary>Forgets earlier leaderships.</summary>
     public void StartLeading()
     {
@@ -46,7 +49,8 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
     {
         tester.Observe();
         if (!state.IsLeader) return;
-        commits.Observe(core.LastIndex, core.ApplyLimit, core.UncommittedBytes);
+        if (IsExcused) commits.Restart();
+        else commits.Observe(core.LastIndex, core.ApplyLimit, core.UncommittedBytes);
         if (core.CommitIndex < core.LastIndex) uncommittedTick = state.NowTick;
     }
 
@@ -58,11 +62,12 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
         {
             nextSecondTick = state.NowTick + SecondTicks;
             tester.BeginSecond();
-            if (state.IsLeader) TestIfSlow();
+            if (state.IsLeader && !IsExcused) TestIfSlow();
         }
 
         if (underWay is not null) Continue(underWay);
-        else if (state.IsLeader && !transfer.IsUnderWay && !Planted.Is(PlantedFault.SlowLeaderStays)) underWay = TryHandOver();
+        else if (state.IsLeader && !IsExcused && !transfer.IsUnderWay && !Planted.Is(PlantedFault.SlowLeaderStays))
+            underWay = TryHandOver();
     }
 
     /// <summary>Handles a message of a speed test.</summary>

@@ -9,7 +9,7 @@ internal sealed class Stall(StepState state, Freshness freshness)
     private const long AfterTicks = 200; // less than the time after which the queue refuses all writes
 
     private readonly RaftCore core = state.Core;
-    private (ulong Index, ulong Term, long SinceTick)? waiting;
+    private (ulong Progress, ulong Term, long SinceTick)? waiting;
     private (ulong Term, LeaderCondition Condition) heard;
 
     /// <summary>True if nothing was applied here for two seconds, although this leader or the shard has more entries.</summary>
@@ -36,9 +36,12 @@ internal sealed class Stall(StepState state, Freshness freshness)
     public void Observe()
     {
         bool hasWork = state.IsLeader ? state.AppliedIndex < core.LastIndex || core.IsWriting : state.AppliedIndex < freshness.ShardCommit;
+
+        // A group is applied only at its end. Until then each of its entries that is written or committed shows progress.
+        ulong progress = state.IsBusyWithLargeCommand ? state.Log.LastIndex + core.CommitIndex : state.AppliedIndex;
         if (!hasWork || !core.IsLeaderHeard) waiting = null;
-        else if ((waiting?.Index, waiting?.Term) != (state.AppliedIndex, core.Term))
-            waiting = (state.AppliedIndex, core.Term, state.NowTick);
+        else if ((waiting?.Progress, waiting?.Term) != (progress, core.Term))
+            waiting = (progress, core.Term, state.NowTick);
         bool wasStalled = IsStalled;
         IsStalled = state.NowTick - waiting?.SinceTick >= AfterTicks;
         if (IsStalled && !wasStalled && state.IsLeader) state.Logger.CommitsNothing(Leader.Describe());

@@ -29,10 +29,10 @@ internal sealed class Receipts(ulong process, ulong applied, Action<Action> afte
         }
     }
 
-    /// <summary>Looks at an applied entry. Called in the step.</summary>
-    public void Applied(in Entry entry)
+    /// <summary>Looks at an applied entry, given the applied index before it or before its group. Called in the step.</summary>
+    public void Applied(in Entry entry, ulong before)
     {
-        bool hasGap = entry.Index != lastIndex + 1; // a snapshot was loaded, and may hide any receipt
+        bool hasGap = before != lastIndex; // a snapshot was loaded, and may hide any receipt
         lastIndex = entry.Index;
         if (hasGap || entry.Term != lastTerm) EndWaits(entry.Term, hasGap);
         if (entry.Kind != EntryKind.Command || !EffectsEntry.TryOpen(entry.Payload.Span, out EffectsEntry effects)) return;

@@ -36,6 +36,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     private bool awaitsApply; // the next rehearsal begins only when the whole log is applied
     private long rehearsedTick;
     private LongRun? lent;
+    private (RequestOperation Operation, ulong Term, long BeganTick)? pendingLong; // from its proposal until its answer
     private long restsUntilTick; // other requests get at least as much time as long ones
     private long acrossSlots; // before the present rehearsal
 
@@ -43,7 +44,10 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     public bool IsWaiting => waiting.Count > 0;
 
     /// <summary>True if a long request comes next. Nothing else may be proposed then.</summary>
-    public bool IsLongDue => waitingLong.Count > 0 && state.NowTick >= restsUntilTick;
+    public bool IsLongDue => waitingLong.Count > 0 && state.NowTick >= restsUntilTick && waitingLong.Peek().Request.MayStopShard;
+
+    /// <summary>True while the entries of this leader's long request are not applied. A write behind them could time out.</summary>
+    public bool IsLongPending => pendingLong is not null && pendingLong.Value.Term == core.Term && state.IsLeader;
 
     /// <summary>True from <see cref="TryLend"/> until <see cref="EndLoan"/>.</summary>
     public bool HasLent => lent is not null;
@@ -90,6 +94,9 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     /// <summary>Takes the first request that waits for a rehearsal, or returns null.</summary>
     public RequestOperation? TakeWaiting() =>
         waiting.TryDequeue(out RequestOperation? request) || waitingLong.TryDequeue(out request) ? request : null;
+
+    /// <summary>Takes the first waiting request if its deadline is not after a tick, or returns null.</summary>
+    public RequestOperation? TakeExpired(long tick) => TakeExpired(waiting, tick) ?? TakeExpired(waitingLong, tick);
 
     /// <summary>
     /// Rehearses as many waiting requests as fit, and proposes their entry. Call this only if <see cref="CanFollowLog"/>.
@@ -138,6 +145,9 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
             return false;
         }
 
+        space.Look();
+        (rehearsal.MaxGroupBytes, rehearsal.MaxGrowthBytes) = (space.MaxGroupBytes, space.FreeMemoryBytes);
+        next.DeadlineTick = state.NowTick + state.Options.LongRequestTicks;
         Refusal? noSpace = Begin(isLong: true);
         var run = lent = new LongRun(next, core.LastIndex, core.Term, state.NowTick);
         loan.Begin(() =>
@@ -152,20 +162,21 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
 
     /// <summary>Takes the store back after a long request. Its entry is proposed only if nothing has come between.</summary>
     /// <param name="mayPropose">False if the replica holds all proposals.</param>
-    /// <returns>As <see cref="Rehearse"/>.</returns>
-    public (int Commands, long Bytes) EndLoan(bool mayPropose)
+    public void EndLoan(bool mayPropose)
     {
         (LongRun run, lent) = (lent!, null);
-        restsUntilTick = state.NowTick + Math.Max(LeastRestTicks, state.Since(run.BeganTick));
+        EndStop(run.Operation, run.BeganTick);
         bool isCurrent = (core.LastIndex, core.Term) == (run.LastIndex, run.Term);
         if (!mayPropose || !isCurrent || !core.TakesProposals)
         {
             waitingLong.Enqueue(run.Operation);
-            return default;
+            return;
         }
 
         rehearsed.Add(run.Operation);
-        return Propose(run.Effects);
+        (int commands, run.Operation.Request.EffectBytes) = Propose(run.Effects);
+        state.Counters.Proposals += commands;
+        if (commands > 0) pendingLong = (run.Operation, run.Term, run.BeganTick);
     }
 
     /// <summary>Answers the requests whose outcome follows from an applied entry. This goes on after leadership is lost.</summary>
@@ -173,7 +184,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     {
         while (proposed.TryPeek(out var first) && (first.Index <= applied.Index || first.Term < applied.Term))
         {
-            proposed.Dequeue();
+            TakeProposed();
             if (first.Index < applied.Index) RefuseAsUnknown(first.Request); // a snapshot has passed its index
             else if (first.Term != applied.Term) answers.Refuse(first.Request, Refusals.Superseded(applied));
             else answers.Add(first.Request);
@@ -183,13 +194,8 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     /// <summary>Answers the requests whose deadline has passed.</summary>
     public void Expire()
     {
-        foreach (Queue<RequestOperation> queue in (ReadOnlySpan<Queue<RequestOperation>>)[waiting, waitingLong])
-        {
-            while (queue.TryPeek(out RequestOperation? first) && first.DeadlineTick <= state.NowTick)
-                answers.Refuse(queue.Dequeue(), Refusals.DeadlineInQueue);
-        }
-
-        for (; proposed.TryPeek(out var late) && late.Request.DeadlineTick <= state.NowTick; proposed.Dequeue())
+        while (TakeExpired(state.NowTick) is { } first) answers.Refuse(first, Refusals.DeadlineInQueue);
+        for (; proposed.TryPeek(out var late) && late.Request.DeadlineTick <= state.NowTick; TakeProposed())
             answers.Refuse(late.Request, late.Request.HasChanged ? Refusals.TimedOut : Refusals.NoQuorum);
     }
 
@@ -202,6 +208,23 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         rehearsed.Clear();
         if (lent is not null && !loan.IsOut) EndLoan(mayPropose: false);
         while (TakeWaiting() is { } request) answers.Refuse(request, Refusals.ShuttingDown);
+    }
+
+    private static RequestOperation? TakeExpired(Queue<RequestOperation> queue, long tick) =>
+        queue.TryPeek(out RequestOperation? first) && first.DeadlineTick <= tick ? queue.Dequeue() : null;
+
+    private void TakeProposed()
+    {
+        RequestOperation first = proposed.Dequeue().Request;
+        if (first != pendingLong?.Operation) return;
+        EndStop(first, pendingLong.Value.BeganTick);
+        pendingLong = null;
+    }
+
+    private void EndStop(RequestOperation operation, long beganTick)
+    {
+        operation.Request.StoppedFor = state.Since(beganTick) * ReplicaOptions.Tick;
+        restsUntilTick = state.NowTick + Math.Max(LeastRestTicks, state.Since(beganTick));
     }
 
     /// <summary>Begins a rehearsal. Returns the refusal for commands that need memory or disk space; null while there is enough.</summary>
@@ -222,10 +245,10 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         return hasRun;
     }
 
-    private (int Commands, long Bytes) Propose(byte[]? effects)
+    private (int Commands, long Bytes) Propose(byte[][] effects)
     {
         state.Counters.CommandsAcrossSlots += rehearsal.CommandsAcrossSlots - acrossSlots;
-        if (effects is null)
+        if (effects.Length == 0)
         {
             // These replies rest on the applied state alone. Like reads they wait until a quorum has confirmed this leader (P6).
             foreach (RequestOperation request in rehearsed) reads.Start(request);
@@ -233,10 +256,12 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
             return default;
         }
 
-        if (Planted.Is(PlantedFault.EffectsStampedLater)) Command.StampTime(effects, state.StoreTime + PlantedLateness);
-        ulong index = core.Propose(effects);
+        if (Planted.Is(PlantedFault.EffectsStampedLater)) Command.StampTime(effects[0], state.StoreTime + PlantedLateness);
+        ulong index = core.ProposeAll(effects);
         Invariant.Holds(index != 0, "the core has not taken the entry of a rehearsal");
-        if (rehearsal.HasMessages) core.AnnounceCommitOf(index); // subscribers at followers get a message when it is applied there
+
+        // Subscribers at followers get a message when it is applied there. All members should apply a group at the same time.
+        if (rehearsal.HasMessages || effects.Length > 1) core.AnnounceCommitOf(index);
         int commands = 0;
         foreach (RequestOperation request in rehearsed)
         {
@@ -245,7 +270,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         }
 
         rehearsed.Clear();
-        return (Math.Max(1, commands), effects.Length);
+        return (Math.Max(1, commands), effects.Sum(static entry => (long)entry.Length));
     }
 
     private Refusal? RefusalOf(StoreRequest request)
@@ -261,6 +286,6 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     /// <summary>A long request, and the end of the log that its rehearsal rests on.</summary>
     private sealed record LongRun(RequestOperation Operation, ulong LastIndex, ulong Term, long BeganTick)
     {
-        public byte[]? Effects { get; set; }
+        public byte[][] Effects { get; set; } = [];
     }
 }

@@ -100,10 +100,12 @@ internal sealed class ReadQueue(
     /// <summary>Refuses the reads whose deadline has passed.</summary>
     public void Expire()
     {
-        long tick = state.NowTick;
-        while ((pending.TakeExpired(tick) ?? Overdue.TakeExpired(tick) ?? follower.Pending.TakeExpired(tick)) is { } read)
-            answers.Refuse(read, Refusals.NoQuorum);
+        while (TakeExpired(state.NowTick) is { } read) answers.Refuse(read, Refusals.NoQuorum);
     }
+
+    /// <summary>Takes a read whose deadline is not after a tick, or returns null.</summary>
+    public RoundOperation? TakeExpired(long tick) =>
+        pending.TakeExpired(tick) ?? Overdue.TakeExpired(tick) ?? follower.Pending.TakeExpired(tick);
 
     /// <summary>Takes the next read that is not confirmed, or returns null.</summary>
     public RoundOperation? TakeUnconfirmed() => pending.TakeUnconfirmed();

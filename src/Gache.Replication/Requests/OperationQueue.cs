@@ -19,6 +19,29 @@ internal sealed class OperationQueue
         }
     }
 
+    /// <summary>Takes the operations that meet a condition. The others keep their order. Only the step's owner calls this.</summary>
+    public void Remove(Func<Operation, bool> matches, Action<Operation> take)
+    {
+        // Other threads only put operations before the latest one. So only its removal can meet them.
+        Operation? later = null;
+        for (Operation? one = Volatile.Read(ref latest); one is not null;)
+        {
+            Operation? earlier = one.Next;
+            if (matches(one) && (later is not null || Interlocked.CompareExchange(ref latest, earlier, one) == one))
+            {
+                later?.Next = earlier;
+                one.Next = null;
+                take(one);
+            }
+            else
+            {
+                later = one;
+            }
+
+            one = earlier;
+        }
+    }
+
     /// <summary>Takes all operations, the earliest first, linked by <see cref="Operation.Next"/>.</summary>
     public Operation? TakeAll()
     {

@@ -21,6 +21,10 @@ internal static class Refusals
     public static readonly Refusal DeadlineInQueue = new(
         RefusalCode.DeadlineInQueue, "the request timeout passed before the write was handed to the log. Try again", RetryAfter: TimeSpan.FromSeconds(1));
 
+    public static readonly Refusal Busy = new(
+        RefusalCode.Busy, "the shard is running a large command, and has not begun this request. Try again",
+        RetryAfter: TimeSpan.FromSeconds(1));
+
     public static readonly Refusal TimedOut = new(
         RefusalCode.Timeout, $"the write was handed to the log, but it may not be committed. {Refusal.AdviceIfUnknown}");
 

@@ -23,10 +23,11 @@ internal sealed class RequestOperation(StoreRequest request) : RoundOperation, I
     public override int QueuedBytes => bytes;
 
     /// <summary>Begins the request. The task completes when it is answered.</summary>
-    public ValueTask Begin()
+    /// <param name="maxBytes">The most that it counts in the queue's limit.</param>
+    public ValueTask Begin(long maxBytes)
     {
         (Level, Round, HasChanged) = (request.IsReadOnly ? request.Level : ReadLevel.Linearizable, 0, false);
-        (count, bytes, request.Refusal) = (request.Count, request.Bytes, null);
+        (count, bytes, request.Refusal) = (request.Count, (int)Math.Min(request.Bytes, maxBytes), null);
         source.Reset();
         return new ValueTask(this, source.Version);
     }

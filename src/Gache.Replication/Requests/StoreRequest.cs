@@ -16,6 +16,15 @@ public abstract class StoreRequest
     /// <summary>True if the request takes too long for the step. It is rehearsed alone, on another thread, even if it only reads.</summary>
     public bool IsLong { get; protected set; }
 
+    /// <summary>False while a long request must not begin yet. The step asks again and again.</summary>
+    public virtual bool MayStopShard => true;
+
+    /// <summary>How long a long request has stopped its shard.</summary>
+    public TimeSpan StoppedFor { get; internal set; }
+
+    /// <summary>The size of a long request's entries, in bytes.</summary>
+    public long EffectBytes { get; internal set; }
+
     /// <summary>The promise of a request that only reads.</summary>
     public ReadLevel Level { get; protected set; }
 

@@ -10,7 +10,7 @@ internal sealed class KeptEntries(ulong sampleEvery)
     private long bytes;
     private ulong keepFrom;
 
-    public void Add(ulong index, int entryBytes)
+    public void Add(ulong index, long entryBytes)
     {
         bytes += entryBytes;
         if (index % sampleEvery != 0) return;

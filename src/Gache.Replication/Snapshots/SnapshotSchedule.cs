@@ -64,12 +64,12 @@ internal sealed class SnapshotSchedule
     /// <summary>True if time entries should lead to the next fixed index, because a snapshot waits for it, here or at another member.</summary>
     public bool WantsFixedIndex => isDue || isFixedIndexDue;
 
-    /// <summary>Records that an entry was applied.</summary>
-    public void Applied(in Entry entry)
+    /// <summary>Records that an entry or a group was applied.</summary>
+    public void Applied(ulong index, long bytes)
     {
-        kept.Add(entry.Index, entry.Weight);
-        taker.Applied(entry.Weight);
-        lastFixed.BytesSince += entry.Weight;
+        kept.Add(index, bytes);
+        taker.Applied(bytes);
+        lastFixed.BytesSince += bytes;
     }
 
     /// <summary>Records that everything up to a fixed index is applied, and begins a snapshot there if one is due.</summary>

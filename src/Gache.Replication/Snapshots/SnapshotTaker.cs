@@ -87,7 +87,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
     }
 
     /// <summary>Adds the share of an entry that was applied.</summary>
-    public void Applied(int bytes)
+    public void Applied(long bytes)
     {
         if (mark is not null) allowed += bytes * BytesAByteApplied; // however busy the disk is, because the log grows by as much
     }

@@ -60,6 +60,20 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The used share of the sixteenth above the limit that commands may take to empty a queue; 1 if a disk is short.</summary>
     public double UsedReserve => IsLow ? 1 : Math.Max(0, (store.Bytes + LeastHistoryBytes - MemoryBoundBytes) * 16.0 / MemoryBoundBytes);
 
+    /// <summary>The memory that is left below the store's limit, in bytes.</summary>
+    public long FreeMemoryBytes => MemoryBoundBytes - store.Bytes - LeastHistoryBytes;
+
+    /// <summary>The largest group of entries that this node can take, in bytes; 0 before the first look.</summary>
+    public long OwnMaxGroupBytes { get; private set; }
+
+    /// <summary>The largest group of entries that all live members can take, in bytes.</summary>
+    public long MaxGroupBytes => core.Followers
+        .Where(static follower => follower.SilentTicks < RecentTicks)
+        .Select(follower => reports.GetValueOrDefault(follower.Node).MaxGroupBytes)
+        .Where(static bytes => bytes > 0)
+        .Append(OwnMaxGroupBytes)
+        .Min();
+
     private bool IsFull => store.Bytes + LeastHistoryBytes >= MemoryBoundBytes;
 
     private long LeastHistoryBytes => Math.Min(history.Bytes, history.LeastBytes); // the history can shrink by the rest (ChangeHistory.Fit)
@@ -90,6 +104,10 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         FreeBytes = freeDiskBytes();
         SpareBytes = FreeBytes - options.ReservedDiskBytes - NextSnapshotBytes;
         IsOwnLow = SpareBytes < 0;
+
+        // A group is in the log, and then in a snapshot. It may take a quarter of the reserve, so that a removal can free a full disk.
+        long ofReserve = Math.Min(FreeBytes, options.ReservedDiskBytes) - (options.ReservedDiskBytes / 4 * 3);
+        OwnMaxGroupBytes = Math.Clamp(Math.Max(SpareBytes / 2, ofReserve), 1, options.MaxGroupBytes);
         if (!state.IsLoading) history.Fit(SpareBytes); // otherwise the background thread owns the store and its history
         long logBytes = options.ReservedDiskBytes / 2;
         bool takesTheLogs = FreeBytes < logBytes && FreeBytes + taker.FilledBytes >= logBytes && !state.Log.HasNextSegment;

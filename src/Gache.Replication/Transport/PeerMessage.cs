@@ -47,7 +47,11 @@ public sealed record CoreMessage : PeerMessage
 /// <param name="MaxMemoryBytes">The limit of its store's memory, in bytes.</param>
 /// <param name="IsSpaceLow">True if its disk has no space for the next segment and snapshot. The leader then refuses puts.</param>
 public readonly record struct MemberReport(
-    ulong AppliedIndex, ulong ChecksumIndex, UInt128 Checksum, long MaxMemoryBytes, bool IsSpaceLow);
+    ulong AppliedIndex, ulong ChecksumIndex, UInt128 Checksum, long MaxMemoryBytes, bool IsSpaceLow)
+{
+    /// <summary>The size of the largest group of entries for which it has memory and disk space; 0 if it does not say.</summary>
+    public long MaxGroupBytes { get; init; }
+}
 
 /// <summary>A part of a snapshot file, sent by the leader to a follower on the bulk connection.</summary>
 public sealed record SnapshotChunk : PeerMessage

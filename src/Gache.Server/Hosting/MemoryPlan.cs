@@ -53,8 +53,10 @@ internal sealed class MemoryPlan
         bool isLarge = limitBytes >= LargeLimitBytes;
         RequestBytes = Math.Max(heap / 6, Math.Max(LeastRequestBytes, 5 * commandBytes));
         WatchBytes = Within(heap / 32, MiB, WatchBounds.MaxInFlightBytesOfAll);
+        LargeCommandHeapBytes = Math.Max(heap / 4 * 3, 3 * LeastRequestBytes);
         Replica = replica with
         {
+            MaxGroupBytes = LargeCommandHeapBytes,
             MaxStoreBytes = storeBytes,
             MaxPreimageBytes = preimageBytes,
             MaxQueuedBytes = Within(heap / 12, Math.Max(5 * MiB, 2 * commandBytes), replica.MaxQueuedBytes),
@@ -101,6 +103,9 @@ internal sealed class MemoryPlan
 
     /// <summary>The memory for bodies, answers and calls of other nodes together, in bytes (<see cref="ApiSettings.Memory"/>).</summary>
     public long RequestBytes { get; }
+
+    /// <summary>The live heap up to which a large command may go on, in bytes. It uses what the budgets leave free at that time.</summary>
+    public long LargeCommandHeapBytes { get; }
 
     /// <summary>The most bytes of changes that are on their way to all watchers.</summary>
     public long WatchBytes { get; }

@@ -104,6 +104,7 @@ internal sealed partial class ServerProcess(
         {
             Memory = new ByteBudget(memory.RequestBytes),
             BufferBytes = memory.BufferBytes,
+            LargeCommandMemory = (memory.Replica.MaxStoreBytes, memory.LargeCommandHeapBytes),
         };
         ApiHost host;
         try
@@ -259,6 +260,7 @@ internal sealed partial class ServerProcess(
         ForwardTimeout = options.RequestTimeout + TimeSpan.FromSeconds(1),
         LeaderTimeout = Router.LeaderTimeoutFor(options.RequestTimeout),
         RedisTimeout = options.RequestTimeout * 4 / 5,
+        MaxCommandTime = options.MaxCommandTime,
         OtlpEndpoint = options.OtlpEndpoint,
         IsAccessLogged = options.IsAccessLogged,
         SlowRequest = options.SlowRequest,

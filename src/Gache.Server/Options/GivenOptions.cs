@@ -43,6 +43,9 @@ internal abstract record GivenOptions
     /// <summary>How long a request may take before it is answered 503 or 504.</summary>
     public TimeSpan RequestTimeout { get; set; } = OptionTable.DefaultRequestTimeout;
 
+    /// <summary>How long a command, a transaction or a script may run.</summary>
+    public TimeSpan MaxCommandTime { get; set; } = TimeSpan.FromSeconds(5);
+
     /// <summary>The least time for which a leader may be silent before an election begins.</summary>
     public TimeSpan ElectionTimeout { get; set; } = OptionTable.DefaultElectionTimeout;
 

@@ -183,12 +183,16 @@ internal static class OptionValues
         return null;
     }
 
-    public static string? RequestTimeout(OptionsDraft draft, string value)
+    public static string? RequestTimeout(OptionsDraft draft, string value) => TimeLimit(value, time => draft.RequestTimeout = time);
+
+    public static string? MaxCommandTime(OptionsDraft draft, string value) => TimeLimit(value, time => draft.MaxCommandTime = time);
+
+    private static string? TimeLimit(string value, Action<TimeSpan> set)
     {
         if (!Duration.TryParse(value, out TimeSpan time)
             || time < OptionTable.ShortestRequestTimeout || time > OptionTable.LongestRequestTimeout)
             return "use a time from 100ms to 5m, as in 5s";
-        draft.RequestTimeout = time;
+        set(time);
         return null;
     }
 

@@ -109,7 +109,7 @@ public static class Command
             return command.Length == HeadBytes;
         }
 
-        if (kind.IsOfSlots() || kind.IsOfKeys() || kind is CommandKind.Level or CommandKind.Effects)
+        if (kind.IsOfSlots() || kind.IsOfKeys() || kind is CommandKind.Level or CommandKind.Effects or CommandKind.EffectsPart)
         {
             view = new CommandView(kind, time, default, command[HeadBytes..]);
             return true;

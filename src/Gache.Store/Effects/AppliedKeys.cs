@@ -14,8 +14,13 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>The most work of one command (see <see cref="Spend"/>): about 50 ms, so that it causes no election (P10).</summary>
     public const long MaxCommandWork = 128L << 20;
 
-    /// <summary>A long command may do this many times as much work. Requests wait meanwhile, for up to half a second.</summary>
+    /// <summary>Below feature level 4, a long command may do this many times as much work: about half a second.</summary>
     public const int LongFactor = 10;
+
+    /// <summary>The work of a large command where no clock ends it, as in a simulation. It stands for five seconds.</summary>
+    private const long MaxUnmeasuredWork = 100 * MaxCommandWork;
+
+    private const long EndlessWork = 1L << 56;
 
     /// <summary>No further command begins after this much work: about 10 ms.</summary>
     private const long MaxWork = 24L << 20;
@@ -33,6 +38,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private long nextCheck;
     private SlotSet? without;
     private long work;
+    private long maxWork = MaxCommandWork;
     private long workBefore; // of earlier commands
 
     /// <inheritdoc/>
@@ -54,7 +60,10 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public bool SpansSlots { get; private set; }
 
     /// <inheritdoc/>
-    public override long WorkLeft => (IsLong ? LongFactor * MaxCommandWork : MaxCommandWork) - (work - workBefore);
+    public override long WorkLeft => maxWork - (work - workBefore);
+
+    /// <summary>True if only time and memory limit the present command.</summary>
+    public bool IsLarge => IsLong && TakesLargeCommands;
 
     /// <summary>The slot that chose this shard for the present command.</summary>
     protected int FirstSlot { get; private set; }
@@ -78,11 +87,14 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public virtual void BeginCommand(int slot, SlotSet? outdated)
     {
         (FirstSlot, without, workBefore, SpansSlots) = (slot, outdated, work, false);
+        maxWork = !IsLong ? MaxCommandWork
+            : !TakesLargeCommands ? LongFactor * MaxCommandWork
+            : Limits is null ? MaxUnmeasuredWork : EndlessWork;
         Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
     }
 
     /// <summary>Sets <see cref="WorkLeft"/> for the present command. Its measured limits stay.</summary>
-    public void AllowWork(long bytes) => workBefore += bytes - WorkLeft;
+    public void AllowWork(long bytes) => maxWork += bytes - WorkLeft;
 
     /// <summary>Ends a command.</summary>
     /// <param name="hasChanged">True if the command has changed a key.</param>
@@ -144,7 +156,14 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         if (WorkLeft < 0) Refuse(CommandEnd.TooMuchWork);
         if (work < nextCheck || IsRefused) return;
         nextCheck = work + WorkBetweenChecks;
-        if (Limits is not null) Refuse(meter.Check(Limits, IsLong));
+        if (Limits is not null) Measure(Limits, comingBytes: 0);
+    }
+
+    /// <inheritdoc/>
+    public sealed override bool MayAllocate(long bytes)
+    {
+        if (Limits is not null && !IsRefused) Measure(Limits, bytes);
+        return !IsRefused;
     }
 
     /// <summary>Counts the reply of a command that has ended, as work of the series.</summary>
@@ -183,6 +202,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         return Verdict == CommandEnd.Done;
     }
 
+    private void Measure(CommandLimits limits, long comingBytes) =>
+        Refuse(IsLarge ? meter.CheckLarge(limits, store.ContentBytes, comingBytes) : meter.Check(limits, IsLong, comingBytes));
+
     private StoredKey StateOf(int slot, ValueRef value) =>
         new(new KeyVersion(value.Revision, value.Due), value.Bytes, value.Expires ? store.Remaining(slot, value.Due, Now) : null)
         {
@@ -213,7 +235,7 @@ public enum CommandEnd
     /// <summary>The command takes more work or time than it may (see <see cref="AppliedKeys.MaxCommandWork"/>).</summary>
     TooMuchWork,
 
-    /// <summary>The command allocates more than <see cref="CommandLimits.MaxBytes"/>.</summary>
+    /// <summary>The command allocates more than <see cref="CommandLimits.MaxBytes"/>, or is large and needs more than is free.</summary>
     TooMuchMemory,
 
     /// <summary>Other requests hold the memory that the command needs.</summary>
@@ -221,6 +243,9 @@ public enum CommandEnd
 
     /// <summary>The command changes more than one log entry holds.</summary>
     TooLarge,
+
+    /// <summary>The command's entries are more than <see cref="Rehearsal.MaxGroupBytes"/>.</summary>
+    GroupTooLarge,
 
     /// <summary>The command does not fit beside earlier ones, or needs a pending write's outcome. It may run later.</summary>
     EntryFull,

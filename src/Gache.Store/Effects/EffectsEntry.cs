@@ -10,6 +10,8 @@ namespace Gache.Store.Effects;
 /// Format, little-endian, after the head of a <see cref="Command"/>: the leader's date in milliseconds since 1970 (8 bytes), the number of
 /// changed records (4), the length of the receipts (4), the receipts, then effects up to the end (<see cref="KeyEffect"/>).
 /// A receipt is its id (8, 8), a length (4) and bytes.
+/// A part of a group has no receipts. In place of their length stands the number of entries that follow it in the group. All entries
+/// of a group have the number of records that the whole group changes.
 /// </remarks>
 public ref struct EffectsEntry
 {
@@ -38,8 +40,13 @@ public ref struct EffectsEntry
     public static bool TryOpen(ReadOnlySpan<byte> command, out EffectsEntry entry)
     {
         entry = default;
-        return (CommandKind)command[0] == CommandKind.Effects && TrySplit(command[Command.HeadBytes..], out entry);
+        return (CommandKind)command[0] == CommandKind.Effects && TrySplit(command, out entry);
     }
+
+    /// <summary>Returns the number of entries that follow a command in its group; 0 unless it is a part.</summary>
+    public static uint FollowingOf(ReadOnlySpan<byte> command) => (CommandKind)command[0] == CommandKind.EffectsPart
+        ? BinaryPrimitives.ReadUInt32LittleEndian(command[(EmptyBytes - sizeof(uint))..])
+        : 0;
 
     /// <summary>Reads the next receipt. Returns false if there is none.</summary>
     public bool TryReadReceipt(out ReceiptId id, out ReadOnlySpan<byte> content)
@@ -66,10 +73,18 @@ public ref struct EffectsEntry
         return entry;
     }
 
-    /// <summary>Checks the whole body of an entry. Returns false if a part of it is malformed.</summary>
-    internal static bool TryParse(ReadOnlySpan<byte> body, out EffectsEntry entry)
+    /// <summary>Turns an entry without receipts into a part of a group.</summary>
+    internal static void MakePart(Span<byte> entry, int changes, int following)
     {
-        if (!TrySplit(body, out entry)) return false;
+        entry[0] = (byte)CommandKind.EffectsPart;
+        BinaryPrimitives.WriteInt32LittleEndian(entry[(Command.HeadBytes + sizeof(ulong))..], changes);
+        BinaryPrimitives.WriteInt32LittleEndian(entry[(EmptyBytes - sizeof(uint))..], following);
+    }
+
+    /// <summary>Checks a whole entry, which may be a part. Returns false if anything in it is malformed.</summary>
+    internal static bool TryParse(ReadOnlySpan<byte> command, out EffectsEntry entry)
+    {
+        if (!TrySplit(command, out entry)) return false;
         EffectsEntry rest = entry;
         while (rest.receipts.Remaining > 0)
             if (!rest.TryReadReceipt(out _, out _)) return false;
@@ -95,14 +110,16 @@ public ref struct EffectsEntry
         return HasEffects && KeyEffect.TryRead(ref effects, out effect);
     }
 
-    private static bool TrySplit(ReadOnlySpan<byte> body, out EffectsEntry entry)
+    private static bool TrySplit(ReadOnlySpan<byte> command, out EffectsEntry entry)
     {
-        var reader = new ByteReader(body);
+        var reader = new ByteReader(command[Command.HeadBytes..]);
         ulong date = reader.ReadUInt64();
         int changes = (int)reader.ReadUInt32();
-        ReadOnlySpan<byte> receipts = reader.ReadBlob();
+        var kind = (CommandKind)command[0];
+        bool isPart = kind == CommandKind.EffectsPart && reader.ReadUInt32() > 0;
+        ReadOnlySpan<byte> receipts = isPart ? default : reader.ReadBlob();
         entry = new EffectsEntry { Date = date, Changes = changes, receipts = new ByteReader(receipts), effects = reader };
-        return reader.IsValid;
+        return reader.IsValid && (isPart || kind == CommandKind.Effects);
     }
 }
 

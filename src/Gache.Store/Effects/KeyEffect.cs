@@ -54,6 +54,9 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
 
     public ReadOnlySpan<byte> Value { get; init; }
 
+    /// <summary>The most bytes of the encoded effect.</summary>
+    public int MaxBytes => 15 + Key.Length + (HasValue ? Value.Length : 0);
+
     private bool HasDue => IsOfKey && Kind != EffectKind.Remove;
 
     private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.Publish or EffectKind.PutItem;

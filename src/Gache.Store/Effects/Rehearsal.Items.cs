@@ -38,6 +38,8 @@ public sealed partial class Rehearsal
     /// <inheritdoc/>
     public override bool CanConvert(long items, long bytes)
     {
+        if (TakesLargeCommands) return HasSpace;
+
         // One budget and some bytes stay free for the rest of the command. Earlier commands can go into an entry of their own.
         long work = (IsLong ? WorkLeft : LongFactor * MaxCommandWork) - MaxCommandWork;
         long capacity = maxEntryBytes - SpareBytes - (effects.Length - before.Effects) - messages.Length - writtenBytes;
@@ -98,7 +100,7 @@ public sealed partial class Rehearsal
         Spend((WorkOfChange / 2) + (2L * value.Length));
         if (value.Length > StoreLimits.MaxValueBytes) Refuse(CommandEnd.TooLarge);
         if (!TryChange(collection)) return false;
-        new KeyEffect(EffectKind.PutItem, key) { Slot = collection.Slot, Value = value }.WriteTo(effects);
+        Write(new KeyEffect(EffectKind.PutItem, key) { Slot = collection.Slot, Value = value });
         Unsafe.SkipInit(out BlockPath path);
         table.Blocks.Seek(collection.Tree, key, ref path);
         BlockRecord? old = undo.Keep(collection.Tree, key, path.IsFound ? path.Record : null);
@@ -117,7 +119,7 @@ public sealed partial class Rehearsal
     {
         Spend(count * WorkOfChange); // first, so that too many are refused at once
         if (!TryChange(collection)) return false;
-        new KeyEffect(EffectKind.RemoveItems, first) { Slot = collection.Slot, Count = (int)count }.WriteTo(effects);
+        Write(new KeyEffect(EffectKind.RemoveItems, first) { Slot = collection.Slot, Count = (int)count });
         Unsafe.SkipInit(out BlockCursor cursor);
         for (; count > 0 && !IsRefused; count--)
         {
@@ -168,7 +170,7 @@ public sealed partial class Rehearsal
         Spend(atOnce * (WorkOfChange / 4));
         (growth, changes) = (growth - head.Bytes, changes + atOnce);
         Span<byte> prefix = ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
-        new KeyEffect(EffectKind.DropItems, prefix) { Slot = slot }.WriteTo(effects);
+        Write(new KeyEffect(EffectKind.DropItems, prefix) { Slot = slot });
     }
 
     /// <summary>Brings the record of a key up to date with its collection.</summary>

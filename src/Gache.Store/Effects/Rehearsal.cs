@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Gache.Primitives;
+using Gache.Store.Backups;
 using Gache.Store.Blocks;
-using Gache.Store.Commands;
 using Gache.Store.Items;
 using Gache.Store.Memory;
 using Gache.Store.Slots;
@@ -27,6 +27,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private const int WorkOfChange = 4_096;
 
     private const int WorkOfMessage = 1_024;
+    private const int MaxMessagesBytes = 512 << 20;
 
     private readonly SlotTable table = store.Table;
     private readonly UndoLog undo = new(store.Table);
@@ -35,6 +36,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private readonly ByteWriter messages = new(); // of the present command
     private readonly Dictionary<ReadOnlyMemory<byte>, ChangedKey> changed = new(ByteKeys.Instance); // by the present command
     private SnapshotCapture? capture;
+    private SlotsCapture[] backups = [];
     private UInt128 checksum;
     private (int Undo, int Effects, int Changes) before; // the present command
     private int changes; // the records that apply will change
@@ -72,7 +74,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public int ReceiptCapacity => Math.Min(MaxReceiptBytes, maxEntryBytes - EntryBytes - EffectsEntry.ReceiptHeadBytes);
 
     /// <inheritdoc/>
-    public override bool IsFull => base.IsFull || EntryBytes >= Math.Min(EnoughBytes, maxEntryBytes / 2);
+    public override bool IsFull => base.IsFull || parts.Count > 0 || EntryBytes >= Math.Min(EnoughBytes, maxEntryBytes / 2);
 
     private int EntryBytes => EffectsEntry.EmptyBytes + receipts.Length + effects.Length;
 
@@ -81,6 +83,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         base.Begin(now with { Date = Math.Max(now.Date, Store.PassedDate) });
         (capture, table.Capture) = (table.Capture, null); // a running snapshot must see none of these changes
+        (backups, table.Backups) = (table.Backups, []);
         unsettled.Clear();
         (restsOnPending, hasReplies) = (false, false);
         (checksum, hasMetExpired, reservedBytes, changes, HasMessages) = (table.Checksum, false, 0, 0, false);
@@ -99,7 +102,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         base.BeginCommand(slot, outdated);
         (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
-        hasPadding = false;
+        (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
     }
 
     /// <inheritdoc/>
@@ -165,7 +168,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         Spend(WorkOfMessage + (4L * (topic.Length + message.Length)));
         if (!HasDiskSpace) Refuse(CommandEnd.NoSpace);
-        if (messages.Length + message.Length > maxEntryBytes) Refuse(CommandEnd.TooLarge);
+        long bytes = (long)messages.Length + message.Length;
+        if (bytes > (mayFillGroup ? MaxMessagesBytes : maxEntryBytes)) Refuse(CommandEnd.TooLarge);
+        if (bytes > maxEntryBytes) MayAllocate(2 * bytes); // their buffer may double
         if (!IsRefused) new KeyEffect(EffectKind.Publish, topic) { Slot = FirstSlot, Value = message }.WriteTo(messages);
     }
 
@@ -176,6 +181,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (Verdict == CommandEnd.Done) WriteEffects();
         if (Verdict != CommandEnd.Done)
         {
+            if (mayFillGroup) DropParts();
             effects.Truncate(before.Effects);
             undo.UndoTo(before.Undo, willBeApplied: false);
             changes = before.Changes;
@@ -186,7 +192,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         bool isLarge = changed.Count > KeptKeys;
         changed.Clear();
         if (isLarge) changed.TrimExcess();
-        hasChanged = effects.Length > before.Effects;
+        hasChanged = effects.Length > before.Effects || (mayFillGroup && parts.Count > 0);
         hasReplies |= Verdict != CommandEnd.EntryFull;
         if (hasChanged) ChangingCommands++;
         if (SpansSlots && Verdict == CommandEnd.Done) CommandsAcrossSlots++;
@@ -194,22 +200,20 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     }
 
     /// <summary>Takes all changes back.</summary>
-    /// <returns>The entry that must be proposed before any other, or null if the commands need none.</returns>
-    public byte[]? End()
+    /// <returns>The entries that must be proposed before any other: none, one, or a group.</returns>
+    public byte[][] End()
     {
         undo.UndoTo(0, willBeApplied: true);
-        (table.Capture, capture) = (capture, null);
+        (table.Capture, capture, table.Backups, backups) = (capture, null, backups, []);
         Invariant.Holds(table.Checksum == checksum, "a rehearsal has not taken all of its changes back");
 
         // Reads use the time of the last applied entry. Without an entry they would show a key again that a command took for expired.
         // Replies that rest on pending effects are true only if those are committed, which an entry after them proves.
-        bool needsEntry = effects.Length > 0 || hasMetExpired || (restsOnPending && hasReplies);
-        byte[]? entry = needsEntry ? EffectsEntry.Encode(Now, changes, receipts.Written, effects.Written) : null;
+        bool needsEntry = effects.Length > 0 || parts.Count > 0 || hasMetExpired || (restsOnPending && hasReplies);
+        byte[][] entries = needsEntry ? EncodeEntries() : [];
         effects.ClearAndTrim(KeptBytes);
         receipts.ClearAndTrim(KeptBytes);
-        Invariant.Holds(
-            entry is null || EffectsEntry.TryParse(entry.AsSpan(Command.HeadBytes), out _), "replicas could not read these effects");
-        return entry;
+        return entries;
     }
 
     /// <inheritdoc/>
@@ -247,7 +251,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         }
 
         // The values take memory at once (P10). One more than fits into an entry may be on its way to another key.
-        if (writtenBytes > (long)maxEntryBytes + StoreLimits.MaxValueBytes) Refuse(CommandEnd.TooLarge);
+        if (!mayFillGroup && writtenBytes > (long)maxEntryBytes + StoreLimits.MaxValueBytes) Refuse(CommandEnd.TooLarge);
         return Verdict == CommandEnd.Done;
     }
 
@@ -256,7 +260,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
         {
-            if (EntryBytes > maxEntryBytes) break;
+            if (EntryBytes > maxEntryBytes || IsRefused) break;
             if (hasPadding && table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord wide) && change.ValueBytes < wide.Value.Length)
                 table.Set(change.Slot, key.Span, wide.Revision, wide.Value[..change.ValueBytes.Value], wide.Due);
 
@@ -266,17 +270,19 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                 (stores, growth) = (true, growth + SizeOf(now));
                 EffectKind kind = change.ValueBytes is null ? EffectKind.SetDue : now.IsHead ? EffectKind.PutHead : EffectKind.Put;
                 if (kind == EffectKind.SetDue) AllowReserve(); // an expiry will free the memory
-                new KeyEffect(kind, key.Span) { Due = now.Due, Value = now.Value }.WriteTo(effects);
+                Write(new KeyEffect(kind, key.Span) { Due = now.Due, Value = now.Value });
             }
             else if (change.OldBytes > 0)
             {
                 NoteRemoval();
-                new KeyEffect(EffectKind.Remove, key.Span).WriteTo(effects);
+                Write(new KeyEffect(EffectKind.Remove, key.Span));
             }
         }
 
         changes += changed.Count;
-        effects.WriteBytes(messages.Written);
+        WriteMessages();
+        if (mayFillGroup && EntryBytes + reservedBytes > maxEntryBytes / 2) EndPart(); // the last entry needs space for the receipt
+        if (growth > Math.Max(MaxGrowthBytes, maxEntryBytes) && mayFillGroup) Refuse(CommandEnd.NoSpace);
         bool fits = growth == 0 ? HasDiskSpace : growth < 0 || UsedReserve < reserveShare; // the holder of a lock can always renew it
         if (stores && !HasSpace && !fits) Refuse(CommandEnd.NoSpace);
         CheckEntrySize();
@@ -288,7 +294,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private void CheckEntrySize()
     {
         bool isAlone = before.Effects == 0 && receipts.Length == 0;
-        if (EntryBytes + reservedBytes > maxEntryBytes) Refuse(isAlone ? CommandEnd.TooLarge : CommandEnd.EntryFull);
+        if (EntryBytes + (mayFillGroup ? 0 : reservedBytes) > maxEntryBytes) Refuse(isAlone ? CommandEnd.TooLarge : CommandEnd.EntryFull);
     }
 
     /// <summary>A key that the present command has changed.</summary>

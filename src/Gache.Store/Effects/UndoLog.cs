@@ -1,21 +1,28 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
+using Gache.Store.Items;
 using Gache.Store.Memory;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Effects;
 
 /// <summary>Keeps records as they were before a rehearsal changed them, and puts them back.</summary>
+/// <remarks>
+/// It is read from its end. Each record is its key, its value unless that is large, its <see cref="Details"/> unless it is an ordinary
+/// item, and a <see cref="Trailer"/>. So an item takes about as much memory here as in the store.
+/// </remarks>
 internal sealed class UndoLog(SlotTable table)
 {
     private const int KeptBytes = 64 * 1024;
-    private const int KeptRecords = 1_024;
+    private const int ChunkBytes = 1_000_000;
 
-    private readonly List<OldRecord> records = [];
-    private readonly ByteWriter bytes = new(); // for each record its key, and its value unless that is large
+    private readonly Stack<byte[]> chunks = new();
+    private readonly ByteWriter bytes = new(); // the records after the last chunk
 
     /// <summary>The number of kept records.</summary>
-    public int Count => records.Count;
+    public int Count { get; private set; }
 
     /// <summary>Keeps a record before it changes. A large value is kept by a reference.</summary>
     /// <returns>The record; null if there is none.</returns>
@@ -31,19 +38,22 @@ internal sealed class UndoLog(SlotTable table)
             return old;
         }
 
-        records.Add(new OldRecord(tree, bytes.Length, key.Length));
         bytes.WriteBytes(key);
+        EndRecord(new Trailer(tree, (ushort)key.Length, ValueLength: 0, Existed: false, HasDetails: false));
         return null;
     }
 
     /// <summary>Keeps a record that was found already.</summary>
     public void Keep(int tree, BlockRecord old)
     {
-        int at = bytes.Length;
-        records.Add(new OldRecord(tree, at, old.Key.Length, old.Revision, old.Due, old.IsLarge ? old.Large.Address : 0, old.IsHead));
-        bytes.WriteBytes(old.Key);
+        var details = new Details(old.Revision, old.Due, old.IsLarge ? old.Large.Address : 0, old.IsHead);
+        bool hasDetails = details != Details.OfItem;
+        ReadOnlySpan<byte> value = old.IsLarge ? default : old.Value;
         if (old.IsLarge) old.Large.AddReference();
-        else bytes.WriteBytes(old.Value);
+        bytes.WriteBytes(old.Key);
+        bytes.WriteBytes(value);
+        if (hasDetails) Push(details);
+        EndRecord(new Trailer(tree, (ushort)old.Key.Length, (ushort)value.Length, Existed: true, hasDetails));
     }
 
     /// <summary>Puts records back, the latest first, until this many are left.</summary>
@@ -51,23 +61,46 @@ internal sealed class UndoLog(SlotTable table)
     /// <param name="willBeApplied">True if apply will make the same changes. Blocks that have grown then keep their size for it.</param>
     public void UndoTo(int count, bool willBeApplied)
     {
-        for (int i = records.Count - 1; i >= count; bytes.Truncate(records[i--].At))
+        for (; Count > count; Count--)
         {
-            OldRecord old = records[i];
-            ReadOnlySpan<byte> key = bytes.Written.Slice(old.At, old.KeyLength);
+            if (bytes.Length == 0) bytes.WriteBytes(chunks.Pop());
+            Trailer old = Pop<Trailer>();
+            Details details = old.HasDetails ? Pop<Details>() : Details.OfItem;
+            ReadOnlySpan<byte> value = Pop(old.ValueLength), key = Pop(old.KeyLength);
             if (Planted.Is(PlantedFault.RemovalNotUndone) && !table.Blocks.TryFind(old.Tree, key, out _)) continue;
-            if (old.Revision == 0) table.Remove(old.Tree, key, mayReturn: willBeApplied);
-            else if (old.Large != 0) table.Set(old.Tree, key, old.Revision, new LargeBytes(old.Large), old.Due, old.IsHead);
-            else table.Set(old.Tree, key, old.Revision, bytes.Written[(old.At + old.KeyLength)..], old.Due, old.IsHead);
+            if (!old.Existed) table.Remove(old.Tree, key, mayReturn: willBeApplied);
+            else if (details.Large == 0) table.Set(old.Tree, key, details.Revision, value, details.Due, details.IsHead);
+            else table.Set(old.Tree, key, details.Revision, new LargeBytes(details.Large), details.Due, details.IsHead);
         }
 
-        records.RemoveRange(count, records.Count - count);
-        if (count > 0) return;
-        bytes.ClearAndTrim(KeptBytes);
-        if (records.Capacity > KeptRecords) records.Capacity = KeptRecords;
+        if (count == 0) bytes.ClearAndTrim(KeptBytes);
     }
 
-    /// <summary>A record as it was before a change. Its revision is 0 if it did not exist.</summary>
-    private readonly record struct OldRecord(
-        int Tree, int At, int KeyLength, ulong Revision = 0, ulong Due = 0, nint Large = 0, bool IsHead = false);
+    private void EndRecord(Trailer trailer)
+    {
+        Push(trailer);
+        Count++;
+        if (bytes.Length < ChunkBytes) return;
+        chunks.Push(bytes.Written.ToArray());
+        bytes.Clear();
+    }
+
+    private void Push<T>(in T value) where T : unmanaged => bytes.WriteBytes(MemoryMarshal.AsBytes(new ReadOnlySpan<T>(in value)));
+
+    private T Pop<T>() where T : unmanaged => MemoryMarshal.Read<T>(Pop(Unsafe.SizeOf<T>()));
+
+    private ReadOnlySpan<byte> Pop(int length)
+    {
+        ReadOnlySpan<byte> last = bytes.Written[^length..];
+        bytes.Truncate(bytes.Length - length);
+        return last;
+    }
+
+    [StructLayout(LayoutKind.Sequential, Pack = 2)]
+    private readonly record struct Trailer(int Tree, ushort KeyLength, ushort ValueLength, bool Existed, bool HasDetails);
+
+    private readonly record struct Details(ulong Revision, ulong Due, nint Large, bool IsHead)
+    {
+        public static Details OfItem => new(ItemKeys.Revision, Due: 0, Large: 0, IsHead: false);
+    }
 }

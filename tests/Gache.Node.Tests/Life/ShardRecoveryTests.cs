@@ -62,6 +62,34 @@ public sealed class ShardRecoveryTests
         Assert.Equal(new SlotState(SlotPhase.Owned, 1 + Raise.Epochs, default), store.SlotAt(6));
     }
 
+    [Theory]
+    [InlineData(0, 3)]
+    [InlineData(1, 0)]
+    [InlineData(2, 0)]
+    public void A_group_of_entries_counts_only_if_the_log_has_all_of_it(int missingEntries, int addedKeys)
+    {
+        using var store = new KeyValueStore();
+        byte[] level = FeatureLevels.Encode(FeatureLevels.Fourth);
+        store.Apply(1, level);
+        var keys = new Store.Effects.Rehearsal(store, SmallLog.MaxEntryBytes) { IsLong = true };
+        keys.Begin(default);
+        keys.BeginCommand(0, null);
+        for (int i = 0; i < 3; i++) keys.Put(Key(Keys + i), new byte[5_000], default);
+        keys.EndCommand(out _);
+        byte[][] commands = [level, .. keys.End()[..^missingEntries]];
+
+        SimulatedFileSystem disk = Disk(seed: 1);
+        var folder = new DataFolder(disk, "/data");
+        using (WriteAheadLog log = WriteAheadLog.Open(disk, folder.LogOf(Old.Node), Old.Shard, Old.Node, SmallLog, out Recovered found))
+        {
+            Entry[] entries = [.. commands.Select((command, i) => new Entry((ulong)(Keys + 3 + i), Term, EntryKind.Command, command))];
+            Drain(log, new LogWrite { Number = found.LastWrite + 1, Entries = entries });
+        }
+
+        using ShardRecovery recovery = ShardRecovery.Open(disk, folder, SmallLog, new Random(1));
+        Assert.Equal(Keys + addedKeys, recovery.View.KeyCount);
+    }
+
     /// <summary>After several recoveries, a member of any earlier shard is told where its data went.</summary>
     [Fact]
     public void A_shard_that_is_recovered_twice_remembers_both()

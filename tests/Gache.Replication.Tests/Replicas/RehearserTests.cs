@@ -272,13 +272,13 @@ public sealed class RehearserTests
         Seat first = room.Leader;
         first.HoldsOtherThreads = true;
         _ = new Grow(isLong: true).RunAtAsync(first);
-        room.Until("another leads", () => !first.Leads && room.Seats.Any(static seat => seat.Leads), withinTicks: 600);
+        room.Until("another leads", () => !first.Leads && room.Seats.Any(static seat => seat.Leads), withinTicks: 3_100);
         Assert.Null(room.Answered(room.Leader.Replica.WriteAsync(Command.EncodeSet(Key, new byte[10])).AsTask()).Refusal);
-        room.Tick(5);
+        room.Tick(10);
         ReplicaStatus status = first.Replica.Status;
         Assert.Equal((false, room.Leader.Node), (status.MayServe, status.Leader));
         Assert.Equal(AlarmCode.StoreBlocked, Assert.Single(status.Alarms).Code);
-        room.Until("it ends", () => first.End is not null, withinTicks: 5_000);
+        room.Until("it ends", () => first.End is not null, withinTicks: 30_000);
         Assert.Equal(NodeEndReason.Broken, first.End!.Reason);
     }
 
@@ -289,7 +289,7 @@ public sealed class RehearserTests
         Seat first = room.Leader;
         first.HoldsOtherThreads = true;
         Task<Refusal?> answer = new Grow(isLong: true).RunAtAsync(first);
-        room.Until("another leads", () => !first.Leads && room.Seats.Any(static seat => seat.Leads), withinTicks: 600);
+        room.Until("another leads", () => !first.Leads && room.Seats.Any(static seat => seat.Leads), withinTicks: 3_100);
         first.HoldsOtherThreads = false;
         Assert.NotNull(room.Answered(answer));
         room.Until("it serves", () => first.Replica.Status is { MayServe: true, Alarms: [] });

@@ -180,9 +180,9 @@ public sealed class FrameTests
             (kind, numbers, isRejected, isTransfer, report, entries) => (PeerMessage)new CoreMessage
             {
                 To = To,
-                StoreTimeMilliseconds = numbers[7],
+                StoreTimeMilliseconds = IsAnswer(kind) ? 0 : numbers[7],
                 ShardCommitIndex = numbers[8],
-                Report = report,
+                Report = report with { MaxGroupBytes = IsAnswer(kind) ? (long)numbers[7] : 0 },
                 Condition = (MessageKind)kind == MessageKind.Heartbeat ? (LeaderCondition)(numbers[2] % 4) : default,
                 Message = new Message
                 {
@@ -205,6 +205,8 @@ public sealed class FrameTests
                         .Select((e, i) => new Entry(numbers[1] + (ulong)i + 1, e.Term, (EntryKind)e.Kind, e.Payload)).ToArray(),
                 },
             });
+
+    private static bool IsAnswer(byte kind) => (MessageKind)kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;
 
     private static bool IsHeartbeat(byte kind) => (MessageKind)kind is MessageKind.Heartbeat or MessageKind.HeartbeatAnswer;
 }

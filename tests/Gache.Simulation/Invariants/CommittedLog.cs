@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
+using Gache.Replication.Apply;
 using Gache.Simulation.Checker;
 
 namespace Gache.Simulation.Invariants;
@@ -13,6 +14,7 @@ namespace Gache.Simulation.Invariants;
 internal sealed class CommittedLog
 {
     private readonly List<Committed> entries = [new(0, 0, 0)]; // index 0 has no entry
+    private readonly Dictionary<ulong, ulong> groupEnds = []; // the last index of the group, for each committed part
 
     /// <summary>The highest index that any replica called committed.</summary>
     public ulong LastIndex => (ulong)entries.Count - 1;
@@ -31,6 +33,7 @@ internal sealed class CommittedLog
         {
             if (core.TermAt(index) is not ulong term) continue; // it is in the replica's snapshot
             ulong hash = core.TryGetCached(index, out Entry entry) ? HashOf(entry) : 0;
+            if (hash != 0 && EntryGroups.LastIndexOf(entry) is var last && last != index) groupEnds[index] = last;
             if (index < (ulong)entries.Count)
             {
                 Committed known = entries[(int)index];
@@ -51,6 +54,12 @@ internal sealed class CommittedLog
 
         return null;
     }
+
+    /// <summary>Checks that a replica stands inside a group of entries only if a committed entry has made the group void.</summary>
+    public Violation? SeeApplied(ulong index, string who) =>
+        groupEnds.TryGetValue(index, out ulong last) && TermAt(Math.Min(last, LastIndex)) == TermAt(index)
+            ? new("a group is applied in part", $"{who} applied up to {index}, in a group that ends at {last} and is not void")
+            : null;
 
     /// <summary>Checks that a new leader has everything that was committed in an earlier term (paper §5.4.3).</summary>
     public Violation? SeeNewLeader(RaftCore core)

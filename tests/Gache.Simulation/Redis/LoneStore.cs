@@ -29,7 +29,7 @@ internal sealed class LoneStore : IDisposable
         keys.BeginCommand(call.Slot, outdated: null);
         call.Execute(new CommandContext(keys, bytes));
         Invariant.Holds(keys.EndCommand(out _) == CommandEnd.Done, "the model refuses a command that a node has executed");
-        if (keys.End() is { } entry) store.Apply(store.AppliedIndex + 1, entry);
+        foreach (byte[] entry in keys.End()) store.Apply(store.AppliedIndex + 1, entry);
 #if DEBUG
         Planted.Active = planted;
 #endif

@@ -17,6 +17,7 @@ internal sealed class RedisCounts
     public const string Orders = "orders";
     public const string Expiries = "expiries";
     public const string Jobs = "jobs";
+    public const string Groups = "large transactions";
     public const string Wakings = "jobs after a long wait";
     public const string LostLeaders = "lost leaders";
     public const string ThroughFailover = "requests through a failover";

@@ -44,6 +44,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
         var queues = new Queues(this, random.Fork());
         modelled = new ModelledKeys(this, random.Fork());
         workloads = plot == RedisPlot.CalmQueues ? [queues] :
+            plot == RedisPlot.LargeCommands ? [new LargeTransactions(this, random.Fork()), tallies] :
         [
             tallies, tallies, tallies, new Transfers(this, random.Fork()), new OrderedPairs(this, random.Fork()), modelled, modelled,
             new ExpiringKeys(this, random.Fork(), losses), new Publications(this, random.Fork()), queues,
@@ -67,6 +68,10 @@ internal sealed class RedisWorld : IServerPart, IDisposable
 
     /// <summary>True if the leaders of all shards have feature level 3.</summary>
     public bool IsUpgraded => World.Shards.TrueForAll(static shard => shard.Leader?.Run?.Store?.FeatureLevel >= FeatureLevels.Third);
+
+    /// <summary>True if all shards have feature level 4.</summary>
+    public bool TakesLargeCommands => World.Shards.TrueForAll(
+        shard => World.Machines.Exists(machine => machine.Shard == shard && machine.Run?.Store?.FeatureLevel >= FeatureLevels.Fourth));
 
     /// <inheritdoc/>
     public ICallHandler Enter(SimulatedNode node) => nodes[node.Machine] = RedisPart.Of(World, node, random.Fork());
@@ -193,4 +198,7 @@ internal enum RedisPlot
 
     /// <summary>A world without faults has only queues. Workers must be woken in time while slots move and leaders change.</summary>
     CalmQueues,
+
+    /// <summary>All faults of the world meet transactions that fill groups of entries.</summary>
+    LargeCommands,
 }

@@ -177,6 +177,7 @@ internal sealed class SimulatedShard
             world.Fail(new("applied before it was durable", $"{run.Process.Name} applied {applied} and has {core.DurableIndex} on disk"));
         if (applied != seen.Applied && !run.Replica.IsLoading && checksums.See(run.Store!, run.Process.Name) is Violation diverged)
             world.Fail(diverged);
+        if (applied != seen.Applied && committed.SeeApplied(applied, run.Process.Name) is Violation torn) world.Fail(torn);
     }
 
     /// <summary>Returns the state of the machines in words.</summary>

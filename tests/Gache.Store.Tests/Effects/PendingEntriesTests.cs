@@ -67,7 +67,7 @@ public sealed class PendingEntriesTests
         foreach (byte[] entry in pending) keys.Follow(entry);
         keys.BeginCommand(0, null);
         string seen = command(keys);
-        return (seen + keys.EndCommand(out _), keys.End());
+        return (seen + keys.EndCommand(out _), keys.End().SingleOrDefault());
     }
 
     /// <summary>Changes one of three keys of a slot, and returns all that the key held before.</summary>

@@ -40,7 +40,7 @@ public sealed class RehearsalTests : IDisposable
                 if (keys.EndCommand(out _) == CommandEnd.Done) rehearsed = changed;
             }
 
-            byte[]? entry = keys.End();
+            byte[]? entry = keys.End().SingleOrDefault();
             Assert.Equal(before, (store.Checksum, store.ExpiringKeyCount, store.NextDueMilliseconds, store.Ledger.ValueBytes));
             if (entry is null || dice.Next(4) == 0) continue;
             Apply(entry);
@@ -59,7 +59,7 @@ public sealed class RehearsalTests : IDisposable
             for (int i = 0; i < 100; i++) keys.Put(Key("a"), new byte[1_000], Expiry.Never);
         });
         Run(() => keys.Put(Key("a"), "x"u8, Expiry.Never));
-        byte[] entry = keys.End()!;
+        byte[] entry = keys.End().Single();
         Apply(entry);
         Assert.InRange(entry.Length, 1_000, 1_100);
         Assert.Equal(2ul, store.Revision);
@@ -102,7 +102,7 @@ public sealed class RehearsalTests : IDisposable
             keys.Remove(Key("b"));
             keys.Spend(AppliedKeys.MaxCommandWork);
         }));
-        Apply(keys.End()!);
+        Apply(keys.End().Single());
         Assert.Equal((null, MaxEntryBytes / 4, null), (LengthOf("a"), LengthOf("b"), LengthOf("c")));
     }
 
@@ -115,7 +115,7 @@ public sealed class RehearsalTests : IDisposable
         Assert.Equal(CommandEnd.NoSpace, Run(() => keys.Put(Key("a"), "five!"u8, Expiry.Never)));
         Assert.Equal(CommandEnd.Done, Run(() => keys.Put(Key("a"), "two"u8, Expiry.Never)));
         Assert.Equal(CommandEnd.Done, Run(() => keys.Remove(Key("a"))));
-        Assert.NotNull(keys.End());
+        Assert.Single(keys.End());
     }
 
     /// <summary>P9.</summary>
@@ -129,7 +129,7 @@ public sealed class RehearsalTests : IDisposable
         keys.Put(Key("b"), "x"u8, Expiry.Never);
         Assert.Equal(CommandEnd.OtherShard, keys.EndCommand(out bool hasChanged));
         Assert.False(hasChanged);
-        Assert.Null(keys.End());
+        Assert.Empty(keys.End());
     }
 
     [Fact]
@@ -203,7 +203,7 @@ public sealed class RehearsalTests : IDisposable
     {
         keys.Begin(new Moment(time, date));
         Assert.Equal(CommandEnd.Done, Run(command));
-        if (keys.End() is not { } entry) return false;
+        if (keys.End().SingleOrDefault() is not { } entry) return false;
         Apply(entry);
         return true;
     }

@@ -75,7 +75,7 @@ public sealed class CollectionsAgainstModelTests : IDisposable
             if (isRefused) model.Keys = earlier;
         }
 
-        byte[]? entry = keys.End();
+        byte[]? entry = keys.End().SingleOrDefault();
         Assert.Equal(before, Traces());
         if (entry is null || dice.Next(6) == 0)
         {

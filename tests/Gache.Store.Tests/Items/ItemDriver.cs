@@ -24,7 +24,7 @@ internal static class ItemDriver
         keys.BeginCommand(Slot.Of(key), null);
         command(keys);
         CommandEnd end = keys.EndCommand(out _);
-        if (keys.End() is { } entry) store.Apply(store.AppliedIndex + 1, entry);
+        foreach (byte[] entry in keys.End()) store.Apply(store.AppliedIndex + 1, entry);
         return end;
     }
 

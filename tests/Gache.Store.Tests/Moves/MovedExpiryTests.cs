@@ -64,7 +64,7 @@ public sealed class MovedExpiryTests : IDisposable
         keys.BeginCommand(MoveDriver.Number, null);
         for (int i = 0; i < 1_500; i++) keys.Put(MoveDriver.Key(i), "v"u8, new Expiry(ExpiryKind.AtDate, 100));
         keys.EndCommand(out _);
-        move.Source.Apply(move.Source.AppliedIndex + 1, keys.End());
+        move.Source.Apply(move.Source.AppliedIndex + 1, keys.End().SingleOrDefault());
         Assert.True(move.Leave() && move.BeginImport(2));
         using SlotExport export = move.Source.BeginExport(MoveDriver.Number);
         ulong chunk = move.Stream(export, 2, 1, 0);

@@ -68,7 +68,7 @@ internal sealed class RandomCommands(Random dice)
             rehearsal.EndCommand(out _);
         }
 
-        return rehearsal.End() is { } entry && !Chance(4) ? entry : EffectsEntry.EncodeEmpty(now);
+        return rehearsal.End().SingleOrDefault() is { } entry && !Chance(4) ? entry : EffectsEntry.EncodeEmpty(now);
     }
 
     private void ChangeCollection(Rehearsal rehearsal, byte[] key, Expiry expiry)

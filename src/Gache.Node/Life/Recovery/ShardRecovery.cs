@@ -4,6 +4,7 @@ using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
+using Gache.Replication.Apply;
 using Gache.Replication.Node.Recovery;
 using Gache.Store;
 using Gache.Store.Commands;
@@ -211,7 +212,8 @@ public sealed class ShardRecovery : IDisposable
             Invariant.Holds(isThere && read.Count > 0, $"the log has no entry {start.Store.AppliedIndex + 1}");
             foreach (Entry entry in read)
             {
-                if (entry.Kind == EntryKind.Command) start.Store.Apply(entry.Index, entry.Payload.Span);
+                bool isWhole = EntryGroups.FateOf(entry, start.Core, start.Core.LastIndex) == GroupFate.Whole;
+                if (entry.Kind == EntryKind.Command && isWhole) start.Store.Apply(entry.Index, entry.Payload.Span);
                 else start.Store.ApplyNothing(entry.Index);
             }
         }

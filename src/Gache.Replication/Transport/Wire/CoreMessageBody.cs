@@ -38,7 +38,7 @@ internal static class CoreMessageBody
         writer.WriteUInt64(message.Kind == MessageKind.ReadIndexAnswer ? core.Date : message.HintIndex);
         writer.WriteUInt64(IsHeartbeat(message.Kind) ? (ulong)message.RestTicks : message.HintTerm);
         writer.WriteUInt64(message.Round);
-        writer.WriteUInt64(core.StoreTimeMilliseconds);
+        writer.WriteUInt64(HasReport(message.Kind) ? (ulong)report.MaxGroupBytes : core.StoreTimeMilliseconds);
         writer.WriteUInt64(core.ShardCommitIndex);
         writer.WriteUInt64(report.AppliedIndex);
         writer.WriteUInt64(report.ChecksumIndex);
@@ -68,6 +68,7 @@ internal static class CoreMessageBody
         ulong shardCommit = reader.ReadUInt64();
         var report = new MemberReport(
             reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt128(), (long)reader.ReadUInt64(), (bits & Bits.SpaceLow) != 0);
+        if (HasReport((MessageKind)kind)) (report, storeTime) = (report with { MaxGroupBytes = (long)storeTime }, 0);
         uint entryCount = reader.ReadUInt32();
         if (!reader.IsValid || report.MaxMemoryBytes < 0) return false;
         if (!EntriesBody.TryRead(ref reader, logIndex, entryCount, out Entry[] entries)) return false;
@@ -102,6 +103,8 @@ internal static class CoreMessageBody
         };
         return true;
     }
+
+    private static bool HasReport(MessageKind kind) => kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;
 
     private static bool IsHeartbeat(MessageKind kind) => kind is MessageKind.Heartbeat or MessageKind.HeartbeatAnswer;
 }

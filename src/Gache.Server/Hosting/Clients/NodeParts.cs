@@ -28,7 +28,11 @@ internal sealed class NodeParts
         Clients = new SlowClients(TimeProvider.System, settings.BufferBytes);
         Commands = new CommandParts(settings.Memory, log)
         {
-            Limits = new(TimeProvider.System, settings.LongestCommand, settings.Memory, GC.GetAllocatedBytesForCurrentThread),
+            Limits = new(TimeProvider.System, settings.MaxCommandTime, settings.Memory, GC.GetAllocatedBytesForCurrentThread)
+            {
+                StoreBytes = settings.LargeCommandMemory.StoreBytes,
+                HasFreeMemory = new FreeHeap(settings.LargeCommandMemory.HeapBytes).Has,
+            },
         };
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log)
         {

@@ -5,10 +5,10 @@ using Gache.Store.Commands;
 namespace Gache.Replication.Apply;
 
 /// <summary>Committed entries that are applied one after the other, after the store was given all their keys.</summary>
-/// <remarks>A group has few entries if they are large: after a start each may be in memory only for this.</remarks>
-internal sealed class ApplyGroup
+/// <remarks>A batch has few entries if they are large: after a start each may be in memory only for this.</remarks>
+internal sealed class ApplyBatch
 {
-    /// <summary>From this many bytes on (<see cref="Entry.Weight"/>) the group takes no more entries.</summary>
+    /// <summary>From this many bytes on (<see cref="Entry.Weight"/>) the batch takes no more entries.</summary>
     public const int EnoughBytes = 1 << 20;
 
     private readonly Entry[] entries = new Entry[KeyValueStore.MaxExpected];
@@ -16,7 +16,7 @@ internal sealed class ApplyGroup
     private int count;
     private int bytes;
 
-    /// <summary>True if the group takes no more entries.</summary>
+    /// <summary>True if the batch takes no more entries.</summary>
     public bool IsFull => count == entries.Length || bytes >= EnoughBytes;
 
     /// <summary>The entries, in the order in which they were added.</summary>
@@ -25,7 +25,7 @@ internal sealed class ApplyGroup
     /// <summary>The key of each entry. It is empty for an entry that does not concern exactly one key.</summary>
     public ReadOnlySpan<ReadOnlyMemory<byte>> Keys => keys.AsSpan(0, count);
 
-    /// <summary>Adds an entry. Call this only while the group is not full.</summary>
+    /// <summary>Adds an entry. Call this only while the batch is not full.</summary>
     public void Add(in Entry entry)
     {
         entries[count] = entry;
