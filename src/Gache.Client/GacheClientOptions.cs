@@ -5,7 +5,7 @@ public sealed class GacheClientOptions
 {
     /// <summary>
     /// The API addresses of some nodes, separated by commas: <c>host:port</c>, <c>http://host:port</c> or <c>https://host:port</c>.
-    /// An address without a scheme uses HTTPS if there is a token, a login file or a CA file.
+    /// An address without a scheme uses HTTPS if there is a token, a user, a login file or a CA file.
     /// </summary>
     public string Addresses { get; set; } = "127.0.0.1:8000";
 
@@ -14,6 +14,12 @@ public sealed class GacheClientOptions
 
     /// <summary>A user's token, or <c>NAME:TOKEN</c>. It replaces the one of <see cref="LoginFile"/>.</summary>
     public string? Token { get; set; }
+
+    /// <summary>The password of the nodes' <c>--requirepass</c>, or that of <see cref="User"/>. Set either this or a token.</summary>
+    public string? Password { get; set; }
+
+    /// <summary>The user whose <see cref="Password"/> it is. Null stands for <c>default</c>, the user of <c>--requirepass</c>.</summary>
+    public string? User { get; set; }
 
     /// <summary>The path of <c>cluster.ca</c>. The client reads it again when a certificate does not fit. Null trusts the system.</summary>
     public string? CaFile { get; set; }

@@ -456,7 +456,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
             document.getElementById('secret').value = 'wrong';
             for (const click of [1, 2]) document.querySelector('#login-form button').click(); // a double click, whose answers come together
             """);
-        await page.ShowsAsync("#token", "The cluster does not know this token.");
+        await page.ShowsAsync("#token", "The cluster does not know this password or token.");
         await LogInAsync(reader); // the whole file
         await page.ClickAsync("[data-prefix='app%2F']");
         await page.ClickAsync("[data-key='app%2F1']");
@@ -473,7 +473,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.CallAsync("Page.reload");
         await page.ShowsAsync("#value pre", "shown"); // without asking again
         await ToolAsync("access", "revoke", "ann", "--at", node.Api, "--as", "cluster.key");
-        await page.ShowsAsync("#token", "The cluster does not know this token.");
+        await page.ShowsAsync("#token", "The cluster does not know this password or token.");
         Assert.Equal("", (await page.RunAsync("document.getElementById('value').textContent")).GetString()); // what it could see is gone, too
         await LogInAsync(await ToolAsync("access", "token", "ann", "--at", node.Api, "--as", "cluster.key"));
         await page.ShowsAsync("#value pre", "shown");

@@ -110,10 +110,11 @@ public sealed class OptionsTests
             ["log-level"] = "debug", ["log-format"] = "json", ["cluster-port"] = "9007", ["cluster-slot"] = "0-99,200",
             ["cluster-members"] = "node7.test:9007, node8.test:9008", ["routing"] = "redirect",
             ["access-log"] = "true", ["slow-request"] = "2s", ["log-keys"] = "none", ["otlp-endpoint"] = "http://127.0.0.1:4318",
-            ["cluster-key"] = "/keys/cluster.key", ["api-certificate"] = "/keys/api.pem", ["insecure-api"] = "true",
+            ["cluster-key"] = "/keys/cluster.key", ["api-certificate"] = "/keys/api.pem", ["insecure-api"] = "true", ["requirepass"] = "a",
             ["redis-mode"] = "cluster", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
-        Assert.Equal(OptionTable.Rows.Where(row => row.IsShown).Select(row => row.Name).Order(), good.Keys.Order());
+        string[] names = [.. good.Keys, "requirepass-file"]; // it does not go with --requirepass
+        Assert.Equal(OptionTable.Rows.Where(row => row.IsShown).Select(row => row.Name).Order(), names.Order());
 
         var environment = new Hashtable();
         foreach ((string name, string value) in good) environment["GACHE_" + name.Replace('-', '_').ToUpperInvariant()] = value;

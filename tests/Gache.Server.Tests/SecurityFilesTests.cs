@@ -107,6 +107,7 @@ public sealed class SecurityFilesTests : IDisposable
 
     [Theory]
     [InlineData("with --insecure-api if this is meant", "--listen", "0.0.0.0", "--advertise", "db1.lan")]
+    [InlineData("the password and all data", "--listen", "0.0.0.0", "--advertise", "db1.lan", "--requirepass", "a")]
     [InlineData(null, "--listen", "0.0.0.0", "--advertise", "db1.lan", "--insecure-api")]
     [InlineData("can take part in this cluster", "--raft-addr", "10.0.0.1:7001", "--insecure-cluster")]
     [InlineData(null, "--raft-addr", "127.0.0.1:7001", "--insecure-cluster")]

@@ -7,7 +7,10 @@ internal sealed class NodeProcess : IDisposable
 {
     /// <summary>Variables that would change where a node listens or stores data. Others, such as <c>GACHE_LOG_LEVEL</c>, reach the nodes.</summary>
     private static readonly string[] NotPassedOn =
-        ["GACHE_PORT", "GACHE_LISTEN", "GACHE_ADVERTISE", "GACHE_RAFT_", "GACHE_CLUSTER_", "GACHE_API_CERTIFICATE", "GACHE_LOG_FORMAT", "GACHE_STOP_WITH_STDIN"];
+    [
+        "GACHE_PORT", "GACHE_LISTEN", "GACHE_ADVERTISE", "GACHE_RAFT_", "GACHE_CLUSTER_", "GACHE_API_CERTIFICATE", "GACHE_REQUIREPASS",
+        "GACHE_LOG_FORMAT", "GACHE_STOP_WITH_STDIN",
+    ];
 
     private readonly Process process;
 

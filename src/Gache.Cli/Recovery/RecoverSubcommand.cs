@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Command = System.CommandLine.Command;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Log;
@@ -8,11 +9,11 @@ using Gache.Node.Access;
 using Gache.Node.Life;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;
+using Gache.Primitives.Keys;
 using Gache.Raft.Membership;
 using Gache.Replication.Node.Founding;
 using Gache.Server.Hosting;
 using Gache.Server.Http.Cluster;
-using Command = System.CommandLine.Command;
 
 namespace Gache.Cli.Recovery;
 
@@ -64,13 +65,14 @@ internal sealed class RecoverSubcommand(Terminal terminal)
 
     private async Task<int> RecoverAsync(string dir, bool isCopy, string? agreed, bool isDryRun, CancellationToken cancel)
     {
+        if (LoginOption.ReadPassword(out Passwords? password) is { } wrong) return Refuse(ServerExitCode.Usage, wrong);
         if (TryRead(dir, out RecoveryView? read, out FolderLock? taken) is { } refused) return refused;
         using (taken)
         {
             RecoveryView picture = read!;
             string location = Path.GetFullPath(dir);
             var rule = RecoveryRule.Of(new DataFolder(RealFileSystem.Instance, location), picture, process: 0);
-            (string Address, FolderReport Report)[] answers = await AskAsync(rule.Addresses, cancel).ConfigureAwait(false);
+            (string Address, FolderReport Report)[] answers = await AskAsync(rule.Addresses, password, cancel).ConfigureAwait(false);
             foreach (string line in Lines(location, picture, answers)) output.WriteLine(line);
             if (rule.WhyNot(answers) is { } alive) return Refuse(ServerExitCode.FolderNotUsable, alive);
             bool needsOnlyStart = rule.NeedsOnlyStart(answers);
@@ -148,9 +150,10 @@ internal sealed class RecoverSubcommand(Terminal terminal)
     }
 
     /// <summary>Asks all nodes that the folder knows. This includes the member's own address, because a process there runs from another copy.</summary>
-    private static async Task<(string Address, FolderReport Report)[]> AskAsync(IReadOnlyList<string> addresses, CancellationToken cancel)
+    private static async Task<(string Address, FolderReport Report)[]> AskAsync(
+        IReadOnlyList<string> addresses, Passwords? password, CancellationToken cancel)
     {
-        using HttpClient http = JoinClient.CreateHttpClient();
+        using HttpClient http = JoinClient.CreateHttpClient(passwords: password);
         var client = new JoinClient(http);
         FolderReport?[] reports = await Task.WhenAll(addresses.Select(address => client.ReportAsync(address, cancel))).ConfigureAwait(false);
         return [.. addresses.Zip(reports).Where(one => one.Second is not null).Select(one => (one.First, one.Second!))];

@@ -56,7 +56,7 @@ internal static class ValueCommand
         string advice = failure.Code switch
         {
             GacheException.Unreachable => "; name a node with --at HOST:PORT or in GACHE_AT (a playground's first is 127.0.0.1:8001)",
-            "login-required" or "clear-text" => "; name the cluster's key or the file of a user with --as FILE, or in GACHE_LOGIN",
+            "login-required" or "clear-text" => $"; {LoginOption.Advice}",
             "member-too-old" => "; until then, ls needs --unsorted, without --long",
             _ => "",
         };

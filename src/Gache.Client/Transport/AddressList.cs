@@ -21,7 +21,7 @@ internal static class AddressList
     {
         // The message must not repeat a password.
         if (text.Contains('@', StringComparison.Ordinal))
-            throw new ArgumentException("An address of the gache client contains a login. Set the option Token or LoginFile instead.");
+            throw new ArgumentException("An address of the gache client contains a login. Set the option Password, Token or LoginFile.");
 
         bool hasScheme = text.Contains("://", StringComparison.Ordinal);
         bool hasPort = text.LastIndexOf(':') > text.LastIndexOf(']');

@@ -7,7 +7,7 @@ using Gache.Primitives.Keys;
 
 namespace Gache.Client.Transport;
 
-/// <summary>The client's token, and its check of the nodes' certificates.</summary>
+/// <summary>The client's token or password, and its check of the nodes' certificates.</summary>
 internal sealed class ClientLogin
 {
     private static readonly Oid ServerAuthentication = new("1.3.6.1.5.5.7.3.1");
@@ -17,13 +17,25 @@ internal sealed class ClientLogin
     private readonly string? token;
     private volatile UserLogin login;
 
-    /// <exception cref="ArgumentException">A file cannot be read, or the token is malformed.</exception>
+    /// <exception cref="ArgumentException">A file cannot be read, or the login is malformed.</exception>
     public ClientLogin(GacheClientOptions options)
     {
         (loginFile, caFile) = (FullPath(options.LoginFile), FullPath(options.CaFile));
         token = options.Token?.Trim().Trim('\uFEFF', '"', '\'') is { Length: > 0 } trimmed ? trimmed : null;
         if (token.AsSpan().ContainsAnyExceptInRange('!', '~'))
             throw new ArgumentException("The gache token has a blank or a special character in it. For a whole file, set LoginFile.");
+        string user = string.IsNullOrWhiteSpace(options.User) ? UserLogin.DefaultUser : options.User.Trim();
+        PrefersTls = (token ?? loginFile ?? caFile) is not null || user != UserLogin.DefaultUser;
+        if (UserLogin.CleanPassword(options.Password ?? "") is { Length: > 0 } password)
+        {
+            if (token is not null) throw new ArgumentException("The gache client has both a Token and a Password. Set one of them.");
+            token = $"{user}:{password}";
+        }
+        else if (user != UserLogin.DefaultUser)
+        {
+            throw new ArgumentException("The gache client has a User but no Password. A token needs no User.");
+        }
+
         login = Read();
         Authorization = login.Authorization;
     }
@@ -32,7 +44,7 @@ internal sealed class ClientLogin
     public string? Authorization { get; }
 
     /// <summary>True if the options are those of a secured cluster.</summary>
-    public bool PrefersTls => Authorization is not null || caFile is not null;
+    public bool PrefersTls { get; }
 
     /// <summary>Returns the TLS options of the handler.</summary>
     public SslClientAuthenticationOptions CreateTlsOptions() =>

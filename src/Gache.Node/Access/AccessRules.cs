@@ -55,6 +55,14 @@ internal sealed class AccessRules
             && byHash.GetValueOrDefault(token.Hash) is { HasEnded: false } grant ? grant
         : null;
 
+    /// <summary>Returns the stored passwords of a user that have not ended, each with its rights.</summary>
+    public (string Hash, Grant Grant)[] PasswordsOf(string name) =>
+    [
+        .. (Document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody).Tokens.Values
+            .Where(token => token.IsPassword && !byHash[token.Hash].HasEnded)
+            .Select(token => (token.Hash, byHash[token.Hash])),
+    ];
+
     /// <summary>Ends the grants of expired tokens.</summary>
     public void EndTokens(DateTimeOffset now)
     {

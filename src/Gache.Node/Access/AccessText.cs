@@ -35,6 +35,7 @@ internal static class AccessText
         {
             json.WriteStartObject();
             json.WriteString("id"u8, id);
+            if (token.IsPassword) json.WriteBoolean("password"u8, true);
             if (token.Made is { } made) json.WriteString("made"u8, TimeOf(made));
             if (token.Ends is { } ends) json.WriteString("ends"u8, TimeOf(ends));
             json.WriteEndObject();

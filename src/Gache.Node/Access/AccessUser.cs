@@ -41,4 +41,8 @@ internal sealed record AccessUser
 /// <param name="Hash">Its SHA-256, in hexadecimal digits. The token has 256 random bits, so nobody can guess it from this.</param>
 /// <param name="Ends">When it ends; null for never.</param>
 /// <param name="Made">When it was made; null if a node of an earlier version made it, or wrote the document since.</param>
-internal sealed record AccessToken(string Hash, DateTimeOffset? Ends, DateTimeOffset? Made = null);
+internal sealed record AccessToken(string Hash, DateTimeOffset? Ends, DateTimeOffset? Made = null)
+{
+    /// <summary>True if a person has chosen the secret. <see cref="Hash"/> is then a <see cref="PasswordHash"/>.</summary>
+    public bool IsPassword => PasswordHash.Is(Hash);
+}

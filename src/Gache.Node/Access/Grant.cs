@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Primitives.Keys;
 using Gache.Replication.Node;
 using Gache.Store;
 
@@ -13,7 +14,7 @@ namespace Gache.Node.Access;
 /// </remarks>
 internal sealed class Grant
 {
-    /// <summary>Allows everything: for a node without the cluster's key, and for requests that another node has already checked.</summary>
+    /// <summary>Allows everything: for a node without logins, and for requests that another node has already checked.</summary>
     public static readonly Grant Open = new("", "", AccessUser.Nobody, null) { IsOpen = true };
 
     /// <summary>The permit for a call of another node. The node that the client asked has already checked the rights.</summary>
@@ -21,6 +22,12 @@ internal sealed class Grant
 
     /// <summary>The rights of a client with the cluster's key.</summary>
     public static readonly Grant Administrator = new("the cluster's key", "", new AccessUser { Roles = Rights.Admin }, null);
+
+    /// <summary>The rights of a client with the password of <c>--requirepass</c>.</summary>
+    public static readonly Grant OfPassword = new(Passwords.DefaultUser, "requirepass", Administrator.User, null);
+
+    /// <summary>Allows nothing.</summary>
+    public static readonly Grant Nobody = new(AccessDocument.Anyone, "", AccessUser.Nobody, null);
 
     private readonly AccessKeeper? keeper;
     private volatile OnePermit present;

@@ -9,8 +9,20 @@ internal static class Refused
     /// <summary>Says that a login is not valid, or not any more. Unknown, revoked and expired tokens get the same answer.</summary>
     public static readonly Declined Ended = new(
         ProblemTable.LoginUnknown,
-        "no user has this name and this token: the token was mistyped, revoked or replaced, or it has expired. "
+        "no user has this name and this token or password: it was mistyped, revoked or replaced, or it has expired. "
         + "An administrator makes a new one with gache access token NAME");
+
+    /// <summary>Says that a login is not valid, at a node that has a password and no users.</summary>
+    public static readonly Declined WrongPassword = new(
+        ProblemTable.LoginUnknown, "invalid username-password pair: the user is 'default', with the password of the node's --requirepass");
+
+    /// <summary>Asks for a login, at a node that has a password and no users.</summary>
+    public static readonly Declined NoPassword = new(
+        ProblemTable.LoginRequired, "this request needs the password of the node's --requirepass, as with curl -u default");
+
+    /// <summary>Says that a password was not checked.</summary>
+    public static readonly Declined Busy = new(
+        ProblemTable.Overloaded, "too many logins are waiting, because clients send wrong passwords: try again");
 
     private static readonly Declined Changed = new(
         ProblemTable.AccessChanged,

@@ -2,6 +2,7 @@ using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Steps;
 using Gache.Primitives;
+using Gache.Primitives.Keys;
 
 namespace Gache.Node.Clients;
 
@@ -49,8 +50,14 @@ internal sealed record ApiSettings
     /// <summary>Origins whose pages may call this node, as in <c>http://example.org:8080</c>; <c>*</c> for all.</summary>
     public IReadOnlyList<string> AllowedOrigins { get; init; } = [];
 
-    /// <summary>How this node checks the logins of its clients; null if everybody may do everything.</summary>
+    /// <summary>How this node checks the logins of its users; null without the cluster's key.</summary>
     public AccessOptions? Access { get; init; }
+
+    /// <summary>The passwords of <c>--requirepass</c>; null if there are none.</summary>
+    public Passwords? Passwords { get; init; }
+
+    /// <summary>False if everybody may do everything.</summary>
+    public bool HasLogins => Access is not null || Passwords is not null;
 
     /// <summary>How requests get to the owner of their key.</summary>
     public RoutingMode Routing { get; init; } = RoutingMode.Redirect;

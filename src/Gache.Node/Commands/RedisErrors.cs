@@ -23,7 +23,7 @@ internal static class RedisErrors
     public const string TooManyValues = $"TRYAGAIN {NoMemoryDetail}";
     public const string LateDetail = "the node did not get to this command in time; nothing was changed";
     public const string Late = $"TRYAGAIN {LateDetail}";
-    public const string NoLogin = "NOAUTH Authentication required. Log in with AUTH NAME TOKEN";
+    public const string NoLogin = "NOAUTH Authentication required. Log in with AUTH PASSWORD or AUTH NAME TOKEN";
 
     /// <summary>
     /// The beginning of the error for a command with an unknown outcome. No client repeats a command automatically after this error.

@@ -30,6 +30,8 @@ internal static class NodeAnswer
         ReadOnlyMemory<byte>[]? newlyWatched = command.Has(CommandTraits.Watches) && session.Queue is null && !isMoved
             ? session.Watch.NewKeysOf(invocation)
             : null;
+        if (error is null && session.Queue is null && command.LoginOf?.Invoke(args) is { } login)
+            error = await session.Login.LogInAsync(login.Name, login.Secret).ConfigureAwait(false);
         bool isUnknown = false;
         if (error is null && session.Queue is { } queue && !command.IsNeverQueued) error = queue.Add(invocation, reply);
         else if (error is null && command.Answer is { } answer) answer(session, args, reply);

@@ -31,6 +31,9 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>The subcommands that are for operators, if not all are.</summary>
     public string[] AdminSubcommands { get; init; } = [];
 
+    /// <summary>Returns the login among the arguments, or null. The command is answered only after that login has succeeded.</summary>
+    public Func<RespArgs, (string? Name, string Secret)?>? LoginOf { get; init; }
+
     /// <summary>Answers the command at once.</summary>
     public AnswerAtOnce? Answer { get; init; }
 

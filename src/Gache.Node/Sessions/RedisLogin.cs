@@ -1,22 +1,22 @@
+using System.Net;
 using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Steps;
+using Gache.Primitives.Keys;
 using Gache.Replication.Node;
 
 namespace Gache.Node.Sessions;
 
 /// <summary>The login of a Redis client, and the checks of its rights (P13).</summary>
-/// <param name="keeper">This node's copy of the rights; null if everybody may do everything.</param>
+/// <param name="logins">Checks tokens and passwords; null if everybody may do everything.</param>
 /// <param name="hasClusterKey">True if the client has shown the cluster's key.</param>
 /// <param name="lacksTls">True if the client uses clear text although it must not.</param>
-internal sealed class RedisLogin(AccessKeeper? keeper, bool hasClusterKey = false, bool lacksTls = false)
+/// <param name="address">The client's address, by which guessing is slowed down.</param>
+internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = false, bool lacksTls = false, IPAddress? address = null)
 {
     /// <summary>The most arguments of a command on several keys. These and the watched keys must fit into one call of reads.</summary>
     public const int MaxArguments = ManyLimits.MaxJoinedReads - TransactionCommands.MaxWatchedKeys;
-
-    /// <summary>The default user of Redis. Programs name it beside the password, so it stands for the owner of the token.</summary>
-    private const string DefaultUser = "default";
 
     private const string OnlyTls = "NOPERM this node answers only over TLS";
 
@@ -30,7 +30,7 @@ internal sealed class RedisLogin(AccessKeeper? keeper, bool hasClusterKey = fals
     public bool HasFailedTooOften => failures >= ConnectionTrust.MaxFailedLogins;
 
     /// <summary>Completes when a starting node can tell what this client may do; null if it can already.</summary>
-    public Task? PendingRights => keeper is { Rules: null } && Identify(out _) == RightsUnknown ? keeper.FirstRules : null;
+    public Task? PendingRights => logins?.Keeper is { Rules: null } keeper && Identify(out _) == RightsUnknown ? keeper.FirstRules : null;
 
     /// <summary>The user's name, as CLIENT LIST shows it.</summary>
     public string User
@@ -38,7 +38,7 @@ internal sealed class RedisLogin(AccessKeeper? keeper, bool hasClusterKey = fals
         get
         {
             Identify(out Grant grant); // a login that has ended still has its name
-            return grant.Name.Length > 0 ? grant.Name : DefaultUser;
+            return grant.Name.Length > 0 ? grant.Name : Passwords.DefaultUser;
         }
     }
 
@@ -51,7 +51,7 @@ internal sealed class RedisLogin(AccessKeeper? keeper, bool hasClusterKey = fals
     public string? Identify(out Grant grant)
     {
         grant = Grant.Open;
-        if (keeper is null) return null;
+        if (logins is null) return null;
         if (lacksTls) return $"{OnlyTls}: connect with TLS (redis-cli --tls --cacert cluster.ca)";
         if (login is not null)
         {
@@ -60,36 +60,36 @@ internal sealed class RedisLogin(AccessKeeper? keeper, bool hasClusterKey = fals
         }
 
         if (hasClusterKey) grant = Grant.Administrator;
-        else if (keeper.Rules is { } rules) grant = rules.Anyone;
+        else if (logins.Anyone is { } anyone) grant = anyone;
         else return RightsUnknown;
         return null;
     }
 
-    /// <summary>Logs in with a token.</summary>
+    /// <summary>Logs in with a token or a password.</summary>
     /// <param name="name">The user's name; null if the client gave none.</param>
-    /// <param name="token">The token.</param>
+    /// <param name="secret">The token or the password.</param>
     /// <returns>The error, or null.</returns>
-    public string? LogIn(string? name, string token)
+    public async ValueTask<string?> LogInAsync(string? name, string secret)
     {
-        if (keeper is null)
+        if (logins is null)
         {
             return name is null
                 ? "ERR AUTH <password> called without any password configured for the default user. "
                     + "Are you sure your configuration is correct?"
-                : name == DefaultUser ? null : "WRONGPASS invalid username-password pair or user is disabled.";
+                : name == Passwords.DefaultUser ? null : "WRONGPASS invalid username-password pair or user is disabled.";
         }
 
-        if (lacksTls) return $"{OnlyTls}. Others could read the token on the way: replace it (gache access token NAME, then revoke)";
-        if (keeper.Rules is not { } rules) return RightsUnknown;
-        bool isNamed = name is not null && (name != DefaultUser || rules.Document.Users.ContainsKey(DefaultUser));
-        if (rules.Find(token) is { } found && (!isNamed || name == found.Name))
+        if (lacksTls) return $"{OnlyTls}. Others could read the token or password on the way: replace it";
+        LoginResult result = await logins.CheckAsync(name, secret, address).ConfigureAwait(false);
+        login = result.Grant ?? login;
+        if (result.Outcome == LoginOutcome.Wrong) failures++;
+        return result.Outcome switch
         {
-            login = found;
-            return null;
-        }
-
-        failures++;
-        return $"WRONGPASS {Refused.Ended.Detail}";
+            LoginOutcome.Accepted => null,
+            LoginOutcome.UsersUnknown => RightsUnknown,
+            LoginOutcome.Busy => $"TRYAGAIN {Refused.Busy.Detail}",
+            _ => $"WRONGPASS {(logins.Keeper is null ? Refused.WrongPassword : Refused.Ended).Detail}",
+        };
     }
 
     /// <summary>Forgets the login.</summary>

@@ -7,7 +7,7 @@ using Gache.Primitives.Files;
 
 namespace Gache.Primitives.Keys;
 
-/// <summary>The login of a tool at a cluster: with the cluster's key, or with the file for curl that a user got.</summary>
+/// <summary>The login of a tool at a cluster: with the cluster's key, with a user's file for curl, or with a password.</summary>
 public sealed class Login
 {
     /// <summary>The environment variable that names the file if the command line does not.</summary>
@@ -18,9 +18,13 @@ public sealed class Login
 
     private readonly ClusterKey? key;
     private readonly UserLogin? user;
+    private readonly bool isClearText;
 
     /// <summary>Logs in as an owner of the cluster's key.</summary>
     public Login(ClusterKey key) => this.key = key;
+
+    /// <summary>Logs in with the password of <c>--requirepass</c>, in clear text.</summary>
+    public Login(string password) => (user, isClearText) = (new UserLogin($"{UserLogin.DefaultUser}:{password}", []), true);
 
     private Login(UserLogin user) => this.user = user;
 
@@ -68,13 +72,14 @@ public sealed class Login
     /// <summary>The value of the header <c>Authorization</c>; null for an owner of the key, who shows a certificate instead.</summary>
     public string? Authorization => user?.Authorization;
 
-    /// <summary>Speaks TLS on a connection with a node's API port.</summary>
+    /// <summary>Speaks TLS on a connection with a node's API port. A password alone leaves the connection as it is.</summary>
     /// <param name="connection">The connection. It is closed with the result.</param>
     /// <param name="host">The name or address of the node, without its port.</param>
     /// <param name="cancel">Ends the attempt.</param>
     /// <exception cref="AuthenticationException">TLS failed. The message tells users why.</exception>
     public async Task<Stream> SecureAsync(Stream connection, string host, CancellationToken cancel)
     {
+        if (isClearText) return connection;
         var tls = new SslStream(connection);
         PeerHandshake? handshake = key is null ? null : new PeerHandshake(key);
         string? refusal = null;

@@ -14,10 +14,20 @@ internal sealed record UserLogin(string? Secret, X509Certificate2Collection Auth
     /// <summary>Describes the file of a user, for messages.</summary>
     public const string FileForm = "a file for curl with a line user = \"NAME:TOKEN\"";
 
+    /// <summary>The user of a password that comes without a name, as in Redis.</summary>
+    public const string DefaultUser = "default";
+
     /// <summary>The value of the header <c>Authorization</c>; null for no login.</summary>
     public string? Authorization => Secret is null ? null
         : Secret.Contains(':', StringComparison.Ordinal) ? $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(Secret))}"
         : $"Bearer {Secret}";
+
+    /// <summary>Removes what files and shells leave around a password: a byte order mark, blanks, and one pair of quotes.</summary>
+    public static string CleanPassword(string text)
+    {
+        text = text.TrimStart('\uFEFF').Trim();
+        return text is ['"', .., '"'] or ['\'', .., '\''] ? text[1..^1] : text;
+    }
 
     /// <summary>Reads a file for <c>curl -K</c> with the lines <c>user</c> and <c>cacert</c>.</summary>
     /// <param name="text">The content of the file.</param>

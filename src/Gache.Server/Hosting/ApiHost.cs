@@ -41,7 +41,7 @@ internal sealed class ApiHost : IAsyncDisposable
         this.clients = clients;
         this.meter = meter;
         page.Histograms = new NodeMetrics(meter, settings.Version, () => Parts.Shard, () => ClusterFigures, counters).Histograms;
-        if (parts is { Access: { } access, AccessLog: { } log }) AccessMetrics.AddTo(meter, access, log);
+        if (parts.AccessLog is { } log) AccessMetrics.AddTo(meter, parts.Access, log);
     }
 
     /// <summary>The options of the endpoints.</summary>
@@ -114,7 +114,7 @@ internal sealed class ApiHost : IAsyncDisposable
         });
 
         WebApplication app = builder.Build();
-        HttpClient joinClient = JoinClient.CreateHttpClient(security?.Keys, security?.AllowsNodesWithoutKey is true);
+        HttpClient joinClient = JoinClient.CreateHttpClient(security?.Keys, security?.AllowsNodesWithoutKey is true, settings.Passwords);
         var page = new MetricsPage(app);
         var parts = new NodeParts(settings, new RequestTimer(settings, counters.CountSlow, microseconds), log.CreateLogger<Dispatcher>());
         var dispatcher = new Dispatcher(settings, parts, joinClient, counters, page);

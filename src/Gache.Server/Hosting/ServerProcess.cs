@@ -87,17 +87,21 @@ internal sealed partial class ServerProcess(
     {
         ClusterKey? key = null;
         OwnCertificate? own = null;
+        Passwords? passwords = options.Passwords;
         Task<string?> reading = Task.Run(() =>
             options.ClusterKeyFile is { } file && !ClusterKey.TryRead(file, out key, out string? why) ? why
             : options.ApiCertificateFile is { } certificate && !OwnCertificate.TryRead(certificate, out own, out why) ? why
+            : options.PasswordFile is { } secret && !Passwords.TryRead(secret, out passwords, out why) ? why
+            : key is not null && passwords is { IsOptional: true }
+                ? $"{Passwords.NoPassword} does not go with --cluster-key: remove that line, and give rights to the user 'anyone' instead"
             : null);
-        string?[] names = [options.ClusterKeyFile, options.ApiCertificateFile];
+        string?[] names = [options.ClusterKeyFile, options.ApiCertificateFile, options.PasswordFile];
         bool mayWait = names.Any(file => file is not null && !UserFile.IsPlain(file));
         if (mayWait && await Task.WhenAny(reading, stop).ConfigureAwait(false) == stop) return ServerExitCode.Stopped;
         if (await reading.ConfigureAwait(false) is { } fault) return Refuse(ServerExitCode.Usage, fault);
         ClusterKeys? keys = key is null ? null : new ClusterKeys(key);
         ApiSecurity? security = SecurityOf(options, keys, own);
-        using var files = new SecurityFiles(options, security, events, TimeProvider.System);
+        using var files = new SecurityFiles(options with { Passwords = passwords }, security, events, TimeProvider.System);
         if (memory.Warning is not null) LogMemoryTooSmall(events, memory.Warning);
         string[] warnings = memory.Warning is null ? [] : [memory.Warning];
         ApiSettings settings = SettingsOf(options, keys, () => [.. warnings, .. files.Warnings]) with
@@ -105,6 +109,7 @@ internal sealed partial class ServerProcess(
             Memory = new ByteBudget(memory.RequestBytes),
             BufferBytes = memory.BufferBytes,
             LargeCommandMemory = (memory.Replica.MaxStoreBytes, memory.LargeCommandHeapBytes),
+            Passwords = passwords,
         };
         ApiHost host;
         try
@@ -149,7 +154,7 @@ internal sealed partial class ServerProcess(
 
     private async Task<int> RunNodeAsync(ApiHost host, ClusterKeys? keys, CallPart calls, ClusterPart? cluster, Task<PosixSignal> stop)
     {
-        using HttpClient http = JoinClient.CreateHttpClient(keys, options.AllowsInsecureCluster);
+        using HttpClient http = JoinClient.CreateHttpClient(keys, options.AllowsInsecureCluster, host.Settings.Passwords);
         ShardNode? node = null;
         try
         {
@@ -268,7 +273,7 @@ internal sealed partial class ServerProcess(
         Access = keys is null ? null : new AccessOptions(() => keys.Current)
         {
             AllowsClearText = options.AllowsInsecureApi || options.AllowsInsecureCluster,
-            IsOpenAtFirst = options.AllowsInsecureCluster,
+            IsOpenAtFirst = options.AllowsInsecureCluster && !options.HasPassword,
         },
         CreateSpoolFile = node => new DataFolder(RealFileSystem.Instance, options.RaftDir).CreateBackupSpool(node),
         Warnings = warnings,

@@ -64,12 +64,8 @@ internal sealed partial class Dispatcher
     public Dispatcher(ApiSettings settings, NodeParts node, HttpClient peers, HttpCounters counters, MetricsPage metrics)
     {
         (this.settings, this.node, this.metrics, log) = (settings, node, metrics, node.Log);
-        if (settings.Access is { } options)
-        {
-            gate = new AccessGate(options, node.Access!, node.AccessLog!);
-            access = new AccessEndpoint(options, node.Access!, TimeProvider.System);
-        }
-
+        if (node.Logins is { } logins) gate = new AccessGate(settings.Access, logins, node.AccessLog!, Route);
+        if (settings.Access is { } options) access = new AccessEndpoint(options, node.Access!, TimeProvider.System);
         requests = new RequestLog(node.Timer, counters, () => node.Shard, log, node.AccessLog);
         origins = new OriginRule(settings);
         router = new RequestRouter(settings, node.Router, node.Clients);
@@ -206,6 +202,8 @@ internal sealed partial class Dispatcher
                 return watch.AnswerAsync(context, grant, node.Shard, node.Watches, target.Query.ToString());
             case "/cluster/move" or "/cluster/moves" or "/cluster/adopt" or "/cluster/forget" or "/cluster/members" or "/cluster/transfer" or "/cluster/upgrade":
                 return operators.AnswerAsync(context, Judged(permit), node.Shard, target.Path, target.Query);
+            case "/access/me" when access is null && gate is not null:
+                return Page.RefuseUnlessRead(context) ?? AccessEndpoint.TellMeAsync(context, grant);
             case "/access" or "/access/me": return AnswerAccess(context, target, grant);
             default:
                 if (target.Path.StartsWith("/access/", StringComparison.Ordinal)) return AnswerAccess(context, target, grant);
@@ -216,7 +214,7 @@ internal sealed partial class Dispatcher
 
     private Task AnswerAccess(HttpContext context, Target target, Grant grant) => access is not null && ForwardedHop.CountOf(context) == 0
         ? access.AnswerAsync(context, grant, target.Path, target.Query)
-        : ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "everybody may do everything here, because this node runs without the cluster's key (--cluster-key)");
+        : ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "there are no users here, because this node runs without the cluster's key (--cluster-key)");
 
     /// <summary>Returns the permit of a request whose row in the table names all rights that it needs.</summary>
     private static Permit Judged(Permit? permit) => permit ?? throw new InvariantBrokenException("the rights of a request were not checked, because its row in Operations names no role");

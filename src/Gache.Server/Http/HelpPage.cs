@@ -7,7 +7,7 @@ namespace Gache.Server.Http;
 internal sealed class HelpPage(ApiSettings settings)
 {
     private readonly byte[] text = Encoding.UTF8.GetBytes(settings.Access is null
-        ? TextOf(settings.Version, "curl -L", settings.AdvertisedApi)
+        ? TextOf(settings.Version, settings.Passwords is null ? "curl -L" : "curl -L -u default", settings.AdvertisedApi)
         : TextOf(settings.Version, "curl -L -K ann.curl", settings.Origin) + "ann.curl is your login: gache access add makes one.\n");
 
     /// <summary>Sends the help text.</summary>

@@ -37,7 +37,7 @@ internal static class CommandLine
         if (parse.Errors.Count > 0 && command.Parse(Corrected(args, command), asTyped) is { Errors.Count: 0 } understood) parse = understood;
         if (IsSaid(parse, help)) return new CommandLineResult(null, "", ServerExitCode.Stopped) { WantsHelp = true };
         if (IsSaid(parse, versionOption)) return new CommandLineResult(null, $"gache {version}\n", ServerExitCode.Stopped);
-        if (parse.Errors.Count > 0) return Refuse($"{Wrong(parse)}; see gache --help");
+        if (parse.Errors.Count > 0) return Refuse($"{Wrong(parse, args)}; see gache --help");
 
         var draft = new OptionsDraft();
         if (UnknownVariable(environment) is { } unknown) return Refuse(unknown);
@@ -48,7 +48,10 @@ internal static class CommandLine
             if (value is not null && !row.IsVerbatim) value = TypedText.Clean(value);
             if (value is null || (!isSaid && value.Length == 0)) continue; // an empty variable counts as unset
             if (row.Set(draft, value) is { } words)
-                return Refuse($"{(isSaid ? row.Flag : row.Variable)} '{Printable(value)}' is not valid: {words}");
+            {
+                string shown = row.IsSecret ? "" : $" '{Printable(value)}'";
+                return Refuse($"{(isSaid ? row.Flag : row.Variable)}{shown} is not valid: {words}");
+            }
         }
 
         return OptionsCheck.Complete(draft, out ServerOptions complete) is { } wrong
@@ -59,13 +62,18 @@ internal static class CommandLine
     private static string[] Corrected(string[] args, Command command) => OptionSpelling.Correct(
         args, [.. command.Options.SelectMany(option => option.Aliases.Prepend(option.Name).Select(name => new KnownOption(name, option.Arity.MaximumNumberOfValues > 0 && option is Option<string?>)))]);
 
-    private static string Wrong(ParseResult parse)
+    private static string Wrong(ParseResult parse, string[] args)
     {
         if (parse.UnmatchedTokens is not [var unknown, ..]) return parse.Errors[0].Message.TrimEnd('.');
+        if (!unknown.StartsWith("--", StringComparison.Ordinal) && args.Any(IsSecretOption))
+            return "an argument belongs to no option. It is not shown, because it may be a part of the password: put that in quotes";
         return unknown.StartsWith('-')
-            ? $"{unknown.Split('=', ' ')[0]} is not an option of gache{Meant(unknown, row => row.Flag)}"
+            ? $"{unknown.Split('=', ' ', ':')[0]} is not an option of gache{Meant(unknown, row => row.Flag)}"
             : $"there is no option before '{unknown}' that takes it: a switch takes no value, and a list needs commas between its parts";
     }
+
+    private static bool IsSecretOption(string arg) =>
+        OptionSpelling.Nearest(arg, OptionTable.Rows.Where(row => row.IsSecret).Select(row => row.Name)) is not null;
 
     private static string Meant(string typed, Func<OptionRow, string> form)
     {
@@ -89,7 +97,7 @@ internal static class CommandLine
         foreach (string name in environment.Keys.Cast<string>().Order(StringComparer.Ordinal))
         {
             if (!name.StartsWith(OptionTable.VariablePrefix, StringComparison.Ordinal)) continue;
-            if (name is LockToken or Login.Variable or Addresses.Variable) continue;
+            if (name is LockToken or Login.Variable or Passwords.Variable or Addresses.Variable) continue;
             bool isService = environment[name] is string value && value.StartsWith("tcp://", StringComparison.Ordinal);
             if (OptionTable.Rows.Any(row => row.Variable == name) && !isService) continue;
 

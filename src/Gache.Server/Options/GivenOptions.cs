@@ -2,6 +2,7 @@ using System.Net;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Primitives;
+using Gache.Primitives.Keys;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Options;
@@ -48,6 +49,15 @@ internal abstract record GivenOptions
 
     /// <summary>The least time for which a leader may be silent before an election begins.</summary>
     public TimeSpan ElectionTimeout { get; set; } = OptionTable.DefaultElectionTimeout;
+
+    /// <summary>The password of <c>--requirepass</c>; null if the option was not given.</summary>
+    public Passwords? Passwords { get; set; }
+
+    /// <summary>The file with the passwords; null if there is none.</summary>
+    public string? PasswordFile { get; set; }
+
+    /// <summary>True if one of the two options gives the node a password.</summary>
+    public bool HasPassword => Passwords is not null || PasswordFile is not null;
 
     /// <summary>True if clients on other machines may use clear text.</summary>
     public bool AllowsInsecureApi { get; set; }

@@ -22,6 +22,9 @@ internal sealed record OptionRow(
     /// <summary>True if the value may have blanks and quotes on purpose, as a folder's name may. The value is then used unchanged.</summary>
     public bool IsVerbatim { get; init; }
 
+    /// <summary>True if no message may repeat the value.</summary>
+    public bool IsSecret { get; init; }
+
     /// <summary>True for a list whose parts may also be given by repeating the option.</summary>
     public bool MayRepeat { get; init; }
 

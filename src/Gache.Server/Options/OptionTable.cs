@@ -82,6 +82,12 @@ internal static class OptionTable
 
     private static OptionRow[] SecurityRows() =>
     [
+        new("requirepass", "PASSWORD", "none",
+            "the password that clients, tools and joining nodes need at the API port, as in Redis; it allows everything",
+            OptionValues.Password) { IsVerbatim = true, IsSecret = true },
+        new("requirepass-file", "FILE", "none",
+            "reads that password from a file, at the start; a second line has another valid password, or nopass",
+            OptionValues.PasswordFile) { IsVerbatim = true },
         new("cluster-key", "FILE", "none: clear text, for everybody who reaches a port",
             "the cluster's key, which gache key new makes: all ports speak TLS, and only nodes with the same key take part", OptionValues.ClusterKey) { IsVerbatim = true },
         new("api-certificate", "FILE", "made from the cluster's key", "certificates and private key (PEM) that the API shows to clients instead, as from Let's Encrypt; needs --cluster-key",

@@ -3,6 +3,7 @@ using System.Net;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Primitives;
+using Gache.Primitives.Keys;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Options;
@@ -147,6 +148,19 @@ internal static class OptionValues
 
         draft.KeyspaceEvents = events;
         return null;
+    }
+
+    public static string? Password(OptionsDraft draft, string value)
+    {
+        if (!Passwords.TryParse(value, out Passwords? passwords, out string? fault)) return fault;
+        draft.Passwords = passwords;
+        return null;
+    }
+
+    public static string? PasswordFile(OptionsDraft draft, string value)
+    {
+        draft.PasswordFile = value;
+        return value.Length == 0 ? "the file's name is empty" : NotMeant(value);
     }
 
     public static string? ClusterKey(OptionsDraft draft, string value)

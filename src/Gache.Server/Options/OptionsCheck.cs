@@ -17,6 +17,8 @@ internal static class OptionsCheck
         options = null!;
         if (draft.ApiCertificateFile is not null && draft.ClusterKeyFile is null)
             return "--api-certificate needs --cluster-key: without it, this node speaks clear text";
+        if (draft.Passwords is not null && draft.PasswordFile is not null)
+            return "both --requirepass and --requirepass-file are given, as options or variables: keep one; the file takes two passwords";
         if (draft.RaftJoin.Count > 0 && draft.RaftAddress is null)
             return "--raft-join needs --raft-addr: the members must be able to reach this node";
         if (draft.RaftAddress is { } raft && !LetsOthersIn(draft) && !HostNames.IsLoopback(raft.Host))
@@ -47,6 +49,7 @@ internal static class OptionsCheck
         if (clusterListen is { } port && (port.Port == draft.Port || port.Port == draft.RaftAddress?.Port))
             return $"--cluster-port {port.Port} is already another port of this node; choose a different one";
 
+        bool hasLogins = draft.ClusterKeyFile is not null || draft.HasPassword; // clients drop their login at a redirect
         bool isLocal = draft.Listen.All(IPAddress.IsLoopback);
         options = new ServerOptions(draft)
         {
@@ -57,7 +60,7 @@ internal static class OptionsCheck
             ClusterListen = clusterListen,
             AdvertisedCluster = clusterListen is { } cluster ? cluster with { Host = host } : null,
             Routing = draft.Routing != RoutingMode.Auto ? draft.Routing
-                : draft.ClusterKeyFile is not null && (hasCluster || draft.RaftAddress is not null) ? RoutingMode.Proxy
+                : hasLogins && (hasCluster || draft.RaftAddress is not null) ? RoutingMode.Proxy
                 : isLocal || !hasCluster ? RoutingMode.Redirect : RoutingMode.Proxy,
             MovesRedisClients = draft.Routing == RoutingMode.Redirect && draft.RedisMode != RedisMode.Standalone,
             ClusterKeyFile = draft.ClusterKeyFile is { } key ? Path.GetFullPath(key) : null,

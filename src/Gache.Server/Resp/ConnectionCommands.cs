@@ -12,11 +12,19 @@ internal static class ConnectionCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("HELLO", "[2 \\| 3] [AUTH name token] [SETNAME name]", -1, "chooses the version of the protocol, and logs in", Fast) with
+        Of("HELLO", "[2 \\| 3] [AUTH name password] [SETNAME name]", -1, "chooses the version of the protocol, and logs in", Fast) with
         {
-            IsForAll = true, Answer = Hello,
+            IsForAll = true, LoginOf = LoginOfHello, Answer = Hello,
         },
-        Of("AUTH", "[name] token", -2, "logs in with a user's [token](security.md)", Fast) with { IsForAll = true, Answer = LogIn },
+        Of("AUTH", "[name] password", -2, "logs in with a [password or a token](security.md)", Fast) with
+        {
+            IsForAll = true, LoginOf = LoginOfAuth,
+            Answer = static (RedisSession _, in RespArgs args, RespWriter reply) =>
+            {
+                if (args.Count > 3) reply.Error(CommandErrors.Syntax);
+                else reply.Ok();
+            },
+        },
         ClientCommand.Row,
         Of("SELECT", "database", 2, "chooses one of the databases 0 to 15", Fast | SelectsDatabase) with
         {
@@ -96,13 +104,7 @@ internal static class ConnectionCommands
         {
             if (args.Is(i, "AUTH"u8) && i + 2 < args.Count)
             {
-                if (session.Login.LogIn(args.Text(i + 1), args.Text(i + 2)) is { } refused)
-                {
-                    reply.Error(refused);
-                    return;
-                }
-
-                i += 2;
+                i += 2; // the session has logged in already
             }
             else if (args.Is(i, "SETNAME"u8) && i + 1 < args.Count)
             {
@@ -150,15 +152,19 @@ internal static class ConnectionCommands
         }
     }
 
-    private static void LogIn(RedisSession session, in RespArgs args, RespWriter reply)
+    private static (string? Name, string Secret)? LoginOfHello(RespArgs args)
     {
-        string? error = args.Count switch
+        if (args.Count < 2 || !Numbers.TryParse(args.Span(1), out long version) || version is not (2 or 3)) return null;
+        (string? Name, string Secret)? last = null;
+        for (int i = 2; i + 2 < args.Count; i += args.Is(i, "AUTH"u8) ? 3 : 2)
         {
-            2 => session.Login.LogIn(null, args.Text(1)),
-            3 => session.Login.LogIn(args.Text(1), args.Text(2)),
-            _ => CommandErrors.Syntax,
-        };
-        if (error is null) reply.Ok();
-        else reply.Error(error);
+            if (args.Is(i, "AUTH"u8)) last = (args.Text(i + 1), args.Text(i + 2));
+            else if (!args.Is(i, "SETNAME"u8)) break;
+        }
+
+        return last;
     }
+
+    private static (string? Name, string Secret)? LoginOfAuth(RespArgs args) =>
+        args.Count > 3 ? null : (args.Count == 3 ? args.Text(1) : null, args.Text(args.Count - 1));
 }

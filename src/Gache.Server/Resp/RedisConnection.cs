@@ -78,8 +78,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         running = new BudgetShare(server.Running);
         ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
         bool isLocal = connection.LocalEndPoint is IPEndPoint local && IPAddress.IsLoopback(local.Address);
-        bool lacksTls = !trust.IsEncrypted && !isLocal && server.Settings.Access is not { AllowsClearText: true };
-        session = new RedisSession(server, this, reply, new RedisLogin(server.Access, trust.HasClusterKey, lacksTls));
+        bool lacksTls = !trust.IsEncrypted && !isLocal && server.Settings.Access is { AllowsClearText: false };
+        var login = new RedisLogin(server.Logins, trust.HasClusterKey, lacksTls, (connection.RemoteEndPoint as IPEndPoint)?.Address);
+        session = new RedisSession(server, this, reply, login);
         (calls, Details) = (session.Arrived, new ClientDetails(session, connection.RemoteEndPoint, connection.LocalEndPoint));
     }
 

@@ -101,6 +101,9 @@ internal sealed class RedisServer : SessionHost
     /// <summary>This node's copy of the rights; null if everybody may do everything.</summary>
     public AccessKeeper? Access => node.Access;
 
+    /// <inheritdoc cref="NodeParts.Logins"/>
+    public Authenticator? Logins => node.Logins;
+
     /// <summary>Counts and logs refusals; null if everybody may do everything.</summary>
     public AccessLog? AccessLog => node.AccessLog;
 

@@ -18,14 +18,26 @@ internal static class Exposure
     {
         bool hasKey = options.ClusterKeyFile is not null;
         if (!hasKey && !options.AllowsInsecureApi && options.Listen.Any(address => !IPAddress.IsLoopback(address)))
-            yield return "everybody who reaches the API can read and write everything, in clear text: start with --cluster-key FILE, or with --insecure-api if this is meant";
+        {
+            string risk = options.HasPassword
+                ? "the password and all data cross the network in clear text"
+                : "everybody who reaches the API can read and write everything, in clear text";
+            yield return $"{risk}: start with --cluster-key FILE, or with --insecure-api if this is meant";
+        }
+
+        if (options.Passwords is { IsOptional: true })
+            yield return $"clients without the password are let in: remove the line nopass from {options.PasswordFile}, and restart";
         if (hasKey && options.AllowsInsecureCluster) yield return "nodes and clients without the cluster's key are let in (--insecure-cluster): start without that option once all nodes have the key";
         else if (options.AllowsInsecureCluster && (IsReachable(options.RaftListen) || IsReachable(options.ClusterListen)))
             yield return "everybody who reaches the raft or cluster port can take part in this cluster, in clear text (--insecure-cluster): --cluster-key FILE secures them";
-        if (hasKey && !OperatingSystem.IsWindows() && File.Exists(options.ClusterKeyFile) && UserFile.IsPlain(options.ClusterKeyFile)
-            && (File.GetUnixFileMode(options.ClusterKeyFile!) & OfOthers) != 0)
+        if (IsOpenToOthers(options.PasswordFile))
+            yield return $"other users of this machine can read the password: chmod o= {options.PasswordFile}";
+        if (IsOpenToOthers(options.ClusterKeyFile))
             yield return $"other users of this machine can read the cluster's key: chmod o= {options.ClusterKeyFile}";
     }
+
+    private static bool IsOpenToOthers(string? file) =>
+        !OperatingSystem.IsWindows() && File.Exists(file) && UserFile.IsPlain(file) && (File.GetUnixFileMode(file) & OfOthers) != 0;
 
     private static bool IsReachable(HostPort? listen) => listen is { } address && !HostNames.IsLoopback(address.Host);
 }

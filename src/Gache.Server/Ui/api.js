@@ -6,11 +6,14 @@ const counted = { requests: 0 };
 /** True once the node has said that it needs a login. */
 let hasLogins = false;
 
-/** The token, which lives as long as this tab. */
+/** The token or NAME:PASSWORD, which lives as long as this tab. */
 export const token = {
   get value() { return sessionStorage.getItem(TOKEN); },
   set value(text) { text ? sessionStorage.setItem(TOKEN, text) : sessionStorage.removeItem(TOKEN); },
 };
+
+/** Returns the header for a login. Only Basic can carry a name, and any character. */
+const authorizationOf = login => (login.includes(':') ? `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(login)))}` : `Bearer ${login}`);
 
 /** How many requests this page has sent. The charts leave them out. */
 export const ownRequests = () => counted.requests;
@@ -28,7 +31,7 @@ export class Refused extends Error {
 /** Sends a request and returns the response, whatever its status is. */
 export function send(path, { method = 'GET', headers = {}, body, signal } = {}) {
   counted.requests++;
-  const login = token.value ? { Authorization: `Bearer ${token.value}` } : {};
+  const login = token.value ? { Authorization: authorizationOf(token.value) } : {};
   // Without credentials the browser does not open its own dialog for a login.
   const credentials = hasLogins ? 'omit' : 'same-origin';
   return fetch(path, { method, headers: { ...headers, ...login }, body, signal, credentials, cache: 'no-store', redirect: 'manual' });
@@ -54,7 +57,7 @@ export async function refusalOf(response) {
   }
 }
 
-/** Returns the user's name and rights, and in 'told' the node's own words. On a node without the cluster's key everybody may do everything. */
+/** Returns the user's name and rights, and in 'told' the node's own words. On a node without logins everybody may do everything. */
 export async function askRights() {
   try {
     const told = await (await ask('/access/me', {}, 3_000)).text();

@@ -100,8 +100,8 @@ function urlOf(id, query = '') {
 /** Returns true if a URL can name the key. */
 export const hasUrl = id => id !== '.' && id !== '..' && !id.includes('%00');
 
-/** Returns the option with which curl logs in: the file that the user got. */
-export const loginOf = rights => (rights?.isOpen || !rights?.token ? '' : `-K ${rights.name}.curl `);
+/** Returns the option with which curl logs in: the file that the user got, or a name whose password curl asks for. */
+export const loginOf = rights => (rights?.isOpen || !rights?.token ? '' : rights.token === 'requirepass' ? '-u default ' : `-K ${rights.name}.curl `);
 
 /** Returns the line that sends a command about a key that no URL can name. */
 function curlBatch(id, rights, op, more) {

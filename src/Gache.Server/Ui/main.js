@@ -143,6 +143,8 @@ function drawToken() {
     el('label', { for: 'secret' }, t(hasNothing ? 'token.needed' : 'token.more')),
     el('input', { id: 'secret', type: 'password', autocomplete: 'off', required: true }),
     el('button', null, t('token.use')),
+    el('label', { for: 'user' }, t('token.user')),
+    el('input', { id: 'user', autocomplete: 'off', autocapitalize: 'none' }),
     el('p', { class: state.refusal && 'bad' }, state.refusal || t('token.where'))));
   show(byId('login'), state.rights?.token && [el('span', null, state.rights.name), el('button', { type: 'button', 'data-do': 'log-out' }, t('log-out'))]);
 }
@@ -192,7 +194,7 @@ async function openOne(id) {
 }
 
 function draw() {
-  const login = state.rights?.name ? ' --as cluster.key' : '';
+  const login = state.rights?.name && !(state.rights.token === 'requirepass' && location.protocol === 'http:') ? ' --as cluster.key' : ''; // tools find a password in GACHE_PASSWORD
   const at = state.isSilent ? state.shards?.flatMap(shard => shard.members).find(member => member.reachable)?.apiAddr : place; // commands need a node that answers
   const verdict = judge({ ...state, at, login });
   const { level, text, advice, told } = verdict;
@@ -287,7 +289,9 @@ byId('language').addEventListener('click', () => {
 byId('token').addEventListener('submit', event => {
   event.preventDefault();
   const text = byId('secret').value.trim();
-  token.value = /user\s*=\s*"?[^":]+:([^"\s]+)/.exec(text)?.[1] ?? text; // the whole file for curl may be pasted
+  const secret = /user\s*=\s*"?[^":]+:([^"\s]+)/.exec(text)?.[1] ?? text; // the whole file for curl may be pasted
+  const user = byId('user').value.trim();
+  token.value = !user && /^[\w-]+$/.test(secret) ? secret : `${user}:${secret}`;
   enter();
 });
 

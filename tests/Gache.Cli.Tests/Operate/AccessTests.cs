@@ -39,6 +39,21 @@ public sealed class AccessTests : IDisposable
     }
 
     [Fact]
+    public async Task A_chosen_password_is_read_before_any_change_and_is_never_printed()
+    {
+        string file = Path.Combine(folder.FullName, "password");
+        string[] line = ["access", "add", "ann", "--password-file", file, "--at", node.At];
+        node.Answers("PUT /access/ann", 200, User).Answers("POST /access/ann/tokens", 201, """{"id":"3f9ac1d2"}""");
+        Assert.Equal(64, (await Words.TypeAsync(line)).ExitCode);
+        Assert.Empty(node.Changes);
+
+        await File.WriteAllTextAsync(file, "open sesame\r\n", TestContext.Current.CancellationToken);
+        Said said = await Words.TypeAsync(line);
+        Assert.Equal((0, """POST /access/ann/tokens {"password":"open sesame"}"""), (said.ExitCode, node.Changes[^1]));
+        Assert.DoesNotContain("sesame", said.Output + said.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task No_token_is_left_if_its_file_cannot_be_written()
     {
         string file = Path.Combine(folder.FullName, "ann.curl");

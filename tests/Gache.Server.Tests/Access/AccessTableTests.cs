@@ -50,6 +50,27 @@ public sealed class AccessTableTests
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_password_guards_each_request_that_needs_a_right(bool hasKey)
+    {
+        await using TestNode node = await TestNode.StartAsync(settings => PasswordTests.WithPassword(settings, hasKey));
+        SecuredNode.Watch(node);
+        node.Shard.LooksAtKeys = true;
+        foreach (ApiOperation operation in Operations.All)
+        {
+            bool isGuarded = operation.Needs != Rights.None;
+            RawAnswer none = await AskAsync(node, operation, "");
+            RawAnswer wrong = await AskAsync(node, operation, PasswordTests.Basic("default", "wrong"));
+            RawAnswer right = await AskAsync(node, operation, PasswordTests.Basic("default", PasswordTests.Secret));
+            Assert.Equal(
+                (operation.Method, operation.Path, isGuarded ? 401 : 200, isGuarded || operation.Path == "/access/me" ? 401 : 200, false),
+                (operation.Method, operation.Path, none.Status, wrong.Status, right.Status is 401 or 403 or 500));
+            Assert.DoesNotContain("sesame", none.Text + wrong.Text + right.Text, StringComparison.Ordinal);
+        }
+    }
+
     /// <summary>So a method that somebody adds to an endpoint, and forgets in the table, is not open.</summary>
     [Fact]
     public void An_unknown_method_needs_all_rights_that_the_other_methods_of_its_path_need()

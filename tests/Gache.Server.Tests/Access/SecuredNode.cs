@@ -53,9 +53,14 @@ internal static class SecuredNode
     {
         AccessKeeper keeper = node.Host.Parts.Access!;
         while (keeper.Rules?.Document.Number >= document.Number) document = document.With("nobody", null); // a later document has a higher number
-        ulong revision = await node.Served.SetAsync(ReservedKeys.Access.ToArray(), document.Write(Key));
+        await HasAsync(node, await node.Served.SetAsync(ReservedKeys.Access.ToArray(), document.Write(Key)));
+    }
+
+    /// <summary>Waits until the node has this revision of the rights.</summary>
+    public static async Task HasAsync(TestNode node, ulong revision)
+    {
         DateTime end = DateTime.UtcNow.AddSeconds(30);
-        while (keeper.Revision < revision)
+        while (node.Host.Parts.Access!.Revision < revision)
         {
             Assert.True(DateTime.UtcNow < end, "the node did not hear of the rights");
             await Task.Delay(5, TestContext.Current.CancellationToken); // between two looks; the condition ends the wait

@@ -198,7 +198,7 @@ public sealed class DocumentedRequestsTests
     private static AccessUser UserWith(string token) => new()
     {
         Read = ["shop/"u8.ToArray(), [0xff]], Write = ["shop/"u8.ToArray()], Roles = Rights.Observe | Rights.Operate | Rights.Admin,
-        Tokens = new Dictionary<string, AccessToken> { ["3f9ac1d2"] = new(AccessRules.HashOf(token), DateTimeOffset.MaxValue, DateTimeOffset.UnixEpoch) },
+        Tokens = new Dictionary<string, AccessToken> { ["77aa00bb"] = new($"pbkdf2-sha256$1$00${AccessRules.HashOf(token)}", null), ["3f9ac1d2"] = new(AccessRules.HashOf(token), DateTimeOffset.MaxValue, DateTimeOffset.UnixEpoch) },
     };
 
     private static async Task<RawAnswer> AskAsync(TestNode node, DocumentedRequest request)

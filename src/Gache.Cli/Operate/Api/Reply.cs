@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Gache.Cli.CommandLine;
 using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Api;
@@ -37,7 +38,7 @@ internal sealed record Reply(string From, int Status, byte[] Body, string Fault 
         {
             if (Fault.StartsWith(ConnectFaults.RefusedCertificate, StringComparison.Ordinal)) return $"{From}: {Fault}";
             if (Status == 0) return $"{From} does not answer: {Fault}; name another node with --at HOST:PORT (a playground's first is 127.0.0.1:8001)";
-            if (Code == "login-required") return $"{From} needs a login: name the cluster's key or the file of a user with --as FILE, or in GACHE_LOGIN";
+            if (Code == "login-required") return $"{From} needs a login: {LoginOption.Advice}";
             if (Problem() is { Title: not null } problem) return $"{From} refused: {problem.Title}{(problem.Detail is { } detail ? $": {detail}" : "")} ({problem.Code ?? $"HTTP {Status}"})";
             string text = Encoding.UTF8.GetString(Body.AsSpan(0, Math.Min(Body.Length, MaxShown))).Trim();
             return $"{From} answered HTTP {Status}{(text.Length > 0 ? $": {text}" : "")}";

@@ -180,13 +180,14 @@ internal sealed record UserJson(
     [property: JsonRequired] string Name, System.Text.Json.JsonElement[]? Read, System.Text.Json.JsonElement[]? Write, bool Observe, bool Operate, bool Admin, [property: JsonRequired] TokenJson[] Tokens);
 
 /// <summary>A token. Only the answer that makes it has the token itself.</summary>
-internal sealed record TokenJson([property: JsonRequired] string Id, string? Token, string? Ends, string? Made, string? Host);
+internal sealed record TokenJson(
+    [property: JsonRequired] string Id, string? Token, string? Ends, string? Made, string? Host, bool Password = false);
 
 /// <summary>The body of <c>PUT /access/NAME</c>.</summary>
 internal sealed record RightsRequest(string[] Read, string[] Write, bool Observe, bool Operate, bool Admin);
 
 /// <summary>The body of <c>POST /access/NAME/tokens</c>.</summary>
-internal sealed record TokenRequest(string Ttl);
+internal sealed record TokenRequest(string? Ttl, string? Password = null);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,

@@ -32,6 +32,14 @@ internal sealed class AccessCommand
         Description = "Writes the file with the token here, so that only you can read it. Without a new token FILE stays as it is [stdout]",
     };
 
+    private readonly Option<string?> passwordFile = new("--password-file")
+    {
+        HelpName = "FILE",
+        Description = "Adds the password in FILE to the user's logins, in place of a random token; /dev/stdin reads it from a pipe",
+    };
+
+    private string? password;
+
     private AccessCommand(Terminal terminal, TimeProvider clock) => (this.terminal, this.clock) = (terminal, clock);
 
     /// <summary>Creates the command with all its subcommands.</summary>
@@ -46,7 +54,7 @@ internal sealed class AccessCommand
         Subcommand("list", "Lists the users with their rights and their tokens: id, and when each was made",
             (_, client, cancel) => ListAsync(client, cancel)).WithExamples("gache access list --as cluster.key"),
         Add().WithExamples("gache access add shop --read shop/ --write shop/ --out shop.curl --as cluster.key"),
-        Subcommand("token", "Makes another token for a user, and prints a file for curl -K and --as", TokenAsync, name, ttl, output)
+        Subcommand("token", "Makes another token for a user, and prints a file for curl -K and --as", TokenAsync, name, ttl, output, passwordFile)
             .WithExamples("gache access token shop --ttl 90d --out shop.curl --as cluster.key"),
         Revoke().WithExamples("gache access revoke shop --as cluster.key"),
         Subcommand("remove", "Removes a user with all its tokens", (parse, client, cancel) => ChangeAsync(client, HttpMethod.Delete, $"{Path}/{Escaped(parse)}", null, "removed", cancel), name)
@@ -72,12 +80,13 @@ internal sealed class AccessCommand
                 if (made.Read(Wire.Default.UserJson) is not { } now) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
                 foreach (string prefix in rights.Read.Concat(rights.Write).Distinct().Where(HasNoEnd))
                     await terminal.Errors.WriteLineAsync($"Note: '{Printable.Line(prefix)}' also allows keys such as '{Printable.Line(prefix)}2'. To allow one folder only, end the prefix with /").ConfigureAwait(false);
-                if (now.Tokens.Length == 0 && user != Anyone) return await TokenAsync(parse, client, cancel).ConfigureAwait(false);
+                if (password is not null || (now.Tokens.Length == 0 && user != Anyone))
+                    return await TokenAsync(parse, client, cancel).ConfigureAwait(false);
                 if (user != Anyone)
                     await terminal.Errors.WriteLineAsync(NoteOfKeptTokens(user, parse.GetValue(output))).ConfigureAwait(false);
                 return await TellForceAsync(client, made.Revision, $"{user} has {RightsOf(now) switch { "" => "no rights now", var all => $"only these rights now: {all}" }}", cancel).ConfigureAwait(false);
             },
-            name, read, write, observe, operate, admin, ttl, output);
+            name, read, write, observe, operate, admin, ttl, output, passwordFile);
     }
 
     private Command Revoke()
@@ -96,6 +105,7 @@ internal sealed class AccessCommand
         command.SetAction(async (parse, cancel) =>
         {
             if (cluster.Read(parse, out ClusterTarget target) is { } fault) return terminal.Refuse(ToolExitCode.Usage, fault);
+            if (ReadPassword(parse) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
             using ClusterClient client = await ClusterClient.OpenAsync(target).ConfigureAwait(false);
             return await act(parse, client, cancel).ConfigureAwait(false);
         });
@@ -121,17 +131,45 @@ internal sealed class AccessCommand
             await terminal.Output.WriteLineAsync($"{user.Name}  {RightsOf(user)}").ConfigureAwait(false);
             foreach (TokenJson token in user.Tokens.OrderBy(token => token.Made, StringComparer.Ordinal))
             {
+                string kind = token.Password ? "password" : "token";
                 string times = $"made {token.Made ?? "at an unknown time"}{(token.Ends is { } ends ? $", until {ends}" : "")}";
-                await terminal.Output.WriteLineAsync($"    token {token.Id}, {times}").ConfigureAwait(false);
+                await terminal.Output.WriteLineAsync($"    {kind} {token.Id}, {times}").ConfigureAwait(false);
             }
         }
 
         return ToolExitCode.Done;
     }
 
+    /// <summary>Reads the file of <c>--password-file</c> before anything is changed. Returns why it cannot be used, or null.</summary>
+    private string? ReadPassword(ParseResult parse)
+    {
+        password = null;
+        if (parse.GetValue(passwordFile) is not { } path) return null;
+        if (parse.GetValue(output) is not null) return "--out is for a random token, so it does not go with --password-file";
+        if (parse.GetValue(name) == Anyone) return $"'{Anyone}' is everybody without a login, and can have no password";
+        if (!Passwords.TryRead(path, out Passwords? read, out string? fault)) return fault;
+        if (read is not { All: [var only], IsOptional: false }) return $"{path} has two lines: add one password at a time";
+        password = only;
+        return null;
+    }
+
+    private async Task<int> AddPasswordAsync(ParseResult parse, ClusterClient client, CancellationToken cancel)
+    {
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new TokenRequest(parse.GetValue(ttl), password), Wire.Default.TokenRequest);
+        var request = new Request(HttpMethod.Post, $"{Path}/{Escaped(parse)}/tokens", body);
+        Reply reply = await client.SendAsync(request, cancel).ConfigureAwait(false);
+        if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, reply.Words);
+        if (reply.Read(Wire.Default.TokenJson) is not { } made)
+            return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
+        if (terminal.IsJson) terminal.WriteJson(Encoding.UTF8.GetString(reply.Body).Trim());
+        string done = $"{parse.GetRequiredValue(name)} has a new password with the id {made.Id}, and keeps any earlier one";
+        return await TellForceAsync(client, reply.Revision, done, cancel).ConfigureAwait(false);
+    }
+
     /// <summary>Makes a token, and prints a file with which curl and the tools log in. Notes for the person go to stderr.</summary>
     private async Task<int> TokenAsync(ParseResult parse, ClusterClient client, CancellationToken cancel)
     {
+        if (password is not null) return await AddPasswordAsync(parse, client, cancel).ConfigureAwait(false);
         string? path = parse.GetValue(output);
         try
         {

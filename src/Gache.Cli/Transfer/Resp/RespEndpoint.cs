@@ -38,7 +38,7 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
         {
             Credentials = user is null ? [] : [user[..colon], user[(colon + 1)..]],
             Secure = login is null ? null : login.SecureAsync,
-            LoginAdvice = "Give your login with --as",
+            LoginAdvice = $"Give your login with --as, or the password in {Passwords.Variable}",
             ConnectAdvice = "Start a node, or give its address with --at",
         };
     }

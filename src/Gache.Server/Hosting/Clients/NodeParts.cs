@@ -38,8 +38,9 @@ internal sealed class NodeParts
         {
             Events = settings.KeyspaceEvents,
         };
-        if (settings.Access is not { } options) return;
-        Access = new AccessKeeper(options, options.Time, log);
+        if (!settings.HasLogins) return;
+        if (settings.Access is { } options) Access = new AccessKeeper(options, options.Time, log);
+        Logins = new Authenticator(Access, settings.Passwords, TimeProvider.System);
         AccessLog = new AccessLog(log, settings.LoggedKeys, TimeProvider.System);
     }
 
@@ -78,6 +79,9 @@ internal sealed class NodeParts
     /// <summary>This node's copy of the rights; null on a node without the cluster's key.</summary>
     public AccessKeeper? Access { get; }
 
-    /// <summary>Counts and logs refusals and changes of rights; null on a node without the cluster's key.</summary>
+    /// <summary>Checks tokens and passwords; null if everybody may do everything.</summary>
+    public Authenticator? Logins { get; }
+
+    /// <summary>Counts and logs refusals and changes of rights; null if everybody may do everything.</summary>
     public AccessLog? AccessLog { get; }
 }

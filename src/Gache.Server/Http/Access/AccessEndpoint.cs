@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Gache.Node.Access;
 using Gache.Node.Problems;
+using Gache.Primitives.Keys;
 using Gache.Replication.Node;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Http.Parameters;
@@ -70,7 +71,8 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
         }));
     }
 
-    private static Task TellMeAsync(HttpContext context, Grant grant) => Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
+    /// <summary>Answers <c>/access/me</c>.</summary>
+    public static Task TellMeAsync(HttpContext context, Grant grant) => Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
     {
         json.WriteStartObject();
         json.WriteString("name"u8, grant.Name);
@@ -122,18 +124,27 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
     private async Task AddTokenAsync(HttpContext context, string name)
     {
         if (await JsonBody.TakeAsync(context).ConfigureAwait(false) is not { } body) return;
-        if (!TryReadTtl(body, out TimeSpan? ttl))
+        if (!TryReadToken(body, out TimeSpan? ttl, out string? password))
         {
             await ProblemAnswer.SendAsync(
                 context, ProblemTable.BodyMalformed,
-                """the body must be empty, or {"ttl":"90d"} with the time after which the token ends""").ConfigureAwait(false);
+                """the body must be empty, or {"ttl":"90d","password":"…"}, each of them optional""").ConfigureAwait(false);
+            return;
+        }
+
+        if (password is not null && Passwords.FaultOf(password) is { } fault)
+        {
+            await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, fault).ConfigureAwait(false);
             return;
         }
 
         string token = TokenPrefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(TokenBytes));
         string id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(IdBytes));
+        string hash = password is null
+            ? AccessRules.HashOf(token)
+            : await PasswordHash.CreateAsync(password, RandomNumberGenerator.GetBytes(PasswordHash.SaltBytes)).ConfigureAwait(false);
         DateTimeOffset now = time.GetUtcNow();
-        var made = new AccessToken(AccessRules.HashOf(token), now + ttl, now);
+        var made = new AccessToken(hash, now + ttl, now);
         Declined? declined = await ChangeAsync(context, document =>
         {
             if (name == AccessDocument.Anyone)
@@ -145,6 +156,9 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
                     ProblemTable.ValueTooLarge, $"'{name}' has {AccessDocument.MaxTokens} tokens already: revoke one"));
             }
 
+            if (made.IsPassword && user.Tokens.Values.Count(one => one.IsPassword) >= Passwords.MaxCount)
+                return (null, new Declined(ProblemTable.ValueTooLarge, $"'{name}' has {Passwords.MaxCount} passwords already: revoke one"));
+
             var tokens = new SortedDictionary<string, AccessToken>(user.Tokens.ToDictionary(), StringComparer.Ordinal) { [id] = made };
             return (document.With(name, user with { Tokens = tokens }), null);
         }).ConfigureAwait(false);
@@ -153,7 +167,7 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
         {
             json.WriteStartObject();
             json.WriteString("id"u8, id);
-            json.WriteString("token"u8, token);
+            if (!made.IsPassword) json.WriteString("token"u8, token);
             if (made.Ends is { } ends) json.WriteString("ends"u8, AccessText.TimeOf(ends));
             if (options.OwnHost() is { } host) json.WriteString("host"u8, host);
             json.WriteEndObject();
@@ -180,9 +194,9 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
         return Task.CompletedTask;
     }
 
-    private static bool TryReadTtl(ReadOnlyMemory<byte> body, out TimeSpan? ttl)
+    private static bool TryReadToken(ReadOnlyMemory<byte> body, out TimeSpan? ttl, out string? password)
     {
-        ttl = null;
+        (ttl, password) = (null, null);
         if (!body.Span.ContainsAnyExcept(" \t\r\n"u8)) return true;
         try
         {
@@ -190,6 +204,12 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
             if (json.RootElement.ValueKind != JsonValueKind.Object) return false;
             foreach (JsonProperty field in json.RootElement.EnumerateObject())
             {
+                if (field.NameEquals("password"u8) && field.Value.ValueKind == JsonValueKind.String)
+                {
+                    password = field.Value.GetString();
+                    continue;
+                }
+
                 if (!field.NameEquals("ttl"u8) || field.Value.ValueKind != JsonValueKind.String
                     || !Ttl.TryParse(field.Value.GetString()!, mayKeep: false, out Ttl read))
                 {

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using Gache.Node.Access;
 using Gache.Node.Problems;
@@ -7,20 +8,22 @@ using Gache.Server.Http.Problems;
 
 namespace Gache.Server.Http.Access;
 
-/// <summary>Finds out who sent a request, and checks the right to send it (P13). A node without the cluster's key has no gate.</summary>
+/// <summary>Finds out who sent a request, and checks the right to send it (P13). A node without logins has no gate.</summary>
 /// <remarks>
 /// The table of requests says which rights each needs. Rights for keys are checked where the keys are read from the request. The gate only
 /// refuses clients without a right for any key, before it reads the body.
 /// </remarks>
-internal sealed class AccessGate(AccessOptions options, AccessKeeper keeper, AccessLog log)
+/// <param name="options">The options of a node with the cluster's key; else null.</param>
+/// <param name="logins">Checks tokens and passwords.</param>
+/// <param name="log">Counts requests without a login.</param>
+/// <param name="route">Takes a request again after it has waited for the check of its password.</param>
+internal sealed class AccessGate(AccessOptions? options, Authenticator logins, AccessLog log, RequestDelegate route)
 {
     /// <summary>The rights that a backup needs, for all keys. <see cref="Rights.Operate"/> counts in place of the second.</summary>
     public const Rights ToBackUp = Rights.Read | Rights.Observe;
 
     private const string Basic = "Basic ";
     private const string Bearer = "Bearer ";
-
-    private static readonly Grant Nobody = new(AccessDocument.Anyone, "", AccessUser.Nobody, null);
 
     private static readonly Declined Unknown = new(
         ProblemTable.AccessUnknown,
@@ -40,16 +43,20 @@ internal sealed class AccessGate(AccessOptions options, AccessKeeper keeper, Acc
         permit = null;
         Rights? needed = isKey ? Rights.Read | Rights.Write : Operations.NeedsOf(context.Request.Method, path);
         ConnectionLogin login = ConnectionLogin.Of(context);
-        Declined? fault = Identify(context, login, out grant);
+        Declined? fault = Identify(context, login, out grant, out Task<LoginResult>? pending);
+        if (pending is not null) return RouteAfterAsync(context, pending);
         login.Permit = grant.Present;
         // Nodes repeat this request until they have joined.
-        bool isJoin = login.Trust.HasClusterKey && path.StartsWith("/join", StringComparison.Ordinal);
+        bool isJoin = (login.Trust.HasClusterKey || options is null) && path.StartsWith("/join", StringComparison.Ordinal);
         login.IsAudited = needed is { } all && (all == ToBackUp || (all & (Rights.Operate | Rights.Admin)) != 0) && !isJoin;
         if (needed is not { } needs)
             return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "keys are at /key/{key}; see / for the rest");
         bool isForAll = needs == Rights.None && path is not "/access/me";
-        if (!isForAll && !login.Trust.IsEncrypted && !login.IsLocal && !options.AllowsClearText) return RefuseClearText(context);
+        if (fault is null && grant.IsAnonymous && !isForAll) log.CountAnonymous(); // probes never log in
+        if (!isForAll && !login.Trust.IsEncrypted && !login.IsLocal && options is { AllowsClearText: false })
+            return RefuseClearText(context);
         if (fault is not null && !isForAll) return Refuse(context, login, fault);
+        if (grant == Grant.Nobody && needs != Rights.None) return Refuse(context, login, Refused.NoPassword);
         if ((needs & ~(Rights.Read | Rights.Write)) != 0)
         {
             permit = grant.ForAll(needs, default) ?? (needs == ToBackUp ? grant.ForAll(Rights.Read | Rights.Operate, default) : null);
@@ -63,8 +70,13 @@ internal sealed class AccessGate(AccessOptions options, AccessKeeper keeper, Acc
     /// Finds out who sent a request. If there is a header, only the header counts. So wrong credentials never fall back to the rights of
     /// somebody else.
     /// </summary>
-    private Declined? Identify(HttpContext context, ConnectionLogin login, out Grant grant)
+    /// <param name="context">The request.</param>
+    /// <param name="login">The login of its connection.</param>
+    /// <param name="grant">The rights of the client.</param>
+    /// <param name="pending">The check of a password that has to wait; else null.</param>
+    private Declined? Identify(HttpContext context, ConnectionLogin login, out Grant grant, out Task<LoginResult>? pending)
     {
+        pending = null;
         string? header = context.Request.Headers.Authorization.Count == 0 ? null : context.Request.Headers.Authorization.ToString();
         if (login.Grant is { HasEnded: false } known && login.Header == header && header is not null)
         {
@@ -78,37 +90,53 @@ internal sealed class AccessGate(AccessOptions options, AccessKeeper keeper, Acc
             return null;
         }
 
-        grant = Nobody;
-        if (keeper.Rules is not { } rules) return Unknown;
+        grant = login.Keep(null, Grant.Nobody);
         if (header is null)
         {
-            log.CountAnonymous();
-            grant = login.Keep(null, rules.Anyone);
+            if (logins.Anyone is not { } anyone) return Unknown;
+            grant = login.Keep(null, anyone);
             return null;
         }
 
-        if (Find(rules, header) is not { } found)
+        Task<LoginResult> check = context.Features.Get<Task<LoginResult>>() ?? CheckHeaderAsync(header, context.Connection.RemoteIpAddress);
+        if (!check.IsCompletedSuccessfully)
         {
-            login.Keep(null, Nobody);
-            login.Failures++;
-            return Refused.Ended;
+            pending = check;
+            return null;
         }
 
-        grant = login.Keep(header, found);
-        return null;
+        switch (check.Result)
+        {
+            case { Grant: { } found }:
+                grant = login.Keep(header, found);
+                return null;
+            case { Outcome: LoginOutcome.UsersUnknown }: return Unknown;
+            case { Outcome: LoginOutcome.Busy }: return Refused.Busy;
+            default:
+                login.Failures++;
+                return options is null ? Refused.WrongPassword : Refused.Ended;
+        }
     }
 
-    private static Grant? Find(AccessRules rules, string header)
+    private async Task RouteAfterAsync(HttpContext context, Task<LoginResult> check)
     {
-        if (header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase)) return rules.Find(header.AsSpan(Bearer.Length).Trim());
+        await check.ConfigureAwait(false);
+        context.Features.Set(check); // for this request only
+        await route(context).ConfigureAwait(false);
+    }
+
+    private async Task<LoginResult> CheckHeaderAsync(string header, IPAddress? address) =>
+        Parse(header) is { } sent ? await logins.CheckAsync(sent.Name, sent.Secret, address).ConfigureAwait(false) : LoginResult.Wrong;
+
+    private static (string? Name, string Secret)? Parse(string header)
+    {
+        if (header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase)) return (null, header[Bearer.Length..].Trim());
         if (!header.StartsWith(Basic, StringComparison.OrdinalIgnoreCase)) return null;
         ReadOnlySpan<char> encoded = header.AsSpan(Basic.Length).Trim();
         byte[] decoded = new byte[encoded.Length];
         if (!Convert.TryFromBase64Chars(encoded, decoded, out int length)) return null;
-        string pair = Encoding.UTF8.GetString(decoded, 0, length);
-        int colon = pair.IndexOf(':', StringComparison.Ordinal);
-        return colon >= 0 && rules.Find(pair.AsSpan(colon + 1)) is { } grant && pair.AsSpan(0, colon).SequenceEqual(grant.Name)
-            ? grant
+        return Encoding.UTF8.GetString(decoded, 0, length).Split(':', 2) is [var name, var secret]
+            ? (name.Length > 0 ? name : null, secret)
             : null;
     }
 
@@ -121,7 +149,7 @@ internal sealed class AccessGate(AccessOptions options, AccessKeeper keeper, Acc
     private static Task RefuseClearText(HttpContext context)
     {
         string also = context.Request.Headers.Authorization.Count > 0
-            ? ". The request had a token, which others could read on the way: replace it (gache access token NAME, then revoke)"
+            ? ". The request had a token or a password, which others could read on the way: replace it"
             : "";
         return ProblemAnswer.SendAsync(context, ProblemTable.ClearText, $"ask with https:// and --cacert cluster.ca{also}");
     }

@@ -26,7 +26,8 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
     /// <summary>Creates the HTTP client for joins. It uses no proxy, no cookies and no redirects.</summary>
     /// <param name="keys">The cluster's key, with which the client speaks TLS; null for clear text.</param>
     /// <param name="allowsClearText">True if nodes without the key are asked too.</param>
-    public static HttpClient CreateHttpClient(ClusterKeys? keys = null, bool allowsClearText = false)
+    /// <param name="passwords">The passwords for nodes without the key; null if there are none.</param>
+    public static HttpClient CreateHttpClient(ClusterKeys? keys = null, bool allowsClearText = false, Passwords? passwords = null)
     {
         var handler = new SocketsHttpHandler
         {
@@ -37,7 +38,10 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
             ConnectTimeout = TimeSpan.FromSeconds(keys is null ? 1 : 2), // with TLS this has the handshake in it
             PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5), // joins are rare: keep nothing open
         };
-        return new HttpClient(new ConnectFaults(keys is null ? handler : PeerHttp.Secure(handler, () => keys.Current, allowsClearText)))
+        HttpMessageHandler sender = keys is null ? handler : PeerHttp.Secure(handler, () => keys.Current, allowsClearText);
+        if (passwords is not null && keys is null) sender = new PasswordSender(sender, [.. passwords.Authorizations]);
+        else if (passwords is not null && allowsClearText) sender = new PasswordSender(sender, [null, .. passwords.Authorizations]);
+        return new HttpClient(new ConnectFaults(sender))
         {
             Timeout = Timeout,
             MaxResponseContentBufferSize = JoinText.MaxBytes,
@@ -157,4 +161,19 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
             : null;
 
     private static JoinAnswer TryAgain(RefusalCode code, string detail) => new(new Refusal(code, detail), JoinRefusal.None, detail);
+
+    /// <summary>Tries logins in turn, because the other node may know only one of two passwords. Null leaves it to the key.</summary>
+    private sealed class PasswordSender(HttpMessageHandler inner, string?[] authorizations) : DelegatingHandler(inner)
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            for (int turn = 0; ; turn++)
+            {
+                request.Headers.Authorization = authorizations[turn] is { } header ? AuthenticationHeaderValue.Parse(header) : null;
+                HttpResponseMessage answer = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+                if (answer.StatusCode != HttpStatusCode.Unauthorized || turn == authorizations.Length - 1) return answer;
+                answer.Dispose();
+            }
+        }
+    }
 }

@@ -35,7 +35,8 @@ internal sealed record ApiOperation(string Method, string Path, Rights Needs, st
     /// <summary>Returns the example as a command for a node with these settings.</summary>
     public string CommandFor(ApiSettings settings)
     {
-        if (settings.Access is null) return $"curl {Curl.Replace("ADDRESS", settings.AdvertisedApi, StringComparison.Ordinal)}";
+        string curl = settings.Passwords is null ? "curl" : "curl -u default";
+        if (settings.Access is null) return $"{curl} {Curl.Replace("ADDRESS", settings.AdvertisedApi, StringComparison.Ordinal)}";
         string login = Curl.StartsWith("-K ", StringComparison.Ordinal) ? "" : "-K ann.curl ";
         return $"curl {login}{Curl.Replace("ADDRESS", settings.Origin, StringComparison.Ordinal)}";
     }

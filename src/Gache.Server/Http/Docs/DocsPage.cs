@@ -79,7 +79,7 @@ internal sealed class DocsPage(ApiSettings settings)
         }
 
         page.Append("</table><details><summary>errors</summary><p>");
-        page.AppendJoin(", ", operation.Problems.Concat(Operations.Everywhere).OrderBy(problem => problem.Status).Select(problem => $"{problem.Status} {Code(problem.Code)}"));
+        page.AppendJoin(", ", operation.Problems.Union(Operations.Everywhere).OrderBy(problem => problem.Status).Select(problem => $"{problem.Status} {Code(problem.Code)}"));
         page.Append("</details>");
     }
 

@@ -17,7 +17,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
     private const string ProblemSchema = "#/components/schemas/Problem";
 
     private static (string Scheme, string Words)[] Logins =>
-        [("bearer", "a token that gache access add made"), ("basic", "the user's name, and its token as the password")];
+        [("bearer", "a token that gache access add made"), ("basic", "the user's name or default, and its token or password")];
 
     private static Field[] ProblemFields =>
     [
@@ -89,7 +89,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         json.WriteStartArray("tags");
         json.WriteStringValue(operation.Group);
         json.WriteEndArray();
-        if (settings.Access is not null) WriteSecurity(json, isOptional: operation.Needs == Rights.None);
+        if (settings.HasLogins) WriteSecurity(json, isOptional: operation.Needs == Rights.None);
         if (operation.Parameters.Count > 0) WriteParameters(json, operation.Parameters);
         if (operation.Body is { } body)
         {
@@ -175,7 +175,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
     private static void WriteResponse(Utf8JsonWriter json, ApiOperation operation, int status)
     {
         ApiAnswer? answer = operation.Answers.FirstOrDefault(answer => answer.Status == status);
-        Problem[] problems = [.. operation.Problems.Concat(Operations.Everywhere).Where(problem => problem.Status == status)];
+        Problem[] problems = [.. operation.Problems.Union(Operations.Everywhere).Where(problem => problem.Status == status)];
         json.WriteStartObject(status.ToString(CultureInfo.InvariantCulture));
         json.WriteString("description", string.Join("; ", ((string[])[answer?.Words ?? "", .. problems.Select(problem => $"{problem.Code}: {problem.Title}")]).Where(words => words.Length > 0)));
         WriteHeaders(json, answer, status, problems.Length > 0);
@@ -313,7 +313,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         json.WritePropertyName("Problem");
         WriteSchema(json, new Field("", "object", "") { Fields = ProblemFields });
         json.WriteEndObject();
-        if (settings.Access is not null) WriteSecuritySchemes(json);
+        if (settings.HasLogins) WriteSecuritySchemes(json);
         json.WriteEndObject();
     }
 

@@ -31,7 +31,7 @@ internal static class Operations
     private static readonly string Events = Headers.EventStream.ToString();
 
     /// <summary>The problems that every request may get.</summary>
-    public static IReadOnlyList<Problem> Everywhere { get; } = [CrossOrigin, LoginRequired, LoginUnknown, Forbidden, ClearText, AccessUnknown, AccessChanged, Fault];
+    public static IReadOnlyList<Problem> Everywhere { get; } = [CrossOrigin, LoginRequired, LoginUnknown, Forbidden, ClearText, AccessUnknown, AccessChanged, Overloaded, Fault];
 
     private static readonly Parameter Key = new("key", Place.Path, "string",
         $"1 to {StoreLimits.MaxKeyBytes} bytes, percent-decoded once. '/', '//' and '%2F' are ordinary; byte 0 and the segments '.' and '..' are not possible")
@@ -172,10 +172,12 @@ internal static class Operations
         new("admin", "boolean", "true if it may do everything, and give rights to others"),
     ];
 
+    private static readonly Field TokenIsPassword = new("password", "boolean", "true if it is a chosen password");
+
     private static readonly Field[] UserFields =
     [
         new("name", "string", "the name") { IsRequired = true }, .. RightFields,
-        new("tokens", "array", "the tokens") { IsRequired = true, Item = new("", "object", "a token") { Fields = [new("id", "string", "its id") { IsRequired = true }, TokenMade, TokenEnds] } },
+        new("tokens", "array", "the tokens") { IsRequired = true, Item = new("", "object", "a token") { Fields = [new("id", "string", "its id") { IsRequired = true }, TokenIsPassword, TokenMade, TokenEnds] } },
     ];
 
     private static Content Joined => new(Json, "what the new member has joined",
@@ -441,8 +443,14 @@ internal static class Operations
         {
             Words = "Only this answer has the token: it is stored nowhere.",
             Parameters = [UserName],
-            Body = new Content(Json, "when it ends", new Field("ttl", "string", "the time after which it ends, as in 90d")) { IsRequired = false, Examples = ["""{"ttl":"90d"}"""] },
-            Answers = [new(201, "the token", new Content(Json, "the token", new("id", "string", "its id, with which it can be revoked") { IsRequired = true }, new("token", "string", "the token, a secret") { IsRequired = true }, TokenEnds, TokenHost), AccessRevision)],
+            Body = new Content(
+                Json, "its options",
+                new Field("ttl", "string", "the time after which it ends, as in 90d"),
+                new Field("password", "string", "a chosen password, in place of a random token; a user has at most two"))
+            {
+                IsRequired = false, Examples = ["""{"ttl":"90d"}""", """{"password":"a long phrase of your own"}"""],
+            },
+            Answers = [new(201, "the token", new Content(Json, "the token", new("id", "string", "its id, with which it can be revoked") { IsRequired = true }, new("token", "string", "the token, a secret; missing only for a chosen password"), TokenEnds, TokenHost), AccessRevision)],
             Problems = [.. OfAccess, UserUnknown],
             Curl = "-K op.curl -X POST ADDRESS/access/shop/tokens",
         },

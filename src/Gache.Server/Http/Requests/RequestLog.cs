@@ -12,7 +12,7 @@ namespace Gache.Server.Http.Requests;
 /// <param name="counters">Counts the answers.</param>
 /// <param name="shard">Returns the shard, or null while there is none.</param>
 /// <param name="log">Takes the lines.</param>
-/// <param name="access">Counts and logs refusals and changes of rights; null on a node without the cluster's key.</param>
+/// <param name="access">Counts and logs refusals and changes of rights; null if everybody may do everything.</param>
 internal sealed partial class RequestLog(
     RequestTimer timer, HttpCounters counters, Func<IShard?> shard, ILogger log, AccessLog? access = null)
 {

@@ -289,7 +289,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
                 headers.Add(new(name, values.ToString()));
         }
 
-        if (settings.Access is not null) headers.Add(new(Headers.Caller, ConnectionLogin.UserOf(context)));
+        if (settings.HasLogins) headers.Add(new(Headers.Caller, ConnectionLogin.UserOf(context)));
         if (wait is null) return headers;
         headers.Add(new(Headers.WaitLeft, ((long)wait.Left.TotalMilliseconds).ToString(CultureInfo.InvariantCulture)));
         if (settings.Access is not null && LoginHeader.Of(context) is { } login) headers.Add(new(Headers.Login, login));

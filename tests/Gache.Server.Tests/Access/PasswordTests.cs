@@ -1,0 +1,179 @@
+using System.Globalization;
+using System.Net;
+using System.Text;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Sessions;
+using Gache.Primitives.Keys;
+using Gache.Server.Http;
+using Gache.Server.Http.Cluster;
+using Gache.Server.Resp;
+using Xunit;
+
+namespace Gache.Server.Tests.Access;
+
+/// <summary>Logs in with the password of <c>--requirepass</c>, and with those of users (P13).</summary>
+public sealed class PasswordTests
+{
+    internal const string Secret = "=open: sesame\u00e4";
+
+    private static readonly string SecretBytes = Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(Secret)); // as RespClient takes them
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Each_command_needs_the_password(bool hasKey)
+    {
+        await using TestNode node = await TestNode.StartRealAsync(settings => WithPassword(settings, hasKey));
+        foreach (RedisCommand command in RedisCommands.All.Where(one => one.Name is not ("AUTH" or "QUIT" or "RESET")))
+        {
+            int count = Enumerable.Range(1, 20).First(command.Takes);
+            string[] words = [command.Name, .. Enumerable.Repeat("0.001", count - 1)]; // as a timeout it is short
+            using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+            string none = await client.AskAsync(words);
+            Assert.StartsWith("-WRONGPASS", await client.AskAsync("AUTH", "wrong"), StringComparison.Ordinal);
+            string wrong = await client.AskAsync(words);
+            Assert.Equal("OK", await client.AskAsync("AUTH", SecretBytes));
+            string right = await client.AskAsync(words);
+            Assert.Equal(
+                (command.Name, "-NOAUTH", "-NOAUTH", false),
+                (command.Name, none.Split(' ')[0], wrong.Split(' ')[0], right.Split(' ')[0] is "-NOAUTH" or "-NOPERM"));
+        }
+    }
+
+    [Theory]
+    [InlineData("AUTH old", "OK", "PONG")]
+    [InlineData("AUTH default new", "OK", "PONG")]
+    [InlineData("HELLO 3 SETNAME auth AUTH default new", "{\"server\"", "PONG")]
+    [InlineData("AUTH OLD", "-WRONGPASS", "-NOAUTH")]
+    [InlineData("AUTH ann old", "-WRONGPASS", "-NOAUTH")]
+    [InlineData("AUTH default old old", "-ERR syntax", "-NOAUTH")]
+    [InlineData("HELLO 3 AUTH default other", "-WRONGPASS", "-NOAUTH")]
+    [InlineData("HELLO 4 AUTH default old", "-NOPROTO", "-NOAUTH")]
+    public async Task Both_passwords_are_valid_in_each_form_of_a_login(string line, string reply, string ping)
+    {
+        await using TestNode node = await StartAsync("old\nnew");
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal([reply, ping], (await client.AskLinesAsync(line, "PING")).Zip([reply, ping], (got, start) => got[..start.Length]));
+    }
+
+    [Fact]
+    public async Task A_request_does_not_inherit_the_login_of_its_connection()
+    {
+        await using TestNode node = await StartAsync("old");
+        using RawConnection connection = await node.ConnectAsync();
+        for (int i = 0; i < GuessLimit.Burst + 3; i++) // so the last logins wait
+        {
+            Assert.Equal(200, await AskAsync(i % 2 == 0 ? Basic("", "old") : "Authorization: Bearer old\r\n"));
+            Assert.Equal(401, await AskAsync(""));
+            Assert.Equal(401, await AskAsync(Basic("default", $"wrong{i}")));
+        }
+
+        async Task<int> AskAsync(string login)
+        {
+            await connection.SendAsync($"GET /cluster HTTP/1.1\r\nHost: localhost\r\n{login}\r\n");
+            return (await connection.ReadAsync()).Status;
+        }
+    }
+
+    [Fact]
+    public async Task The_line_nopass_lets_clients_in_without_a_login_but_not_with_a_wrong_one()
+    {
+        await using TestNode node = await StartAsync("old\nnopass");
+        Assert.Equal(200, (await node.AskAsync("GET", "/readyz")).Status);
+        Assert.Equal(200, (await node.AskAsync("GET", "/cluster")).Status);
+        Assert.Equal(401, (await node.AskAsync("GET", "/cluster", Basic("default", "nopass"))).Status);
+        Assert.Equal(1, node.Host.Parts.AccessLog!.Anonymous);
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal(["PONG", "OK"], await client.AskLinesAsync("PING", "AUTH old"));
+    }
+
+    [Theory]
+    [InlineData("old\nnew", HttpStatusCode.OK)]
+    [InlineData("old\nother", HttpStatusCode.Unauthorized)]
+    public async Task A_node_tries_both_of_its_passwords_at_another_node(string own, HttpStatusCode expected)
+    {
+        await using TestNode node = await StartAsync("new");
+        using HttpClient http = JoinClient.CreateHttpClient(passwords: PasswordOptionTests.ReadFile(own, out _));
+        using var body = new StringContent("1");
+        var url = new Uri($"http://{node.EndPoint}/key/a");
+        using HttpResponseMessage answer = await http.PostAsync(url, body, TestContext.Current.CancellationToken);
+        Assert.Equal(expected, answer.StatusCode);
+    }
+
+    [Fact]
+    public async Task No_reply_shows_the_password()
+    {
+        long now = 0;
+        await using TestNode node = await TestNode.StartAsync(
+            settings => WithPassword(settings, hasKey: false) with { SlowRequest = TimeSpan.FromMilliseconds(10) },
+            microseconds: () => Interlocked.Add(ref now, 20_000));
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskAsync("AUTH", SecretBytes);
+        string replies = string.Concat(await client.AskLinesAsync(
+            "AUTH sesame", "HELLO 2 AUTH sesame", "CONFIG SET requirepass sesame", "ACL SETUSER default >sesame", "CONFIG GET *",
+            "INFO everything", "CLIENT LIST", "SLOWLOG GET 100"));
+        Assert.Contains("[\"CONFIG\" \"... (3 more arguments)\"]", replies, StringComparison.Ordinal);
+        Assert.DoesNotContain("sesame", replies, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_password_of_a_user_has_its_rights_costs_one_slow_hash_and_ends_when_it_is_revoked()
+    {
+        await using TestNode node = await SecuredNode.StartRealAsync(("ann", new AccessUser { Read = [[(byte)'a']] }));
+        RawAnswer made = await AddAsync(node, "sesame");
+        Assert.Matches("^{\"id\":\"[0-9a-f]{8}\"}$", made.Text);
+        await InForceAsync(node, made);
+
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.StartsWith("-WRONGPASS", await client.AskAsync("AUTH", "ann", "sesame\0"), StringComparison.Ordinal);
+        Assert.StartsWith("-WRONGPASS", await client.AskAsync("AUTH", "ann", "wrong"), StringComparison.Ordinal);
+        Authenticator logins = node.Host.Parts.Logins!;
+        LoginResult[] storm = await Task.WhenAll(
+            Enumerable.Range(0, 1_000).Select(i => logins.CheckAsync("ann", "sesame", new IPAddress(i % 50)).AsTask()));
+        Assert.All(storm, one => Assert.Equal("ann", one.Grant?.Name));
+        Assert.Equal(403, (await node.AskAsync("GET", "/key/b", Basic("ann", "sesame"))).Status);
+        string[] replies = await client.AskLinesAsync("AUTH sesame", "AUTH root sesame", "AUTH ann other", "AUTH ann sesame", "GET a");
+        Assert.Equal(["-WRONGPASS", "-WRONGPASS", "-WRONGPASS", "OK", "nil"], replies.Select(reply => reply.Split(' ')[0]));
+        Assert.Equal(2, logins.SlowHashes); // the first wrong password, and the first right one
+
+        await InForceAsync(node, await node.AskAsync("DELETE", "/access/ann/tokens", SecuredNode.LoginOf("root")));
+        Assert.StartsWith("-NOAUTH", await client.AskLineAsync("GET a"), StringComparison.Ordinal);
+        Assert.StartsWith("-WRONGPASS", await client.AskLineAsync("AUTH ann sesame"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_user_has_at_most_two_passwords_and_each_has_its_own_salt()
+    {
+        await using TestNode node = await SecuredNode.StartAsync(("ann", AccessUser.Nobody));
+        AssertProblem.Is(await AddAsync(node, ""), 400, "body-malformed");
+        await AddAsync(node, "sesame");
+        await InForceAsync(node, await AddAsync(node, "sesame"));
+        Assert.Contains("has 2 passwords already", (await AddAsync(node, "third")).Text, StringComparison.Ordinal);
+
+        string[] stored = [.. node.Host.Parts.Access!.Rules!.PasswordsOf("ann").Select(one => one.Hash).Distinct()];
+        Assert.Equal(2, stored.Length);
+        Assert.All(stored, hash => Assert.Matches(@"^pbkdf2-sha256\$600000\$[0-9a-f]{32}\$[0-9a-f]{64}$", hash));
+        RawAnswer list = await node.AskAsync("GET", "/access", SecuredNode.LoginOf("root"));
+        Assert.DoesNotContain("pbkdf2", list.Text, StringComparison.Ordinal);
+    }
+
+    internal static string Basic(string name, string password) =>
+        $"Authorization: Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{name}:{password}"))}\r\n";
+
+    internal static ApiSettings WithPassword(ApiSettings settings, bool hasKey)
+    {
+        Assert.True(Passwords.TryParse(Secret, out Passwords? passwords, out _));
+        return settings with { Passwords = passwords, Access = hasKey ? new AccessOptions(static () => SecuredNode.Key) : null };
+    }
+
+    private static Task<TestNode> StartAsync(string file) =>
+        TestNode.StartAsync(settings => settings with { Passwords = PasswordOptionTests.ReadFile(file, out _) });
+
+    private static Task<RawAnswer> AddAsync(TestNode node, string password) =>
+        node.AskAsync("POST", "/access/ann/tokens", SecuredNode.LoginOf("root"), $$"""{"password":"{{password}}"}""");
+
+    private static Task InForceAsync(TestNode node, RawAnswer change) =>
+        SecuredNode.HasAsync(node, ulong.Parse(change[Headers.Revision]!, CultureInfo.InvariantCulture));
+}
