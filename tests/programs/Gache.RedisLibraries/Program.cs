@@ -4,6 +4,7 @@ using Gache.RedisLibraries;
 
 // The trial of queues shares this program, which saves a build.
 if (args is ["hangfire"]) HangfireJobs.Run();
+if (args is ["hangfire-backlog", string step]) return HangfireBacklog.Run(step);
 
 (string Name, Func<LibraryScenario, Task> Play)[] plays =
 [

@@ -1,0 +1,57 @@
+// BullMQ's part of the backlog trial: `node backlog.js work` runs the workers, and any other argument one step. See ../DESIGN.md.
+const assert = require('assert')
+const { existsSync, openSync, writeFileSync, writeSync } = require('fs')
+const { setTimeout } = require('timers/promises')
+const { Queue, Worker } = require('bullmq')
+
+const JOBS = Number(process.env.JOBS)
+const PAYLOAD = 'x'.repeat(1000)
+const BATCH = 1000
+
+const journal = openSync('journal', 'a')
+const [host, port] = process.env.ADDRESS.split(':')
+const connection = { host, port: Number(port) }
+const queue = new Queue('backlog', { connection })
+
+async function perform({ data: { number, payload } }) {
+  assert.equal(payload, PAYLOAD)
+  const fails = number % 10 === 3 && !existsSync('repaired')
+  writeSync(journal, `${fails ? 'failed' : 'done'} ${number} ${Date.now()}\n`)
+  if (fails) throw new Error('not repaired yet')
+}
+
+async function schedule(first, end, delay) {
+  for (let from = first; from < end; from += BATCH) {
+    const numbers = Array.from({ length: Math.min(BATCH, end - from) }, (_, index) => from + index)
+    await queue.addBulk(numbers.map(number => ({ name: 'backlog', data: { number, payload: PAYLOAD }, opts: { delay } })))
+  }
+}
+
+const steps = {
+  work: async () => new Worker('backlog', perform, { connection, concurrency: 100 }).on('error', console.log),
+  pause: () => queue.pause(),
+  async fill() {
+    await schedule(0, JOBS / 2, 1000)
+    console.log('kill the leader')
+    await schedule(JOBS / 2, JOBS, 1000)
+    assert.equal(await queue.count(), JOBS)
+  },
+  resume: () => queue.resume(),
+  async retry() {
+    while (await queue.getFailedCount() < JOBS / 10) await setTimeout(100)
+    writeFileSync('repaired', '')
+    await queue.retryJobs()
+  },
+  async clean() {
+    while (await queue.getCompletedCount() < JOBS) await setTimeout(100)
+    await schedule(JOBS, 2 * JOBS, 86_400_000)
+    assert.equal(await queue.getDelayedCount(), JOBS)
+    console.log('kill the leader')
+    await queue.drain(true) // one script deletes all delayed jobs
+    assert.equal((await queue.clean(0, 0, 'completed')).length, JOBS)
+    assert.equal(await queue.getJobCountByTypes(), 0)
+    await queue.obliterate()
+  },
+}
+
+steps[process.argv[2]]().then(() => queue.close())
