@@ -19,6 +19,8 @@ internal sealed class Balancer : IAsyncDisposable
 
     public string Url { get; }
 
+    public int Port => new Uri(Url).Port;
+
     public static async Task<Balancer> StartNginxAsync()
     {
         Shard shard = await StartNodesAsync();
@@ -42,14 +44,33 @@ internal sealed class Balancer : IAsyncDisposable
         return await AnsweringAsync(new Balancer(shard, new ChildProcess("nginx", "/usr/sbin/nginx", ["-p", folder, "-e", "stderr", "-c", $"{folder}/nginx.conf"], folder), $"http://{address}"));
     }
 
-    public static async Task<Balancer> StartHaproxyAsync()
+    /// <summary>Starts nginx's <c>stream</c>. The balancer owns the shard from then on.</summary>
+    public static async Task<Balancer> StartNginxForRedisAsync(Shard shard)
     {
-        Shard shard = await StartNodesAsync();
-        (string settings, string address) = await SettingsAsync("haproxy.cfg", shard);
+        (string settings, string address) = await SettingsAsync("nginx-redis.conf", shard);
+        string whole = $$"""
+            load_module /usr/lib/nginx/modules/ngx_stream_module.so;
+            daemon off;
+            master_process off;
+            pid {{shard.Folder["nginx.pid"]}};
+            error_log stderr;
+            events {}
+            {{settings}}
+            """;
+        return await StartAsync(shard, address, "nginx.conf", whole, "/usr/sbin/nginx", "-e", "stderr", "-c");
+    }
+
+    public static async Task<Balancer> StartHaproxyAsync() => await StartHaproxyAsync("haproxy.cfg", await StartNodesAsync());
+
+    /// <summary>Starts HAProxy with one of its files. The balancer owns the shard from then on.</summary>
+    public static async Task<Balancer> StartHaproxyAsync(string name, Shard shard)
+    {
+        (string settings, string address) = await SettingsAsync(name, shard);
         string statistics = $"127.0.0.1:{Ports.Free()}";
-        string file = shard.Folder["haproxy.cfg"];
-        await File.WriteAllTextAsync(file, $"{settings}\nlisten statistics\n    bind {statistics}\n    stats enable\n    stats uri /\n", TestContext.Current.CancellationToken);
-        return await AnsweringAsync(new Balancer(shard, new ChildProcess("haproxy", "/usr/sbin/haproxy", ["-db", "-f", file], shard.Folder.Path), $"http://{address}", $"http://{statistics}/;csv"));
+        string whole = $"{settings}\nlisten statistics\n    mode http\n    bind {statistics}\n    stats enable\n    stats uri /\n";
+        await File.WriteAllTextAsync(shard.Folder[name], whole, TestContext.Current.CancellationToken);
+        var process = new ChildProcess("haproxy", "/usr/sbin/haproxy", ["-db", "-f", shard.Folder[name]], shard.Folder.Path);
+        return await AnsweringAsync(new Balancer(shard, process, $"http://{address}", $"http://{statistics}/;csv"));
     }
 
     public static async Task<Balancer> StartApacheAsync()
@@ -114,7 +135,7 @@ internal sealed class Balancer : IAsyncDisposable
     {
         string[] lines = (await Shard.Client.SendAsync(HttpMethod.Get, statistics!)).Text.Split('\n');
         string[] names = lines[0].TrimStart('#', ' ').Split(',');
-        string[]? values = lines.Select(line => line.Split(',')).FirstOrDefault(line => line[0] == "gache" && line[1] == node.Name);
+        string[]? values = lines.Select(line => line.Split(',')).FirstOrDefault(line => line.Length > 1 && line[1] == node.Name);
         return values?[Array.IndexOf(names, "status")] == state && values[Array.IndexOf(names, "check_status")] == reason;
     });
 
@@ -143,8 +164,9 @@ internal sealed class Balancer : IAsyncDisposable
     {
         string settings = await File.ReadAllTextAsync(Path.Combine(ServerBinary.Root, "deploy/balancers", file), TestContext.Current.CancellationToken);
         string address = $"127.0.0.1:{Ports.Free()}";
+        string front = file.Contains("-redis.", StringComparison.Ordinal) ? "127.0.0.1:6379" : "127.0.0.1:8000";
         string Written(object port) => string.Format(CultureInfo.InvariantCulture, form, "127.0.0.1", port);
-        foreach ((string old, string with) in shard.Nodes.Select((node, n) => (Written(8001 + n), Written(node.Port))).Append(("127.0.0.1:8000", address)))
+        foreach ((string old, string with) in shard.Nodes.Select((node, n) => (Written(8001 + n), Written(node.Port))).Append((front, address)))
         {
             Assert.Contains(old, settings, StringComparison.Ordinal);
             settings = settings.Replace(old, with, StringComparison.Ordinal);
