@@ -111,7 +111,9 @@ public sealed class OptionsTests
             ["cluster-members"] = "node7.test:9007, node8.test:9008", ["routing"] = "redirect",
             ["access-log"] = "true", ["slow-request"] = "2s", ["log-keys"] = "none", ["otlp-endpoint"] = "http://127.0.0.1:4318",
             ["cluster-key"] = "/keys/cluster.key", ["api-certificate"] = "/keys/api.pem", ["insecure-api"] = "true", ["requirepass"] = "a",
-            ["redis-mode"] = "cluster", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
+            ["sentinel-port"] = "26379", ["sentinel-name"] = "Jobs", ["sentinel-advertise"] = "out.test:36379",
+            ["close-clients-after"] = "3s",
+            ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
         string[] names = [.. good.Keys, "requirepass-file"]; // it does not go with --requirepass
         Assert.Equal(OptionTable.Rows.Where(row => row.IsShown).Select(row => row.Name).Order(), names.Order());
@@ -124,7 +126,9 @@ public sealed class OptionsTests
         foreach (ServerOptions options in (ServerOptions[])[fromVariables, fromFlags])
         {
             Assert.Equal([IPAddress.Any], options.Listen);
-            Assert.Equal((RedisMode.Cluster, true), (options.RedisMode, options.AllowsRedisFlush));
+            Assert.Equal(new SentinelOptions(26379, "Jobs", new HostPort("out.test", 36379)), options.Sentinel);
+            Assert.Equal(TimeSpan.FromSeconds(3), options.CloseClientsAfter);
+            Assert.Equal((RedisMode.Standalone, true), (options.RedisMode, options.AllowsRedisFlush));
             Assert.Equal((new HostPort("node7.test", 8007), new HostPort("node7.test", 7007)), (options.AdvertisedApi, options.AdvertisedRaft));
             Assert.Equal((new HostPort("0.0.0.0", 7007), new HostPort("node8.test", 8008)), (options.RaftListen, Assert.Single(options.RaftJoin)));
             Assert.Equal(("/data", 2 << 20, 2L << 30), (options.RaftDir, options.MaxValueBytes, options.MaxMemoryBytes));

@@ -92,13 +92,16 @@ public enum CallKind : byte
 
     /// <summary>Stops the long script that runs at the receiver.</summary>
     KillScript = 30,
+
+    /// <summary>Asks where clients reach the receiver's Sentinel port. The answer is <c>host:port</c>, or empty if it has none.</summary>
+    SentinelAddress = 31,
 }
 
 /// <summary>Properties of call kinds.</summary>
 internal static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.KillScript;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.SentinelAddress;
 
     /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
     public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;

@@ -17,13 +17,15 @@ internal sealed partial class ChannelHub
     private const string TooManyPatterns = "ERR this node has too many patterns: use channels, or patterns with * only at the end";
     private const long MaxBytes = 128 << 20; // of all subscriptions, and again of all waiting messages
 
+    private static readonly SlotPlace[] FromStart = [default];
+
     private readonly Lock gate = new();
     private readonly Router router;
-    private readonly Func<NodeWatches?> watches;
+    private readonly Func<NodeWatches?> watches = static () => null;
     private readonly ILogger log;
     private readonly ByteBudget subscriptionBytes;
     private readonly MessageQueues queues;
-    private readonly OwnSubscribers reports;
+    private readonly OwnSubscribers? reports;
     private readonly Source messages = new(WatchFilter.Messages);
     private readonly Source changes = new(WatchFilter.OfPrefix([]));
     private KeyspaceEvents events = KeyspaceEvents.Off;
@@ -35,11 +37,18 @@ internal sealed partial class ChannelHub
     /// <param name="memory">The node's memory for requests.</param>
     /// <param name="log">Is told of subscribers that are disconnected.</param>
     public ChannelHub(Router router, Func<NodeWatches?> watches, SubscriberCounts counts, ByteBudget memory, ILogger log)
+        : this(router, memory, log) => (this.watches, reports) = (watches, new OwnSubscribers(router, counts));
+
+    /// <summary>Creates a hub that <see cref="IsLocal"/>.</summary>
+    public ChannelHub(Router router, ByteBudget memory, ILogger log)
     {
-        (this.router, this.watches, this.log, reports) = (router, watches, log, new OwnSubscribers(router, counts));
+        (this.router, this.log) = (router, log);
         subscriptionBytes = memory.Part(Math.Min(MaxBytes, memory.LargestPartBytes / 2));
         queues = new MessageQueues(memory.Part(MaxBytes));
     }
+
+    /// <summary>True if all messages come from <see cref="Publish"/>. Such a hub needs no shard, and no other node knows of it.</summary>
+    public bool IsLocal => reports is null;
 
     /// <summary>The keyspace notifications for the subscribers of this node.</summary>
     public KeyspaceEvents Events
@@ -62,6 +71,7 @@ internal sealed partial class ChannelHub
     /// <returns>The error, or null.</returns>
     public async Task<string?> SubscribeAsync(Subscriber subscriber, byte[][] topics, CancellationToken gone)
     {
+        if (reports is null) return Add(subscriber, topics, FromStart, feeds: null);
         int ofChanges = topics.Any(KeyspaceEvents.MayReach) ? 1 : 0;
         Count(1, ofChanges); // keeps the feeds running while this call waits
         try
@@ -104,7 +114,20 @@ internal sealed partial class ChannelHub
         }
 
         Adjust();
-        return reports.ReportAsync();
+        return reports?.ReportAsync() ?? Task.CompletedTask;
+    }
+
+    /// <summary>Queues a message for the subscribers of a hub that <see cref="IsLocal"/>.</summary>
+    public void Publish(ReadOnlySpan<byte> channel, byte[] payload)
+    {
+        Subscriber[] changed;
+        lock (gate)
+        {
+            queues.Deliver(new ChannelMessage(Topics.Of(TopicKind.Channel, channel), payload, key: null), slot: 0, revision: 1);
+            changed = TakeChanged();
+        }
+
+        Notify(changed);
     }
 
     /// <summary>Releases the message that a client took last, and returns the number of those that wait.</summary>
@@ -142,11 +165,12 @@ internal sealed partial class ChannelHub
         }, gone).ConfigureAwait(false);
     }
 
-    private string? Add(Subscriber subscriber, byte[][] topics, SlotPlace[] since, ChangeFeed?[] feeds)
+    private string? Add(Subscriber subscriber, byte[][] topics, SlotPlace[] since, ChangeFeed?[]? feeds)
     {
         lock (gate)
         {
-            bool haveFeedsEnded = feeds[0] is null || feeds[0] != messages.Feed || (feeds[1] is not null && feeds[1] != changes.Feed);
+            bool haveFeedsEnded = feeds is not null
+                && (feeds[0] is null || feeds[0] != messages.Feed || (feeds[1] is not null && feeds[1] != changes.Feed));
             if (haveFeedsEnded) return NoShard;
             Subscription[] added = [.. topics.Distinct(ByteKeys.Instance).Where(topic => !subscriber.Subscriptions.ContainsKey(topic))
                 .Select(topic => new Subscription(subscriber, topic, since))];
@@ -167,7 +191,7 @@ internal sealed partial class ChannelHub
     {
         subscription.Subscriber.CountOf(Topics.KindOf(subscription.Topic)) += change;
         Count(change, KeyspaceEvents.MayReach(subscription.Topic) ? change : 0);
-        reports.Add(subscription.Topic, change);
+        reports?.Add(subscription.Topic, change);
     }
 
     private void Count(int ofMessages, int ofChanges)
@@ -178,6 +202,7 @@ internal sealed partial class ChannelHub
     /// <summary>Starts the feeds that are needed, and stops the others.</summary>
     private void Adjust()
     {
+        if (IsLocal) return;
         foreach (Source source in (ReadOnlySpan<Source>)[messages, changes])
         {
             ChangeFeed? before, after;
@@ -236,6 +261,11 @@ internal sealed partial class ChannelHub
             changed = TakeChanged();
         }
 
+        Notify(changed);
+    }
+
+    private void Notify(Subscriber[] changed)
+    {
         foreach (Subscriber one in changed)
         {
             if (one.IsCutOff) one.Disconnect();

@@ -76,6 +76,12 @@ internal sealed record ApiSettings
     /// <summary>The keyspace notifications with which the node starts.</summary>
     public Channels.KeyspaceEvents KeyspaceEvents { get; init; } = Channels.KeyspaceEvents.Off;
 
+    /// <summary>The Sentinel port; null if there is none.</summary>
+    public SentinelOptions? Sentinel { get; init; }
+
+    /// <summary>A node that cannot serve for this long closes its Redis connections; zero for never.</summary>
+    public TimeSpan CloseClientsAfter { get; init; }
+
     /// <summary>True if other nodes can join this one, or if it belongs to a cluster.</summary>
     public bool IsJoinable { get; init; }
 

@@ -15,7 +15,6 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
 {
     private CommandRun? run; // only while commands on keys run
     private Script? foundScript; // for the next command; the cache may have no memory for it
-    private bool isStalled; // the last command was refused for now, or its outcome is unknown
 
     /// <summary>The parts that all sessions of the node share.</summary>
     public SessionHost Host => host;
@@ -53,11 +52,14 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <summary>True if this client sees the node as <c>--redis-mode standalone</c> shows it (CLIENT STANDALONE).</summary>
     public bool IsStandalone { get; set; }
 
+    /// <summary>True if the last command was refused for now, or if its outcome is unknown.</summary>
+    public bool IsStalled { get; private set; }
+
     /// <summary>True if the session ends after the present reply.</summary>
     /// <remarks>The commands of a client that has gone do not wait out an outage. It may write newer values meanwhile.</remarks>
     public bool IsEnding
     {
-        get => field || login.HasFailedTooOften || (isStalled && connection.IsGone);
+        get => field || login.HasFailedTooOften || (IsStalled && connection.IsGone);
         set;
     }
 
@@ -114,7 +116,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     public void End(RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long microseconds)
     {
         Next++;
-        isStalled = outcome.Kind is CommandOutcomeKind.Refused or CommandOutcomeKind.Unknown;
+        IsStalled = outcome.Kind is CommandOutcomeKind.Refused or CommandOutcomeKind.Unknown;
         if (outcome.Error == RedisErrors.TooManyValues) host.FreeReplyMemory(); // so that the client's next try succeeds
         host.Ended(this, command, args, outcome, microseconds);
     }

@@ -153,7 +153,7 @@ internal interface IClientConnection
     /// <summary>Cancelled when the client has stopped sending.</summary>
     CancellationToken RequestAborted { get; }
 
-    /// <summary>Cancelled when the node stops.</summary>
+    /// <summary>Cancelled when the node stops, or sends its clients away.</summary>
     CancellationToken Stopping { get; }
 
     /// <summary>Returns true while the client's machine does not answer.</summary>

@@ -28,7 +28,7 @@ internal sealed class ApiHost : IAsyncDisposable
     private readonly Meter meter;
     private readonly ClientConnections clients;
     private RequestTracing? tracing;
-    private RedisServer? redis;
+    private RedisPorts? redis;
 
     private ApiHost(
         ApiSettings settings, NodeParts parts, WebApplication app, Dispatcher dispatcher, HttpClient joinClient, Meter meter,
@@ -62,7 +62,11 @@ internal sealed class ApiHost : IAsyncDisposable
     public ClusterFigures? ClusterFigures { get; set; }
 
     /// <summary>The addresses that the port listens on.</summary>
-    public IReadOnlyCollection<string> Addresses => [.. app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses];
+    public IReadOnlyCollection<string> Addresses =>
+    [
+        .. app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses
+            .Where(address => Settings.Sentinel is not { } sentinel || !address.EndsWith($":{sentinel.Port}", StringComparison.Ordinal)),
+    ];
 
     /// <summary>Binds the port and starts to answer. It refuses keys until <see cref="Serve"/>.</summary>
     /// <param name="settings">The options of the endpoints.</param>
@@ -91,7 +95,7 @@ internal sealed class ApiHost : IAsyncDisposable
         if (security is not null) TlsMetrics.AddTo(meter, security);
         var counters = new HttpCounters();
         var clients = new ClientConnections(meter, counters, log.CreateLogger<ClientConnections>(), TimeProvider.System, mostConnections);
-        RedisServer? redis = null; // set before the first connection is accepted
+        RedisPorts? redis = null; // set before the first connection is accepted
         builder.WebHost.UseKestrelCore();
         builder.WebHost.UseSockets(sockets =>
         {
@@ -109,8 +113,10 @@ internal sealed class ApiHost : IAsyncDisposable
         {
             ApiListeners.Bound(kestrel);
             kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1; // accepts every byte, because some proxies add headers that are not ASCII; the API reads only ASCII headers
-            ApiListeners.Listen(kestrel, addresses, port, security, clients, counters, connection =>
-                ClientConnections.IsRefused(connection) ? redis!.RefuseAsync(connection) : redis!.ServeAsync(connection));
+            ApiListeners.Listen(kestrel, addresses, port, security, clients, counters, one => ServeAsync(redis!.Api, one));
+            if (settings.Sentinel is not { } sentinel) return;
+            ApiListeners.Listen(
+                kestrel, addresses, sentinel.Port, security, clients, counters, one => ServeAsync(redis!.Sentinel!, one), isSentinel: true);
         });
 
         WebApplication app = builder.Build();
@@ -118,7 +124,7 @@ internal sealed class ApiHost : IAsyncDisposable
         var page = new MetricsPage(app);
         var parts = new NodeParts(settings, new RequestTimer(settings, counters.CountSlow, microseconds), log.CreateLogger<Dispatcher>());
         var dispatcher = new Dispatcher(settings, parts, joinClient, counters, page);
-        redis = new RedisServer(settings, parts, meter) { MaxClients = mostConnections };
+        redis = new RedisPorts(settings, parts, meter, mostConnections);
         var tracing = RequestTracing.Open(settings.OtlpEndpoint, settings, log: log.CreateLogger<RequestTracing>());
         RequestDelegate answer = tracing is null ? dispatcher.AnswerAsync : RequestTracing.Around(dispatcher.AnswerAsync);
         app.Run(clients.Before(answer));
@@ -138,6 +144,9 @@ internal sealed class ApiHost : IAsyncDisposable
             await host.DisposeAsync().ConfigureAwait(false);
             throw;
         }
+
+        static Task ServeAsync(RedisServer server, ConnectionContext connection) =>
+            ClientConnections.IsRefused(connection) ? server.RefuseAsync(connection) : server.ServeAsync(connection);
     }
 
     /// <summary>Starts to serve requests from the shard.</summary>
@@ -158,6 +167,7 @@ internal sealed class ApiHost : IAsyncDisposable
     {
         AnnounceStop();
         using var end = new CancellationTokenSource(deadline);
+        await redis!.LetClientsMoveAsync().ConfigureAwait(false);
         await app.StopAsync(end.Token).ConfigureAwait(false);
     }
 

@@ -34,6 +34,9 @@ internal static class ApiListeners
     /// <summary>How long the head of a request may take to arrive.</summary>
     public static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(10);
 
+    private static readonly byte[] NoHttp =
+        "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\nthis is the Sentinel port of gache; HTTP is at its --port\n"u8.ToArray();
+
     /// <summary>Sets the limits of the API port.</summary>
     public static void Bound(KestrelServerOptions kestrel)
     {
@@ -62,8 +65,10 @@ internal static class ApiListeners
     /// <param name="clients">Limits the connections.</param>
     /// <param name="counters">Counts the connections.</param>
     /// <param name="redis">Serves connections that speak the Redis protocol.</param>
+    /// <param name="isSentinel">True for the Sentinel port, which refuses HTTP.</param>
     public static void Listen(
-        KestrelServerOptions kestrel, IReadOnlyList<IPAddress> addresses, int port, ApiSecurity? security, ClientConnections clients, HttpCounters counters, ConnectionDelegate redis)
+        KestrelServerOptions kestrel, IReadOnlyList<IPAddress> addresses, int port, ApiSecurity? security, ClientConnections clients,
+        HttpCounters counters, ConnectionDelegate redis, bool isSentinel = false)
     {
         if (addresses.Count == 0) kestrel.ListenLocalhost(port, Set); // this also works if ::1 is missing
         foreach (IPAddress address in addresses) kestrel.Listen(address, port, Set);
@@ -97,7 +102,8 @@ internal static class ApiListeners
             });
             if (security is not null) ApiTls.Use(listen, security);
             listen.Use(http => new ProtocolChoice(ServeRedis, c => ServeHttp(c, http), kestrel.Limits.RequestHeadersTimeout).ServeAsync);
-            listen.Use(http => connection => HalfClose.ServeAsync(connection, http));
+            if (isSentinel) listen.Use(static _ => static connection => connection.Transport.Output.WriteAsync(NoHttp).AsTask());
+            else listen.Use(http => connection => HalfClose.ServeAsync(connection, http));
         }
     }
 }

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Gache.Server.Hosting;
 
-/// <summary>Says why the API port could not be opened, and what to do.</summary>
+/// <summary>Says why the API port or the Sentinel port could not be opened, and what to do.</summary>
 internal static class BindFailure
 {
     /// <summary>Returns true for an exception that binding a port throws.</summary>
@@ -13,15 +13,21 @@ internal static class BindFailure
     /// <summary>Returns the error text for the user, in one line.</summary>
     public static string Words(Exception failure, ServerOptions options)
     {
-        string where = options.Listen.Count == 0
-            ? $"localhost:{options.Port}"
-            : string.Join(", ", options.Listen.Select(address => new System.Net.IPEndPoint(address, options.Port)));
         SocketError? error = Chain(failure).OfType<SocketException>().FirstOrDefault()?.SocketErrorCode;
+        bool isSentinel = options.Sentinel is { } sentinel && (error == SocketError.AccessDenied
+            ? sentinel.Port < options.Port
+            : failure.Message.Contains($":{sentinel.Port}: ", StringComparison.Ordinal)); // only Kestrel's text names the port
+        (int port, string name, string flag) =
+            isSentinel ? (options.Sentinel!.Port, "Sentinel", "--sentinel-port") : (options.Port, "API", "-p");
+        string where = options.Listen.Count == 0
+            ? $"localhost:{port}"
+            : string.Join(", ", options.Listen.Select(address => new System.Net.IPEndPoint(address, port)));
         return error switch
         {
-            SocketError.AddressAlreadyInUse => $"the API port is in use: {where}; choose another port with -p, or stop the program that uses this one",
+            SocketError.AddressAlreadyInUse =>
+                $"the {name} port is in use: {where}; choose another port with {flag}, or stop the program that uses this one",
             SocketError.AddressNotAvailable => $"this machine does not have the address {where}; see --listen",
-            SocketError.AccessDenied => $"this user may not open the port: {where}; choose one above 1023 with -p",
+            SocketError.AccessDenied => $"this user may not open the port: {where}; choose one above 1023 with {flag}",
             _ => $"cannot listen on {where}: {failure.GetBaseException().Message}",
         };
     }

@@ -9,6 +9,7 @@ using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Server.ClusterPort;
 using Gache.Server.Http.Routing;
+using Gache.Server.Resp.Sentinel;
 
 namespace Gache.Server.Hosting;
 
@@ -101,6 +102,7 @@ internal sealed class CallPart : IAsyncDisposable
             [CallKind.StepsOfLevel4] = many,
             [CallKind.JoinedReads] = many,
             [CallKind.CountKeys] = many,
+            [CallKind.SentinelAddress] = new SentinelAddressHandler(host.Settings.Sentinel),
             [CallKind.Commands] = new RequestHandler(() => host.Parts.Shard, router, budget, host.Parts.Commands),
             [CallKind.KillScript] = new KillHandler(host.Parts.Commands.LongScript),
             [CallKind.AwaitItems] = new WaitHandler(() => host.Parts.Shard, router, host.Parts.Commands),

@@ -174,6 +174,7 @@ internal sealed partial class ServerProcess(
         using var idleMemory = new IdleMemory(TimeProvider.System);
         IReadOnlyCollection<string> addresses = host.Addresses;
         LogServing(events, addresses, options.AdvertisedApi, options.RaftDir, Version);
+        if (options.Sentinel is { } sentinel) LogSentinel(events, sentinel.Name, sentinel.Port, sentinel.Advertised);
         host.Serve(node);
         host.KeepAccess(new SavedAccess(node.Folder, events));
         notices.TellReady(host.ReadyLine);
@@ -244,11 +245,17 @@ internal sealed partial class ServerProcess(
 
     private static ApiSecurity? SecurityOf(ServerOptions options, ClusterKeys? keys, OwnCertificate? own) => keys is null ? null : new ApiSecurity(
         keys,
-        new ServerCertificates(keys, [options.AdvertisedApi.Host, .. options.AllowedHosts, Dns.GetHostName()], TimeProvider.System)
+        new ServerCertificates(keys, NamesOf(options), TimeProvider.System)
         {
             Own = own,
         },
         options.AllowsInsecureCluster);
+
+    private static string[] NamesOf(ServerOptions options)
+    {
+        string[] names = [options.AdvertisedApi.Host, .. options.AllowedHosts, Dns.GetHostName()];
+        return options.Sentinel is { } sentinel ? [.. names.Union([sentinel.Advertised.Host])] : names;
+    }
 
     private static ApiSettings SettingsOf(ServerOptions options, ClusterKeys? keys, Func<IReadOnlyList<string>> warnings) => new()
     {
@@ -261,6 +268,8 @@ internal sealed partial class ServerProcess(
         RedisMode = options.RedisMode,
         AllowsRedisFlush = options.AllowsRedisFlush,
         KeyspaceEvents = options.KeyspaceEvents,
+        Sentinel = options.Sentinel,
+        CloseClientsAfter = options.CloseClientsAfter,
         IsJoinable = options.RaftListen is not null || options.ClusterListen is not null,
         ForwardTimeout = options.RequestTimeout + TimeSpan.FromSeconds(1),
         LeaderTimeout = Router.LeaderTimeoutFor(options.RequestTimeout),
@@ -282,6 +291,9 @@ internal sealed partial class ServerProcess(
 
     [LoggerMessage(EventId = 501, Level = LogLevel.Information, Message = "serving on {Addresses}, advertised as {Advertised}; data in {Folder}; gache {Version}")]
     private static partial void LogServing(ILogger log, IReadOnlyCollection<string> addresses, HostPort advertised, string folder, string version);
+
+    [LoggerMessage(EventId = 577, Level = LogLevel.Information, Message = "Sentinel for {Name} on port {Port}, advertised as {Advertised}")]
+    private static partial void LogSentinel(ILogger log, string name, int port, HostPort advertised);
 
     [LoggerMessage(EventId = 511, Level = LogLevel.Warning, Message = "{Warning}")]
     private static partial void LogOpenFolder(ILogger log, string warning);

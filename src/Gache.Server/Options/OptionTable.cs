@@ -7,6 +7,7 @@ namespace Gache.Server.Options;
 internal static class OptionTable
 {
     public const string VariablePrefix = "GACHE_";
+    public const string DefaultSentinelName = "mymaster";
     public const int DefaultPort = 8000;
     public const int DefaultClusterPort = 9000;
     public const int DefaultMaxValueBytes = 1024 * 1024;
@@ -78,6 +79,18 @@ internal static class OptionTable
             "keyspace notifications for this node's subscribers, as in Redis: K or E for the kind of channel, "
             + "and $ (set), g (del), x (expired) or A (all)",
             OptionValues.RedisNotify),
+        new("sentinel-port", "PORT", "none",
+            "port at which this node answers as a Redis Sentinel, usually 26379; it turns on --redis-mode standalone",
+            OptionValues.SentinelPort),
+        new("sentinel-name", "NAME", DefaultSentinelName,
+            "name under which clients ask a Sentinel for the master",
+            OptionValues.SentinelName),
+        new("sentinel-advertise", "HOST[:PORT]", "the host of --advertise",
+            "address at which clients reach the Sentinel port, if it is published under another one",
+            OptionValues.SentinelAdvertise),
+        new("close-clients-after", "TIME", "ten election timeouts with --sentinel-port, else never",
+            "a node that cannot serve for this long closes its Redis connections, and fails PING; 0 for never, or 500ms to 5m",
+            OptionValues.CloseClientsAfter),
     ];
 
     private static OptionRow[] SecurityRows() =>

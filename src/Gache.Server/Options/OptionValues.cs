@@ -95,6 +95,38 @@ internal static class OptionValues
         return null;
     }
 
+    public static string? SentinelPort(OptionsDraft draft, string value)
+    {
+        if (!TryPort(value, out int port)) return value.Contains(':') ? $"{PortForm}; see --listen and --sentinel-advertise" : PortForm;
+        draft.SentinelPort = port;
+        return null;
+    }
+
+    public static string? SentinelName(OptionsDraft draft, string value)
+    {
+        // Events separate their parts by spaces, and INFO by commas.
+        if (value.Length is 0 or > 128 || value.AsSpan().ContainsAnyExceptInRange('!', '~') || value.Contains(','))
+            return "use one name of 1 to 128 ASCII characters, without spaces or commas, as in mymaster";
+        draft.SentinelName = value;
+        return null;
+    }
+
+    public static string? SentinelAdvertise(OptionsDraft draft, string value)
+    {
+        const string Form = "give a host that clients can reach, with a port if it is not --sentinel-port: HOST or HOST:PORT";
+        if (Addresses.ReadHostOrAddress(value, out string host, out int? port) is { } wrong) return $"{wrong}; {Form}";
+        draft.SentinelAdvertise = (host, port);
+        return Addresses.IsWildcard(host) ? Form : null;
+    }
+
+    public static string? CloseClientsAfter(OptionsDraft draft, string value)
+    {
+        if (!Duration.TryParse(value, out TimeSpan time) || time.TotalSeconds is not (0 or (>= 0.5 and <= 300)))
+            return "use 0 for never, or a time from 500ms to 5m, as in 2s";
+        draft.CloseClientsAfter = time;
+        return null;
+    }
+
     public static string? ClusterSlot(OptionsDraft draft, string value)
     {
         string ranges = value.Replace('\u2013', '-').Replace(" -", "-", StringComparison.Ordinal).Replace("- ", "-", StringComparison.Ordinal); // 0 – 5000, as documents write it

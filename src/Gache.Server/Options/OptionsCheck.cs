@@ -49,6 +49,7 @@ internal static class OptionsCheck
         if (clusterListen is { } port && (port.Port == draft.Port || port.Port == draft.RaftAddress?.Port))
             return $"--cluster-port {port.Port} is already another port of this node; choose a different one";
 
+        if (CompleteSentinel(draft, host, clusterListen, out SentinelOptions? sentinel) is { } wrongSentinel) return wrongSentinel;
         bool hasLogins = draft.ClusterKeyFile is not null || draft.HasPassword; // clients drop their login at a redirect
         bool isLocal = draft.Listen.All(IPAddress.IsLoopback);
         options = new ServerOptions(draft)
@@ -59,6 +60,8 @@ internal static class OptionsCheck
             RaftDir = Path.GetFullPath(draft.RaftDir ?? Path.Combine("gache-data", draft.Port.ToString(CultureInfo.InvariantCulture))),
             ClusterListen = clusterListen,
             AdvertisedCluster = clusterListen is { } cluster ? cluster with { Host = host } : null,
+            Sentinel = sentinel,
+            CloseClientsAfter = draft.CloseClientsAfter ?? (sentinel is null ? TimeSpan.Zero : 10 * draft.ElectionTimeout),
             Routing = draft.Routing != RoutingMode.Auto ? draft.Routing
                 : hasLogins && (hasCluster || draft.RaftAddress is not null) ? RoutingMode.Proxy
                 : isLocal || !hasCluster ? RoutingMode.Redirect : RoutingMode.Proxy,
@@ -66,6 +69,27 @@ internal static class OptionsCheck
             ClusterKeyFile = draft.ClusterKeyFile is { } key ? Path.GetFullPath(key) : null,
             ApiCertificateFile = draft.ApiCertificateFile is { } certificate ? Path.GetFullPath(certificate) : null,
         };
+        return null;
+    }
+
+    private static string? CompleteSentinel(OptionsDraft draft, string host, HostPort? cluster, out SentinelOptions? sentinel)
+    {
+        sentinel = null;
+        if (draft.SentinelPort is not { } port)
+        {
+            return draft.SentinelName is not null ? "--sentinel-name needs --sentinel-port"
+                : draft.SentinelAdvertise is not null ? "--sentinel-advertise needs --sentinel-port"
+                : null;
+        }
+
+        if (port == draft.Port || port == draft.RaftAddress?.Port || port == cluster?.Port)
+            return $"--sentinel-port {port} is already another port of this node; choose a different one";
+        if (draft.RedisMode == RedisMode.Cluster)
+            return "--sentinel-port does not go with --redis-mode cluster: the clients of a Sentinel expect one server with all keys";
+
+        draft.RedisMode = RedisMode.Standalone;
+        var advertised = new HostPort(draft.SentinelAdvertise?.Host ?? host, draft.SentinelAdvertise?.Port ?? port);
+        sentinel = new SentinelOptions(port, draft.SentinelName ?? OptionTable.DefaultSentinelName, advertised);
         return null;
     }
 

@@ -16,6 +16,14 @@ internal sealed record OptionsDraft : GivenOptions
 
     public int? ClusterPort { get; set; }
 
+    public int? SentinelPort { get; set; }
+
+    public string? SentinelName { get; set; }
+
+    public (string Host, int? Port)? SentinelAdvertise { get; set; }
+
+    public TimeSpan? CloseClientsAfter { get; set; }
+
     public RoutingMode Routing { get; set; }
 
     public string? ClusterKeyFile { get; set; }

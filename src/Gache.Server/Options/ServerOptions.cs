@@ -29,6 +29,12 @@ internal sealed record ServerOptions : GivenOptions
     /// <summary>Where other nodes reach the cluster port; null if there is none.</summary>
     public required HostPort? AdvertisedCluster { get; init; }
 
+    /// <summary>The Sentinel port; null if there is none.</summary>
+    public SentinelOptions? Sentinel { get; init; }
+
+    /// <summary>A node that cannot serve for this long closes its Redis connections; zero for never.</summary>
+    public TimeSpan CloseClientsAfter { get; init; }
+
     /// <summary>How requests get to the owner of their key. It is never <see cref="RoutingMode.Auto"/>.</summary>
     public required RoutingMode Routing { get; init; }
 

@@ -29,6 +29,12 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
     /// <summary>When the last command came.</summary>
     public long LastAt { get; set; } = Environment.TickCount64;
 
+    /// <summary>The timestamp since which the client is connected to a node that cannot serve; null while the node can.</summary>
+    public long? UnservedSince { get; set; }
+
+    /// <summary>True if the node has called itself a replica only because of an outage. Clients remember that.</summary>
+    public bool WasToldOfOutage { get; set; }
+
     /// <summary>The client's address.</summary>
     public string Address => remote?.ToString() ?? "unknown";
 
@@ -85,6 +91,12 @@ internal static class ServerSession
     {
         RedisServer server = session.Server;
         bool isCluster = server.Settings.ShowsRedisCluster && !session.IsStandalone && grant.For(Rights.Observe) is not null;
+        if (server.Outage.IsLong)
+        {
+            session.Details.WasToldOfOutage = true;
+            return (isCluster, true);
+        }
+
         return (isCluster, isCluster && !server.OnlyForwards && server.Shard?.Status is { Role: not ReplicaRole.Leader });
     }
 

@@ -60,13 +60,13 @@ internal static class ClusterCommands
             return;
         }
 
-        ReplicaStatus status = session.Server.Shard!.Status;
-        bool isKnown = HostPort.TryParse(status.LeaderApi ?? "", out HostPort leader);
+        ReplicaStatus? status = session.Server.Shard?.Status;
+        bool isKnown = HostPort.TryParse(status?.LeaderApi ?? "", out HostPort leader);
         reply.Array(5);
         reply.Bulk("slave");
         reply.Bulk(isKnown ? leader.Host : "");
         reply.Number(isKnown ? leader.Port : 0);
-        reply.Bulk(status.IsLeaderHeard ? "connected" : "connect");
+        reply.Bulk(status is { IsLeaderHeard: true } ? "connected" : "connect");
         reply.Number(0);
     }
 

@@ -47,6 +47,7 @@ internal static class ConnectionCommands
                 if (args.Count > 2) reply.Error(CommandErrors.WrongCount("PING"));
                 else if (session.OnlyReceives) SubscribeCommands.Pong(args, reply);
                 else if (session.Server.IsLoading) reply.Error(RedisErrors.Loading);
+                else if (session.Server.Outage.IsLong) reply.Error(Outage.Error);
                 else if (args.Count == 2) reply.Bulk(args.Span(1));
                 else reply.Status("PONG"u8);
             },
@@ -140,7 +141,7 @@ internal static class ConnectionCommands
         reply.Number(isVersion3 ? 3 : 2);
         reply.Bulk("id");
         reply.Number(session.Id);
-        Pair("mode", isCluster ? "cluster" : "standalone");
+        Pair("mode", session.Server.Sentinel is not null ? "sentinel" : isCluster ? "cluster" : "standalone");
         Pair("role", isReplica ? "replica" : "master");
         reply.Bulk("modules");
         reply.Array(0);

@@ -5,6 +5,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Sessions;
 using Gache.Replication;
+using Gache.Server.Resp.Sentinel;
 
 namespace Gache.Server.Resp;
 
@@ -24,6 +25,12 @@ internal sealed class InfoText
         new("Errorstats", Rights.Observe, static info => info.WriteErrors()),
         new("Cluster", Rights.None, static info => info.Line("cluster_enabled", info.isCluster ? 1 : 0)),
         new("Keyspace", Rights.Observe, static info => info.WriteKeyspace()),
+    ];
+
+    private static readonly Section[] SentinelSections =
+    [
+        .. Sections.Where(static section => section.Name is "Server" or "Clients"),
+        new("Sentinel", Rights.None, static info => info.WriteSentinel()),
     ];
 
     private readonly StringBuilder text = new();
@@ -46,7 +53,7 @@ internal sealed class InfoText
         var info = new InfoText(session);
         bool wantsAll = args.HasFrom(1, "ALL"u8) || args.HasFrom(1, "EVERYTHING"u8);
         bool wantsDefault = args.Count == 1 || args.HasFrom(1, "DEFAULT"u8);
-        foreach (Section section in Sections)
+        foreach (Section section in session.Server.Sentinel is null ? Sections : SentinelSections)
         {
             bool isWanted = wantsAll || (wantsDefault && section.IsDefault) || args.HasFrom(1, Encoding.ASCII.GetBytes(section.Name));
             if (!isWanted || info.grant.For(section.Needs) is null) continue;
@@ -65,12 +72,12 @@ internal sealed class InfoText
         long seconds = server.UptimeMilliseconds / 1_000;
         Line("redis_version", CommandTable.RedisVersion);
         Line("gache_version", server.Settings.Version);
-        Line("redis_mode", isCluster ? "cluster" : "standalone");
+        Line("redis_mode", server.Sentinel is not null ? "sentinel" : isCluster ? "cluster" : "standalone");
         Line("os", RuntimeInformation.RuntimeIdentifier);
         Line("arch_bits", 8 * IntPtr.Size);
         if (grant.For(Rights.Observe) is not null) Line("process_id", Environment.ProcessId);
         Line("run_id", IdOf(status?.Node.ToString() ?? ""));
-        Line("tcp_port", server.AdvertisedPort);
+        Line("tcp_port", server.Sentinel is null ? server.AdvertisedPort : $"{server.Settings.Sentinel!.Advertised.Port}");
         Line("uptime_in_seconds", seconds);
         Line("uptime_in_days", seconds / TimeSpan.SecondsPerDay);
     }
@@ -129,10 +136,20 @@ internal sealed class InfoText
         }
         else
         {
+            if (server.Outage.IsLong) Line("master_link_status", "down");
             Line("connected_slaves", isCluster ? Math.Max(0, (status?.Members.Count ?? 1) - 1) : 0);
         }
 
         if (grant.For(Rights.Observe) is not null) Line("master_repl_offset", (long)(status?.AppliedIndex ?? 0));
+    }
+
+    private void WriteSentinel()
+    {
+        NodeSentinel sentinel = server.Sentinel!;
+        SentinelPeer? master = sentinel.Master;
+        Line("sentinel_masters", master is null ? 0 : 1);
+        if (master is not null)
+            Line("master0", $"name={sentinel.Name},status=ok,address={master.Address},slaves=0,sentinels={sentinel.Others.Count + 1}");
     }
 
     private void WriteCpu()

@@ -52,6 +52,7 @@ internal sealed class MessageSender(RedisSession session, RespWriter reply, Func
     private bool MayReceive(in Delivery delivery)
     {
         bool hasLogin = session.Login.Identify(out Grant grant) is null;
+        grant = session.Server.ChannelGrantOf(grant);
         bool mayRead = hasLogin && grant.For(Rights.Read, Topics.NameOf(delivery.Message.Topic)) is not null;
         session.IsEnding |= !hasLogin || (!mayRead && Topics.KindOf(delivery.Subscription.Topic) != TopicKind.Pattern);
         return mayRead && (delivery.Message.Key is not { } key || grant.For(Rights.Read, key) is not null);

@@ -124,6 +124,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         connection.Abort();
     }
 
+    /// <summary>Closes the connection as a stop does: the commands that have begun are answered first. Any thread may call it.</summary>
+    public void Close() => connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+
     /// <inheritdoc/>
     public bool IsAway() => socket is not null && Keepalive.IsUnanswered(socket);
 
@@ -156,6 +159,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                     {
                         if (server.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
                         await session.RunNextAsync().ConfigureAwait(false);
+                        if (session.IsStalled && stopping.IsCancellationRequested) session.IsEnding = true; // each would wait as long
                         if (reply.Unflushed >= server.FlushAt) await FlushAsync().ConfigureAwait(false);
                     }
                 }
@@ -174,11 +178,13 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     }
 
     /// <summary>Waits until the last replies have left, or until the client is disconnected because it reads nothing.</summary>
-    public Task FinishSendingAsync()
+    public async Task FinishSendingAsync()
     {
         Task sending = LoopConnection.FinishSendingAsync(connection);
         if (!sending.IsCompleted) BeginWaitForClient();
-        return sending;
+        await sending.ConfigureAwait(false);
+        if (Stopping.IsCancellationRequested && !isReading && connection.Features.Get<LoopConnection>() is { } own)
+            await own.LingerAsync().ConfigureAwait(false);
     }
 
     /// <inheritdoc/>

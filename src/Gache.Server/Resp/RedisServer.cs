@@ -10,39 +10,55 @@ using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Resp.Sentinel;
 using Microsoft.AspNetCore.Connections;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Answers clients that speak the Redis protocol on the API port, with the same parts of the node that answer HTTP.</summary>
+/// <summary>Answers clients that speak the Redis protocol on one port, with the same parts of the node that answer HTTP.</summary>
 internal sealed class RedisServer : SessionHost
 {
     private readonly NodeParts node;
     private readonly CommandLog log;
     private readonly long began = Environment.TickCount64;
 
-    /// <summary>Creates the server.</summary>
+    /// <summary>Creates the server of the API port.</summary>
     /// <param name="settings">The limits.</param>
     /// <param name="node">The parts of the node.</param>
     /// <param name="meter">Shows the counters.</param>
     public RedisServer(ApiSettings settings, NodeParts node, Meter meter)
-        : base(settings, node.Router, node.Commands, node.Timer, RedisCommands.ByName)
+        : this(settings, node, RedisCommands.ByName, new Outage(node, settings.CloseClientsAfter, node.Router.Time))
     {
-        (this.node, log, Arriving, Unread) = (node, new CommandLog(node), NewBudget(), NewBudget());
-        Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
         meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
-        Refusals = new RefusalLog(node.Log, () => Timer.Now);
         node.Commands.OnCaughtError = error => Refusals.Count(CommandOutcome.OfError(error), "a script's command");
         meter.CreateObservableCounter("gache.redis.refusals", Refusals.Read, null, "errors that Redis would not give, by kind");
         meter.CreateObservableGauge("gache.redis.connections", () => Sessions.Count, null, "open connections that speak the Redis protocol");
         meter.CreateObservableGauge("gache.redis.blocked_clients", () => BlockedClients, null, "connections whose command waits for items");
     }
 
+    /// <summary>Creates the server of the Sentinel port.</summary>
+    public RedisServer(ApiSettings settings, NodeParts node, NodeSentinel sentinel)
+        : this(settings, node, SentinelCommands.ByName, sentinel.Outage) => Sentinel = sentinel;
+
+    private RedisServer(ApiSettings settings, NodeParts node, CommandIndex<RedisCommand> rows, Outage outage)
+        : base(settings, node.Router, node.Commands, node.Timer, rows)
+    {
+        (this.node, log, Arriving, Unread, Outage) = (node, new CommandLog(node), NewBudget(), NewBudget(), outage);
+        Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
+        Refusals = new RefusalLog(node.Log, () => Timer.Now);
+    }
+
+    /// <summary>The Sentinel that this server speaks for; null at the API port.</summary>
+    public NodeSentinel? Sentinel { get; }
+
+    /// <summary>Tells whether the node sends its clients away.</summary>
+    public Outage Outage { get; }
+
     /// <inheritdoc/>
     public override IShard? Shard => node.Shard;
 
     /// <inheritdoc/>
-    public override ChannelHub Channels => node.Channels;
+    public override ChannelHub Channels => Sentinel?.Channels ?? node.Channels;
 
     /// <inheritdoc/>
     public override long NowMilliseconds => Environment.TickCount64;
@@ -116,6 +132,9 @@ internal sealed class RedisServer : SessionHost
     /// <summary>The number of connections whose command waits for items.</summary>
     public int BlockedClients => Sessions.Count(static one => one.Value.Blocked is not null);
 
+    /// <summary>Returns a client's rights to channels. Every client that may ask a Sentinel may also get its events.</summary>
+    public Grant ChannelGrantOf(Grant grant) => Sentinel is not null && RedisLogin.IsKnown(grant) ? Grant.Open : grant;
+
     /// <summary>Refuses a connection, because the node has too many.</summary>
     public async Task RefuseAsync(ConnectionContext connection)
     {
@@ -144,7 +163,7 @@ internal sealed class RedisServer : SessionHost
     {
         if (command is not null) session.Details.LastCommand = command.Name;
         Counters.Count(command, outcome.Error, microseconds);
-        CountOutcome(command, args, outcome);
+        if (Sentinel is null) CountOutcome(command, args, outcome);
         bool isSlow = Timer.IsSlow(microseconds);
         if (isSlow && command is not null) SlowLog.Add(session, command, args, microseconds);
         if (isSlow || Timer.LogsAll || AccessLog is not null) log.Ended(session, command, args, outcome.Error, microseconds);

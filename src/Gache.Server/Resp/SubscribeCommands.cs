@@ -49,7 +49,7 @@ internal static class SubscribeCommands
         HashSet<byte[]> added = new(topics.Where(topic => !subscriber.Subscriptions.ContainsKey(topic)), ByteKeys.Instance);
         int count = CountOf(subscriber, kind);
         using var gone = new CancellationTokenSource(session.Deadline.LeftToStart);
-        string? error = session.Login.Identify(out Grant grant) ?? ErrorOf(topics, grant.KeyRights);
+        string? error = session.Login.Identify(out Grant grant) ?? ErrorOf(topics, session.Server.ChannelGrantOf(grant).KeyRights);
         if (error is null && added.Count > 0)
             error = await session.Server.Channels.SubscribeAsync(subscriber, [.. added], gone.Token).ConfigureAwait(false);
 

@@ -15,6 +15,9 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     /// <summary>How long a connection that ends waits for a client that reads nothing.</summary>
     private static readonly TimeSpan LongestStandstill = TimeSpan.FromMinutes(1);
 
+    /// <summary>How long a client may go on sending after this node has ended its own side.</summary>
+    private static readonly TimeSpan LongestLinger = TimeSpan.FromMilliseconds(500);
+
     private readonly Lock gate = new(); // the socket is not closed while it changes its loop
     private readonly SocketLoop spreadLoop;
     private readonly int file;
@@ -104,6 +107,23 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
             output.Continue(); // the kernel reports free space only when it has much
             idleChecks = output.SentBytes == before ? idleChecks + 1 : 0;
             if (idleChecks == ChecksOfProgress && !sent.IsCompleted) Abort();
+        }
+    }
+
+    /// <summary>Ends the sending side, and drops the client's bytes until it closes, too. No other read may be under way.</summary>
+    /// <remarks>The kernel resets a socket that is closed with unread bytes. That destroys the replies that are on their way.</remarks>
+    public async Task LingerAsync()
+    {
+        using var late = new CancellationTokenSource(LongestLinger);
+        try
+        {
+            Socket.Shutdown(SocketShutdown.Send);
+            for (ReadResult read = default; !read.IsCompleted; input.AdvanceTo(read.Buffer.End))
+                read = await input.ReadAsync(late.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException or SocketException or ObjectDisposedException)
+        {
+            // The client is gone, or keeps its side open.
         }
     }
 

@@ -1,0 +1,133 @@
+using Gache.Commands;
+using Gache.Node.Sessions;
+using Gache.Replication;
+
+namespace Gache.Server.Resp.Sentinel;
+
+/// <summary>The commands of the Sentinel port. Those that set up a connection are the rows of the API port.</summary>
+internal static class SentinelCommands
+{
+    private const string Syntax = "GET-MASTER-ADDR-BY-NAME name \\| MASTERS \\| MASTER name \\| REPLICAS name \\| SLAVES name "
+        + "\\| SENTINELS name \\| CKQUORUM name \\| MYID";
+
+    private const string NoMaster = "this node has no leader: ask another Sentinel";
+
+    private static readonly string[] Shared =
+        ["HELLO", "AUTH", "CLIENT", "PING", "ECHO", "QUIT", "RESET", "INFO", "SUBSCRIBE", "UNSUBSCRIBE", "PSUBSCRIBE", "PUNSUBSCRIBE"];
+
+    private static readonly RedisCommand Row = new("SENTINEL", CommandGroup.Cluster, Syntax, -2, "names the master")
+    {
+        Later = AnswerAsync,
+        Index = RedisCommands.All.Count,
+    };
+
+    /// <summary>Finds the commands by their names.</summary>
+    public static CommandIndex<RedisCommand> ByName { get; } = new([Subcommands.WithHelp(Row), .. RedisCommands.All.Select(AtThisPort)]);
+
+    private static RedisCommand AtThisPort(RedisCommand command) =>
+        Shared.Contains(command.Name) ? command
+        : command.Name == "ROLE" ? command with { Answer = Role }
+        : new RedisCommand(command.Name, CommandGroup.Connection, "", -1, "") { Answer = Refuse, Index = command.Index };
+
+    private static void Refuse(RedisSession session, in RespArgs args, RespWriter reply) =>
+        reply.Error($"ERR unknown command '{args.Text(0)}': this is a Sentinel port; keys are at {session.Server.Settings.AdvertisedApi}");
+
+    private static void Role(RedisSession session, in RespArgs args, RespWriter reply)
+    {
+        reply.Array(2);
+        reply.Bulk("sentinel");
+        reply.Array(1);
+        reply.Bulk(session.Server.Sentinel!.Name);
+    }
+
+    private static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        NodeSentinel sentinel = session.Server.Sentinel!;
+        bool isNamed = args.Count == 3 && args.Text(2) == sentinel.Name;
+        SentinelPeer? master = await sentinel.FindMasterAsync(session.Deadline.MayStart).ConfigureAwait(false);
+        ReplicaStatus? status = session.Server.Shard?.Status;
+        switch (args.Text(1).ToUpperInvariant(), args.Count)
+        {
+            case ("GET-MASTER-ADDR-BY-NAME", 3):
+                WriteAddress(isNamed ? master : null, reply);
+                break;
+            case ("MASTERS", 2):
+                reply.Array(master is null ? 0 : 1);
+                if (master is not null) WriteMaster(sentinel, master, status!, reply);
+                break;
+            case ("MASTER" or "REPLICAS" or "SLAVES" or "SENTINELS" or "CKQUORUM", 3) when !isNamed:
+                reply.Error($"ERR No such master with that name. The name here is {sentinel.Name} (--sentinel-name)");
+                break;
+            case ("MASTER", 3):
+                if (master is null) reply.Error($"ERR {NoMaster}");
+                else WriteMaster(sentinel, master, status!, reply);
+                break;
+            case ("REPLICAS" or "SLAVES", 3):
+                reply.Array(0); // DESIGN.md says why
+                break;
+            case ("SENTINELS", 3):
+                IReadOnlyList<SentinelPeer> others = sentinel.Others;
+                reply.Array(others.Count);
+                foreach (SentinelPeer other in others) WriteRecord(other, other.RunId, "sentinel", [], reply);
+                break;
+            case ("CKQUORUM", 3):
+                if (master is null) reply.Error($"NOQUORUM {NoMaster}");
+                else reply.Status("OK a majority of the voters follows the leader"u8);
+                break;
+            case ("MYID", 2):
+                reply.Bulk(InfoText.IdOf(status?.Node.ToString() ?? ""));
+                break;
+            case ("FAILOVER", _):
+                reply.Error("ERR unknown subcommand 'FAILOVER': use gache cluster transfer");
+                break;
+            default:
+                reply.Error($"ERR unknown subcommand or wrong number of arguments: SENTINEL has {Row.PlainSyntax}");
+                break;
+        }
+    }
+
+    private static void WriteAddress(SentinelPeer? master, RespWriter reply)
+    {
+        if (master is null)
+        {
+            reply.NullArray();
+            return;
+        }
+
+        reply.Array(2);
+        reply.Bulk(master.Address.Host);
+        reply.Bulk($"{master.Address.Port}");
+    }
+
+    private static void WriteMaster(NodeSentinel sentinel, SentinelPeer master, ReplicaStatus status, RespWriter reply)
+    {
+        (string, string)[] more =
+        [
+            ("role-reported", "master"),
+            ("config-epoch", $"{status.Term}"),
+            ("num-slaves", "0"),
+            ("num-other-sentinels", $"{sentinel.Others.Count}"),
+            ("quorum", $"{(status.Members.Count(static member => member.Role != "learner") / 2) + 1}"),
+        ];
+        WriteRecord(master, sentinel.Name, "master", more, reply);
+    }
+
+    private static void WriteRecord(SentinelPeer peer, string name, string role, (string, string)[] more, RespWriter reply)
+    {
+        (string, string)[] fields =
+        [
+            ("name", name),
+            ("ip", peer.Address.Host),
+            ("port", $"{peer.Address.Port}"),
+            ("runid", peer.RunId),
+            ("flags", peer.IsDown ? $"s_down,{role}" : role),
+            .. more,
+        ];
+        reply.Map(fields.Length);
+        foreach ((string key, string value) in fields)
+        {
+            reply.Bulk(key);
+            reply.Bulk(value);
+        }
+    }
+}
