@@ -3,6 +3,7 @@ using Gache.Log;
 using Gache.Log.Files;
 using Gache.Primitives;
 using Gache.Raft;
+using Gache.Raft.Log;
 using Gache.Raft.Membership;
 using Gache.Raft.Messages;
 using Gache.Replication.Apply;
@@ -217,7 +218,7 @@ public sealed class Replica : ITransportEvents
     internal Action Hurry { get; set; } = static () => { };
 
     /// <inheritdoc cref="ConditionWaits.TryDeclined"/>
-    internal Action<Gache.Raft.Log.Entry>? TryDeclined
+    internal Action<Entry>? TryDeclined
     {
         get => waits.TryDeclined;
         set => waits.TryDeclined = value;
@@ -672,6 +673,7 @@ public sealed class Replica : ITransportEvents
         overdueLoan.Tick(state.Since(before));
         if (state.HasEnded) return;
         NoteStop(isStopped: true);
+        sender.Pause(state.Since(before));
         DrainCore();
         PerformOutputs();
         if (state.NowTick / StatusEveryTicks == before / StatusEveryTicks) return;
@@ -698,9 +700,9 @@ public sealed class Replica : ITransportEvents
         if (state.IsLeader)
         {
             state.Clock.Lead(core.Term);
-            state.Clock.NoteStop(isStopped);
+            state.Clock.NoteStop(isStopped || !state.IsTermApplied); // a new leader may first have to send or apply a whole group
         }
-        else if (isStopped)
+        else if (isStopped || (core.TryGetCached(core.LastIndex, out Entry last) && EntryGroups.LastIndexOf(last) != last.Index))
         {
             core.Applied(core.DurableIndex); // the leader does not wait for apply here, so entries wait on the disk (P10)
         }

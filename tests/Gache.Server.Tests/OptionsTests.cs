@@ -106,6 +106,7 @@ public sealed class OptionsTests
         {
             ["port"] = "8007", ["listen"] = "0.0.0.0", ["advertise"] = "node7.test", ["raft-addr"] = "0.0.0.0:7007", ["raft-dir"] = "/data",
             ["raft-join"] = "node8.test:8008", ["insecure-cluster"] = "true", ["max-value"] = "2MiB", ["max-memory"] = "2GiB",
+            ["max-command-time"] = "30s",
             ["request-timeout"] = "1500ms", ["allowed-hosts"] = "a.test, B.test", ["allow-origin"] = "http://App.test:80/",
             ["log-level"] = "debug", ["log-format"] = "json", ["cluster-port"] = "9007", ["cluster-slot"] = "0-99,200",
             ["cluster-members"] = "node7.test:9007, node8.test:9008", ["routing"] = "redirect",
@@ -133,6 +134,7 @@ public sealed class OptionsTests
             Assert.Equal((new HostPort("0.0.0.0", 7007), new HostPort("node8.test", 8008)), (options.RaftListen, Assert.Single(options.RaftJoin)));
             Assert.Equal(("/data", 2 << 20, 2L << 30), (options.RaftDir, options.MaxValueBytes, options.MaxMemoryBytes));
             Assert.Equal(TimeSpan.FromMilliseconds(1_500), options.RequestTimeout);
+            Assert.Equal(TimeSpan.FromSeconds(30), options.MaxCommandTime);
             Assert.Equal(TimeSpan.FromSeconds(1), options.ElectionTimeout);
             Assert.Equal(["a.test", "b.test"], options.AllowedHosts);
             Assert.Equal(["http://app.test"], options.AllowedOrigins);

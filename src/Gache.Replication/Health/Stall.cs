@@ -36,9 +36,7 @@ internal sealed class Stall(StepState state, Freshness freshness)
     public void Observe()
     {
         bool hasWork = state.IsLeader ? state.AppliedIndex < core.LastIndex || core.IsWriting : state.AppliedIndex < freshness.ShardCommit;
-
-        // A group is applied only at its end. Until then each of its entries that is written or committed shows progress.
-        ulong progress = state.IsBusyWithLargeCommand ? state.Log.LastIndex + core.CommitIndex : state.AppliedIndex;
+        ulong progress = state.AppliedIndex + (state.IsBusyWithLargeCommand ? ProgressOfGroup() : 0);
         if (!hasWork || !core.IsLeaderHeard) waiting = null;
         else if ((waiting?.Progress, waiting?.Term) != (progress, core.Term))
             waiting = (progress, core.Term, state.NowTick);
@@ -46,4 +44,8 @@ internal sealed class Stall(StepState state, Freshness freshness)
         IsStalled = state.NowTick - waiting?.SinceTick >= AfterTicks;
         if (IsStalled && !wasStalled && state.IsLeader) state.Logger.CommitsNothing(Leader.Describe());
     }
+
+    /// <summary>A group is applied only at its end. Until then each entry that is written, sent or committed shows progress.</summary>
+    private ulong ProgressOfGroup() =>
+        core.Followers.Aggregate(state.Log.LastIndex + core.CommitIndex, static (sum, follower) => sum + follower.Match);
 }

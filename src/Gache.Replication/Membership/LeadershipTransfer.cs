@@ -25,6 +25,9 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
     /// <summary>True while this node hands leadership over, or would do so if it led.</summary>
     public bool IsUnderWay => wish is not null || isHandingOver || core.IsTransferring;
 
+    /// <summary>True if no write is under way. An heir would need too long to catch up with a large command.</summary>
+    private bool IsSettled => writes.Proposed.Count == 0 && !state.IsBusyWithLargeCommand;
+
     private bool HasHeir => core.IsTransferring || core.Followers.Any(IsHeir);
 
     /// <summary>Hands leadership over at once, if this node leads and another can.</summary>
@@ -65,9 +68,9 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
         else if (state.NowTick >= now.UntilTick || (now.IsBegun && !core.IsTransferring))
         {
             if (now.Answer is null) core.Resign(now.To);
-            End(MemberAnswer.Not(Refusals.NoHeir));
+            End(MemberAnswer.Not(state.IsBusyWithLargeCommand ? Refusals.Busy : Refusals.NoHeir));
         }
-        else if (!now.IsBegun && writes.Proposed.Count == 0)
+        else if (!now.IsBegun && IsSettled)
         {
             now.IsBegun = core.TransferLeadership(now.To);
         }
@@ -115,7 +118,7 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
             return;
         }
 
-        if (state.IsLeader && writes.Proposed.Count == 0 && !core.IsTransferring && HasHeir)
+        if (state.IsLeader && IsSettled && !core.IsTransferring && HasHeir)
         {
             NodeId heir = core.Followers.Where(IsHeir).MaxBy(follower => follower.Match).Node;
             if (core.TransferLeadership(heir)) formerHeirs.Add(heir);

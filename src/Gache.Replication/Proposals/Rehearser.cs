@@ -95,8 +95,8 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     public RequestOperation? TakeWaiting() =>
         waiting.TryDequeue(out RequestOperation? request) || waitingLong.TryDequeue(out request) ? request : null;
 
-    /// <summary>Takes the first waiting request if its deadline is not after a tick, or returns null.</summary>
-    public RequestOperation? TakeExpired(long tick) => TakeExpired(waiting, tick) ?? TakeExpired(waitingLong, tick);
+    /// <summary>Takes a waiting request whose deadline is not after a tick, or a long one whose deadline has passed.</summary>
+    public RequestOperation? TakeExpired(long tick) => TakeExpired(waiting, tick) ?? TakeExpired(waitingLong, state.NowTick);
 
     /// <summary>
     /// Rehearses as many waiting requests as fit, and proposes their entry. Call this only if <see cref="CanFollowLog"/>.
@@ -194,7 +194,9 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     /// <summary>Answers the requests whose deadline has passed.</summary>
     public void Expire()
     {
-        while (TakeExpired(state.NowTick) is { } first) answers.Refuse(first, Refusals.DeadlineInQueue);
+        while (TakeExpired(state.NowTick) is { } first)
+            answers.Refuse(first, first.Request.IsLong ? Refusals.Busy : Refusals.DeadlineInQueue);
+
         for (; proposed.TryPeek(out var late) && late.Request.DeadlineTick <= state.NowTick; TakeProposed())
             answers.Refuse(late.Request, late.Request.HasChanged ? Refusals.TimedOut : Refusals.NoQuorum);
     }

@@ -25,7 +25,10 @@ internal sealed class StoppedRequests(
             else answers.Refuse(late, Refusals.Busy);
         }
 
-        if (isLent) incoming.Remove(one => one.Waiting is null && one.DeadlineTick <= tick, one => answers.Refuse(one, Refusals.Busy));
+        if (isLent) incoming.Remove(IsLate, late => answers.Refuse(late, Refusals.Busy));
+
+        bool IsLate(Operation one) =>
+            one.Waiting is null && one.DeadlineTick <= (one is RequestOperation { Request.IsLong: true } ? state.NowTick : tick);
     }
 
     /// <summary>Gives the refusals that had to wait for the store.</summary>

@@ -54,6 +54,12 @@ internal sealed class SnapshotSender(SnapshotFolder folder, IBackground backgrou
         Pump(transfer);
     }
 
+    /// <summary>Records that nothing could be sent for some ticks. They do not count as a follower's silence.</summary>
+    public void Pause(long ticks)
+    {
+        foreach (Transfer transfer in transfers.Values) transfer.ProgressTick += ticks;
+    }
+
     /// <summary>Repeats chunks that got no answer, and gives up transfers that got none for long.</summary>
     public void Tick(long tick, ulong term, bool isLeader)
     {

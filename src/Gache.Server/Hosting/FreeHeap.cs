@@ -4,12 +4,22 @@ namespace Gache.Server.Hosting;
 /// <param name="limitBytes">The most that all live objects of the process may take while a large command runs.</param>
 internal sealed class FreeHeap(long limitBytes)
 {
-    /// <summary>Returns true if so many further bytes fit. Garbage does not count, so this may collect it.</summary>
+    /// <summary>A collection that stops all threads is short enough up to this heap. Above it, heartbeats must go on.</summary>
+    private const long SmallHeapBytes = 128 << 20;
+
+    private static readonly TimeSpan LongestCollection = TimeSpan.FromSeconds(3);
+
+    private static long LastFullCollection =>
+        Math.Max(GC.GetGCMemoryInfo(GCKind.Background).Index, GC.GetGCMemoryInfo(GCKind.FullBlocking).Index);
+
+    /// <summary>Returns true if so many further bytes fit. Garbage does not count, so this may wait for a collection.</summary>
     public bool Has(long bytes)
     {
         if (GC.GetTotalMemory(forceFullCollection: false) + bytes <= limitBytes) return true;
         if (bytes > limitBytes) return false;
-        GC.Collect();
+        long before = LastFullCollection;
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: limitBytes <= SmallHeapBytes);
+        SpinWait.SpinUntil(() => LastFullCollection != before, LongestCollection);
 
         // Without a margin, a command near the limit would cause one collection after the other.
         return GC.GetTotalMemory(forceFullCollection: false) + bytes <= limitBytes - (limitBytes / 16);

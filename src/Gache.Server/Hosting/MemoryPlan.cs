@@ -53,10 +53,9 @@ internal sealed class MemoryPlan
         bool isLarge = limitBytes >= LargeLimitBytes;
         RequestBytes = Math.Max(heap / 6, Math.Max(LeastRequestBytes, 5 * commandBytes));
         WatchBytes = Within(heap / 32, MiB, WatchBounds.MaxInFlightBytesOfAll);
-        LargeCommandHeapBytes = Math.Max(heap / 4 * 3, 3 * LeastRequestBytes);
+        LargeCommandHeapBytes = Math.Max(heap / 8 * 5, 3 * LeastRequestBytes); // requests that come later need the rest
         Replica = replica with
         {
-            MaxGroupBytes = LargeCommandHeapBytes,
             MaxStoreBytes = storeBytes,
             MaxPreimageBytes = preimageBytes,
             MaxQueuedBytes = Within(heap / 12, Math.Max(5 * MiB, 2 * commandBytes), replica.MaxQueuedBytes),
@@ -105,7 +104,7 @@ internal sealed class MemoryPlan
     public long RequestBytes { get; }
 
     /// <summary>The live heap up to which a large command may go on, in bytes. It uses what the budgets leave free at that time.</summary>
-    public long LargeCommandHeapBytes { get; }
+    public long LargeCommandHeapBytes { get; private set; }
 
     /// <summary>The most bytes of changes that are on their way to all watchers.</summary>
     public long WatchBytes { get; }
@@ -171,6 +170,8 @@ internal sealed class MemoryPlan
 
         plan.Replica = plan.Replica with { MaxStoreBytes = storeBytes };
         plan.HeapBytes = null;
+        long besideFullStore = With(limitBytes, Math.Min(storeBytes, limitBytes)).LargeCommandHeapBytes;
+        plan.LargeCommandHeapBytes = Math.Max(besideFullStore, plan.LargeCommandHeapBytes / 4);
         plan.Warning = $"this node may use {limitBytes / MiB}MiB of memory, and can run out of it under load; {advice}";
         return plan;
 

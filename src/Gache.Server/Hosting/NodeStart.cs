@@ -26,7 +26,12 @@ internal static class NodeStart
             JoinAddresses = [.. options.RaftJoin.Select(address => address.ToString())],
             RoutesOnly = ClusterPart.RoutesOnly(options),
             Slots = options.ClusterSlots,
-            Replica = memory.Replica with { RequestTimeout = options.RequestTimeout, MaxCommandTime = options.MaxCommandTime },
+            Replica = memory.Replica with
+            {
+                RequestTimeout = options.RequestTimeout,
+                MaxCommandTime = options.MaxCommandTime,
+                MaxGroupBytes = memory.LargeCommandHeapBytes,
+            },
             Raft = memory.Raft.WithElectionTicks((int)(options.ElectionTimeout / ReplicaOptions.Tick)),
             Transport = (identity, events) => Connect(options, keys, identity, events, calls, log),
             JoinClient = joins,

@@ -158,10 +158,28 @@ public sealed class EntryGroupTests
     }
 
     [Fact]
-    public void A_follower_keeps_an_incomplete_group_on_its_disk_and_not_in_memory()
+    public void Locks_stay_while_a_new_leader_must_first_send_a_group()
+    {
+        using var room = Room.OfVoters(3);
+        (Seat old, Seat next, Seat slow) = (room.Leader, room.Seats[1], room.Seats[2]);
+        Assert.Null(room.Answered(new Fill(1) { Prefix = "lock", Expiry = new(ExpiryKind.After, 1_500) }.RunAtAsync(old)));
+        room.Loses = (_, to, message) => to == slow && message is CoreMessage { Message.Kind: MessageKind.Append };
+        Assert.Null(room.Answered(new Fill(5).RunAtAsync(old)));
+        old.Kill();
+        room.Tick(300);
+        room.Loses = static (_, _, _) => false;
+        room.Write("later");
+        Assert.True(next.Store.TryGet("lock0"u8, out _));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_follower_keeps_an_incomplete_group_on_its_disk_and_not_in_memory(bool isCommitted)
     {
         using var room = Room.OfVoters(3);
         room.Tick(5);
+        room.Leader.HoldsLog = room.Seats[2].HoldsLog = !isCommitted;
         ulong first = room.Leader.Core.LastIndex + 1;
         LetArriveUpTo(room, room.Leader, () => first + 8);
         _ = new Fill(Keys).RunAtAsync(room.Leader);

@@ -145,8 +145,8 @@ public sealed class LateStepsTests
     [ThoroughData(Way.OldLeader, "l", "[:900001 :900002 ")]
     [InlineData(Way.Leader, "l", "[:900001 :900002 ", 800)]
     [InlineData(Way.Leader, "of-another-slot", "[:900001 :900002 ")]
-    [InlineData(Way.Leader, "of-another-slot", "-ERR these commands take too long together", 800)]
-    public async Task A_long_transaction_is_executed_or_refused_for_good(Way way, string lastKey, string expected, int commands = 80)
+    [InlineData(Way.Leader, "of-another-slot", "[:900001 :900002 ", 800)]
+    public async Task A_long_transaction_is_executed_once(Way way, string lastKey, string expected, int commands = 80)
     {
         await using RedisNode node = await RedisNode.StartRealAsync(way);
         using RespClient client = await node.ConnectAsync();
@@ -154,7 +154,7 @@ public sealed class LateStepsTests
         string[] changes = [.. Enumerable.Repeat("APPEND l x", commands), .. Enumerable.Repeat("BITOP OR l l", commands / 2)];
         string[] replies = await client.AskLinesAsync(["MULTI", .. changes, $"STRLEN {lastKey}", "EXEC"]);
         Assert.StartsWith(expected, replies[^1], StringComparison.Ordinal);
-        Assert.Equal($":{900_000 + (expected[0] == '-' ? 0 : commands)}", await client.AskLineAsync("STRLEN l"));
+        Assert.Equal($":{900_000 + commands}", await client.AskLineAsync("STRLEN l"));
     }
 
     /// <summary>The code for earlier versions has no receipts, reads at most 4 MiB, and cannot store such a date.</summary>
