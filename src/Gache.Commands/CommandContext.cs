@@ -101,6 +101,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     internal bool IsSmall(long elements, int bytes) =>
         elements <= MaxSmallElements && PackedValue.HeadBytes + bytes <= Math.Min(MaxSmallBytes, MaxValueBytes);
 
+    /// <summary>Returns true if so many new elements should go into items at once, without a packed draft.</summary>
+    internal bool AreTooManyToPack(int elements) => elements > 2 * MaxSmallElements && stored.TakesLargeCommands;
+
     /// <summary>Returns true if a value of this length may be stored. If not, writes the error.</summary>
     internal bool Fits(int length) => length <= MaxValueBytes || Fail(CommandErrors.ValueTooLarge(MaxValueBytes));
 

@@ -6,24 +6,22 @@ namespace Gache.Commands;
 public static class Glob
 {
     private const int WorkOfStep = 8;
+    private const int StepsPerCheck = 4_096;
 
     /// <summary>Returns true if a text matches the pattern. The time is at most proportional to the product of both lengths.</summary>
     public static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, bool ignoresCase = false) =>
-        IsMatch(pattern, text, ignoresCase, out _);
+        IsMatch(pattern, text, ignoresCase, keys: null, out _);
 
     /// <summary>Returns true if a text matches the pattern, and counts the work for the running command.</summary>
     public static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, Keyspace keys)
     {
-        // One match cannot be stopped. So it begins only if the command could afford its worst case.
-        long worstWork = (long)pattern.Length * text.Length * WorkOfStep;
-        if (worstWork > keys.WorkLeft) keys.Spend(worstWork);
         if (keys.IsRefused) return false;
-        bool isMatch = IsMatch(pattern, text, ignoresCase: false, out long steps);
+        bool isMatch = IsMatch(pattern, text, ignoresCase: false, keys, out long steps);
         keys.Spend((steps + 4) * WorkOfStep);
         return isMatch;
     }
 
-    private static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, bool ignoresCase, out long steps)
+    private static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, bool ignoresCase, Keyspace? keys, out long steps)
     {
         steps = pattern.Length;
         int at = 0;
@@ -48,6 +46,10 @@ public static class Glob
                 steps += (at < pattern.Length && pattern[at] == '[' ? pattern.Length : at) - star;
                 at = star + 1;
                 next = ++starText;
+                if (keys is null || steps < StepsPerCheck) continue;
+                keys.Spend(steps * WorkOfStep);
+                steps = 0;
+                if (keys.IsRefused) return false;
             }
             else
             {

@@ -6,6 +6,11 @@ namespace Gache.Lua;
 /// <summary>Counts the work and the allocations of a run. One unit of work is about 0.4 ns, the time to copy a byte.</summary>
 public sealed class LuaBudget
 {
+    /// <summary>The most bytes of one string, or of one part of a table. So no length overflows.</summary>
+    public const int MaxPieceBytes = 512 << 20;
+
+    private const int LargePieceBytes = 1 << 20;
+
     /// <summary>The work between two calls of <see cref="Checkpoint"/>: about a tenth of a millisecond.</summary>
     private const long SliceWork = 256 * 1024;
 
@@ -24,6 +29,9 @@ public sealed class LuaBudget
     /// <summary>Gets or sets a function that is called again and again while a script runs. It may throw, to end the run.</summary>
     public Action? Checkpoint { get; set; }
 
+    /// <summary>Gets or sets a function that gets the size of each allocation of a mebibyte or more, before it. It may throw.</summary>
+    public Action<long>? BeforeLargeAllocation { get; set; }
+
     /// <summary>Charges units of work.</summary>
     /// <exception cref="LuaLimitException">The work is used up.</exception>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -37,12 +45,13 @@ public sealed class LuaBudget
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Allocate(long count)
     {
-        if (count > bytesLeft) Stop(LuaLimit.Memory);
+        if (count > bytesLeft || count > MaxPieceBytes) Stop(LuaLimit.Memory);
         bytesLeft -= count;
         Charge(count * Cost.AllocatedByte);
+        if (count >= LargePieceBytes) BeforeLargeAllocation?.Invoke(count);
     }
 
-    internal void Reset(long maxWork, int maxBytes)
+    internal void Reset(long maxWork, long maxBytes)
     {
         (work, bytes, bytesLeft) = (maxWork, maxBytes, maxBytes);
         sliceEnd = workLeft = Math.Min(maxWork, SliceWork);

@@ -49,9 +49,9 @@ public sealed class LuaRun
     /// <param name="maxWork">The units of work, see <see cref="LuaBudget"/>.</param>
     /// <param name="maxBytes">The bytes that the run may allocate in all.</param>
     /// <param name="randomSeed">The seed of <c>math.random</c>. Scripts for Redis 7 expect another one in each run.</param>
-    public void Begin(long maxWork, int maxBytes, int randomSeed = 0)
+    public void Begin(long maxWork, long maxBytes, int randomSeed = 0)
     {
-        Budget.Reset(maxWork, Math.Min(maxBytes, Array.MaxLength));
+        Budget.Reset(maxWork, maxBytes);
         Libraries.Seed(randomSeed);
         ownGlobals.Clear();
     }

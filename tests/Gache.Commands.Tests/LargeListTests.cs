@@ -32,11 +32,11 @@ public sealed class LargeListTests : IDisposable
 
         // One pass over the list for each of these commands would exceed the budget.
         Assert.Equal(CommandEnd.Done, keys.Run([.. Enumerable.Repeat(cheap, 20).SelectMany(static lines => lines).Select(Args)]).End);
-        Assert.Equal(CommandEnd.TooMuchWork, keys.Run(Args("LTRIM k 0 9")).End);
+        Assert.Equal(CommandEnd.TooMuchWork, keys.Run(Args("LTRIM k 0 49999")).End);
         keys.IsLong = true;
-        keys.Play("LTRIM k 0 9 => +OK");
+        keys.Play("LTRIM k 0 49999 => +OK");
         Assert.InRange(keys.LoggedBytes, 1, 200);
-        keys.Play("LLEN k => :10");
+        keys.Play("LLEN k => :50000");
     }
 
     [Fact]

@@ -165,7 +165,7 @@ public sealed class SortedSetTests : IDisposable
         keys.Play($"ZCOUNT z (0 +inf => :100001 | ZREVRANK z {7:D36} => :99994");
         keys.Play($"ZRANGEBYSCORE z 1 inf LIMIT 90000 1 => *1 {90_001:D36}");
         keys.Play($"ZLEXCOUNT z [{10:D36} + => :99992 | ZADD y 1 {5:D36} => :1 | ZINTER 2 z y WITHSCORES => *2 {5:D36} 6");
-        Assert.Equal(CommandEnd.TooMuchWork, keys.Run(RandomLines.ArgsOf("ZREMRANGEBYRANK", "z", "1", "100000")).End);
+        Assert.Equal(CommandEnd.TooMuchWork, keys.Run(RandomLines.ArgsOf("ZREMRANGEBYRANK", "z", "1", "50000")).End);
 
         keys.IsLong = true;
         Assert.Equal(CommandEnd.TooMuchWork, keys.Run(RandomLines.ArgsOf("ZRANDMEMBER", "z", "-9999999999")).End);

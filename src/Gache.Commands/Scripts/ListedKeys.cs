@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Gache.Commands.Scratch;
 using Gache.Commands.Types;
 using Gache.Store;
 using Gache.Store.Scans;
@@ -24,14 +25,14 @@ internal static class ListedKeys
     /// <summary>Executes RANDOMKEY.</summary>
     public static void Any(CommandContext context, in RespArgs args)
     {
-        List<ReadOnlyMemory<byte>> found = [];
+        var found = new CopiedValues(context.Stored);
         uint random = (uint)context.Script!.NextSeed(context.Keys.Date);
         int slot = (int)(random >> 8) % Slot.Count;
         do slot = AddSlots(context, "*"u8, slot, 1, found);
         while (found.Count == 0 && slot != 0);
         if (found.Count == 0) found = Find(context, "*"u8);
         if (found.Count == 0) context.Reply.Null();
-        else context.Reply.Bulk(found[(int)(random % found.Count)].Span);
+        else context.Reply.Bulk(found[(int)(random % found.Count)]);
     }
 
     /// <summary>Executes SCAN. A page has whole slots, and the cursor is the next slot. So it is valid at every node.</summary>
@@ -56,16 +57,16 @@ internal static class ListedKeys
             return;
         }
 
-        List<ReadOnlyMemory<byte>> found = [];
+        var found = new CopiedValues(context.Stored);
         int next = AddSlots(context, pattern, (int)cursor, count, found, type);
         context.Reply.Array(2);
         context.Reply.Bulk(next.ToString(CultureInfo.InvariantCulture));
         Write(context, found);
     }
 
-    private static List<ReadOnlyMemory<byte>> Find(CommandContext context, ReadOnlySpan<byte> pattern)
+    private static CopiedValues Find(CommandContext context, ReadOnlySpan<byte> pattern)
     {
-        List<ReadOnlyMemory<byte>> found = [];
+        var found = new CopiedValues(context.Stored);
         AddSlots(context, pattern, 0, long.MaxValue, found);
         return found;
     }
@@ -73,7 +74,7 @@ internal static class ListedKeys
     /// <summary>Adds the matching keys of whole slots, until it has looked at <paramref name="count"/> keys.</summary>
     /// <returns>The next slot, or 0 at the end.</returns>
     private static int AddSlots(
-        CommandContext context, ReadOnlySpan<byte> pattern, int slot, long count, List<ReadOnlyMemory<byte>> found,
+        CommandContext context, ReadOnlySpan<byte> pattern, int slot, long count, CopiedValues found,
         ReadOnlySpan<byte> type = default)
     {
         context.Keys.Spend(16L * pattern.Length);
@@ -92,7 +93,7 @@ internal static class ListedKeys
     }
 
     private static int AddSlots(
-        CommandContext context, byte[] beginning, ReadOnlySpan<byte> pattern, int slot, long count, List<ReadOnlyMemory<byte>> found,
+        CommandContext context, byte[] beginning, ReadOnlySpan<byte> pattern, int slot, long count, CopiedValues found,
         ReadOnlySpan<byte> type)
     {
         int database = context.Keys.Database;
@@ -108,7 +109,7 @@ internal static class ListedKeys
             foreach (ScannedKey key in page.Keys)
             {
                 ReadOnlyMemory<byte> name = key.Key[Databases.PrefixOf(database).Length..];
-                if (IsWanted(context, name, pattern, type)) found.Add(name);
+                if (IsWanted(context, name, pattern, type)) found.Add(name.Span);
             }
 
             if (page.End == ScanEnd.Complete) return end == last ? 0 : end + 1;
@@ -122,9 +123,9 @@ internal static class ListedKeys
         && context.Keys.Find(name) is { Exists: true } key
         && (type.IsEmpty || Ascii.EqualsIgnoreCase(type, KeyCommands.TypeOf(context, key)));
 
-    private static void Write(CommandContext context, List<ReadOnlyMemory<byte>> names)
+    private static void Write(CommandContext context, CopiedValues names)
     {
         context.Reply.Array(names.Count);
-        foreach (ReadOnlyMemory<byte> name in names) context.Reply.Bulk(name.Span);
+        for (int i = 0; i < names.Count; i++) context.Reply.Bulk(names[i]);
     }
 }

@@ -1,22 +1,29 @@
 using System.Text;
 using Gache.Lua;
+using Gache.Store.Effects;
 
 namespace Gache.Commands.Scripts;
 
 /// <summary>The errors of scripts. Within a script an error is a table with the field <c>err</c>.</summary>
 internal static class ScriptErrors
 {
-    /// <summary>The script has used up its work.</summary>
-    public const string TooMuchWork = "ERR the script takes too long, so it was stopped and has changed nothing. Do less in one call.";
+    private const string Stopped = "so it was stopped and has changed nothing.";
+    private const string Upgrade = "`gache cluster upgrade` lifts this limit.";
 
     private const int ShownErrorBytes = 900; // the place must fit behind them
 
     /// <summary>The field of an error's text.</summary>
     public static LuaString Field { get; } = new("err");
 
-    /// <summary>Returns the error for a script that has used up its memory.</summary>
-    public static string TooMuchMemory(int maxBytes) =>
-        $"ERR the script needs more than {maxBytes} bytes of memory, so it was stopped and has changed nothing.";
+    /// <summary>Returns the error for a script that has used up its work or its time.</summary>
+    public static string TooMuchWork(Keyspace keys) => keys.TakesLargeCommands
+        ? $"ERR the script takes too long, {Stopped} Do less in one call, or raise --max-command-time."
+        : $"ERR the script takes too long, {Stopped} Do less in one call. {Upgrade}";
+
+    /// <summary>Returns the error for a script that has passed the interpreter's own limit of memory.</summary>
+    public static string TooMuchMemory(Keyspace keys, long maxBytes) => keys.TakesLargeCommands
+        ? $"ERR the script needs more than {LuaBudget.MaxPieceBytes} bytes for one value, {Stopped}"
+        : $"ERR the script needs more than {maxBytes} bytes of memory, {Stopped} {Upgrade}";
 
     /// <summary>Returns an error as a script sees it.</summary>
     public static LuaTable TableOf(LuaRun run, string error) =>

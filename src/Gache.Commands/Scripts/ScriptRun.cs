@@ -7,7 +7,7 @@ namespace Gache.Commands.Scripts;
 /// <summary>Runs one script at a time, and the commands that it calls. The script and its commands share one budget (P10).</summary>
 internal sealed class ScriptRun
 {
-    /// <summary>A script may allocate this many bytes.</summary>
+    /// <summary>Below feature level 4 a script may allocate this many bytes, garbage included.</summary>
     private const int MaxMemoryBytes = 64 << 20;
 
     /// <summary>The largest reply follows the node's memory, and a script may allocate at most this many times as much.</summary>
@@ -31,7 +31,7 @@ internal sealed class ScriptRun
     private string? lastError; // of the script's commands; the script may still pass it on to its client
     private long reportedWork; // the part of the interpreter's work that the keyspace has counted
 
-    private ScriptRun() => lua.Budget.Checkpoint = Check;
+    private ScriptRun() => (lua.Budget.Checkpoint, lua.Budget.BeforeLargeAllocation) = (Check, CheckAllocation);
 
     /// <summary>True if the script has asked for replies in version 3 of the protocol.</summary>
     public bool IsVersion3 { get; set; }
@@ -61,13 +61,13 @@ internal sealed class ScriptRun
         catch (LuaLimitException limit)
         {
             bool isWork = limit.Limit == LuaLimit.Work;
-            string why = isWork ? ScriptErrors.TooMuchWork : ScriptErrors.TooMuchMemory(MemoryOf(context));
+            string why = isWork ? ScriptErrors.TooMuchWork(context.Stored) : ScriptErrors.TooMuchMemory(context.Stored, MemoryOf(context));
             context.Refusal = $"{why} {PlaceOf(script, limit.Line)}";
             context.Stored.Refuse(isWork ? CommandEnd.TooMuchWork : CommandEnd.Failed);
         }
         catch (RefusedException refused)
         {
-            string? why = context.Stored.Verdict == CommandEnd.TooMuchWork ? ScriptErrors.TooMuchWork : context.Refusal;
+            string? why = context.Stored.Verdict == CommandEnd.TooMuchWork ? ScriptErrors.TooMuchWork(context.Stored) : context.Refusal;
             if (why is not null) context.Refusal = $"{why} {PlaceOf(script, refused.Line)}";
         }
         finally
@@ -119,7 +119,9 @@ internal sealed class ScriptRun
         : FindForbidden(row!, args) is null
             && (row is not { Group: CommandGroup.Channels, IsWrite: true } || context.Allows(row.Access, args.Span(1)));
 
-    private static int MemoryOf(CommandContext context) => Math.Min(MaxMemoryBytes, MemoryByReply * context.MaxReplyBytes);
+    /// <summary>From feature level 4 on the keyspace measures the live memory, so the sum of all allocations has no limit.</summary>
+    private static long MemoryOf(CommandContext context) =>
+        context.Stored.TakesLargeCommands ? long.MaxValue : Math.Min(MaxMemoryBytes, (long)MemoryByReply * context.MaxReplyBytes);
 
     private static string PlaceOf(Script script, int line) => $"script: {Encoding.ASCII.GetString(script.Hash)}, on @user_script:{line}.";
 
@@ -153,6 +155,11 @@ internal sealed class ScriptRun
         ReportWork();
         if (context.Kill is { IsKilled: true }) context.Refuse(ScriptKill.Error);
         if (context.Stored.IsRefused) throw new RefusedException(lua.Line);
+    }
+
+    private void CheckAllocation(long bytes)
+    {
+        if (!context.Stored.MayAllocate(bytes)) throw new RefusedException(lua.Line);
     }
 
     private void ReportWork()

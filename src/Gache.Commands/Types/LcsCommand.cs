@@ -9,6 +9,9 @@ internal static class LcsCommand
     /// <summary>The most memory for the comparison (P10). It is enough for two strings of 8,000 bytes.</summary>
     private const int MaxTableBytes = 8 << 20;
 
+    /// <summary>The same from feature level 4 on. Redis has this limit too, and needs 32 times the memory.</summary>
+    private const int MaxLargeTableBytes = 512 << 20;
+
     private const int WorkOfStep = 32;
     private const string Syntax = "key key [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]";
 
@@ -25,7 +28,8 @@ internal static class LcsCommand
         bool areStrings = context.KindOf(a) == ValueKind.String && context.KindOf(b) == ValueKind.String;
         Options options = default;
         string? error = areStrings ? Parse(args, out options) : "ERR The specified keys must contain string values";
-        if (tableBytes > MaxTableBytes) error ??= "ERR these strings are too long for LCS, which compares up to 8,000 by 8,000 bytes";
+        (int maxBytes, string side) = context.Stored.TakesLargeCommands ? (MaxLargeTableBytes, "65,000") : (MaxTableBytes, "8,000");
+        if (tableBytes > maxBytes) error ??= $"ERR these strings are too long for LCS, which compares up to {side} by {side} bytes";
         if (error is not null)
         {
             context.Reply.Error(error);
@@ -33,6 +37,7 @@ internal static class LcsCommand
         }
 
         context.Keys.Spend((2 * tableBytes) + ((long)(a.Value.Length + b.Value.Length) * WorkOfStep));
+        if (!context.Stored.MayAllocate(tableBytes)) return;
         List<Match> matches = MatchesOf(a.Value, b.Value);
         int length = matches.Sum(static match => match.Length);
         if (options.WantsLength) context.Reply.Number(length);

@@ -182,6 +182,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>Removes items that exist, given the key of the first in the tree. Returns false if the command is refused.</summary>
     internal virtual bool RemoveItems(Collection collection, ReadOnlySpan<byte> first, long count) => TryChange(collection);
 
+    /// <summary>Drops all items of a collection. Returns false, and does nothing, if the log cannot take so many bytes of copies.</summary>
+    internal virtual bool TryDropItems(Collection collection, long copiedBytes) => TryChange(collection);
+
     /// <summary>Finds the record of a key that has not expired.</summary>
     private protected virtual bool TryFind(int slot, ReadOnlyMemory<byte> key, out BlockRecord record) =>
         store.TryFind(slot, key.Span, out record);

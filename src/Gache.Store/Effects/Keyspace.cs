@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 using Gache.Store.Items;
 using Gache.Store.Scans;
@@ -76,7 +77,7 @@ public abstract class Keyspace
         if (removesSource && !source.Span.SequenceEqual(target.Span)) Remove(source);
     }
 
-    /// <summary>Opens the collection of a key. A missing key has an empty one. It is valid until the command ends.</summary>
+    /// <summary>Opens the collection of a key. A missing key has an empty one. It is valid until the command ends or scans.</summary>
     /// <returns>Null if the key holds something else, also a <see cref="PackedValue"/>, or if the command is refused.</returns>
     public virtual Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
     {
@@ -114,6 +115,14 @@ public abstract class Keyspace
     {
         Refuse(CommandEnd.Failed);
         return null;
+    }
+
+    /// <summary>Allocates an array whose length the client or the data decides. It is empty if the command is refused.</summary>
+    public T[] NewArray<T>(long length)
+    {
+        if (length > Array.MaxLength) Refuse(CommandEnd.TooMuchMemory);
+        long bytes = length * Unsafe.SizeOf<T>();
+        return IsRefused || (bytes >= 1 << 20 && !MayAllocate(bytes)) ? [] : new T[length];
     }
 
     /// <summary>Counts work that the function does beside these calls, such as a search in a value.</summary>

@@ -68,8 +68,7 @@ public sealed partial class Rehearsal
         to.Count = from.Count;
         to.State = from.State;
         if (takesItems) (to.Id, to.Items, to.Bytes) = (from.Id, from.Items, from.Bytes);
-        else
-            foreach (Item item in from.Read()) to.Put(item.Key, item.Value);
+        else to.PutAll(from, 0, from.Items);
 
         if (removesSource && !isSame) Remove(source);
     }
@@ -77,8 +76,7 @@ public sealed partial class Rehearsal
     /// <inheritdoc/>
     public override ScanPage? Scan(ScanQuery query)
     {
-        foreach (Collection collection in open.Values) Save(collection);
-        Spend(open.Count * 8L);
+        CloseAll(); // otherwise each page of a script would pass all collections of its earlier pages
         return base.Scan(query);
     }
 
@@ -136,6 +134,16 @@ public sealed partial class Rehearsal
         return !IsRefused;
     }
 
+    /// <inheritdoc/>
+    internal override bool TryDropItems(Collection collection, long copiedBytes)
+    {
+        bool fits = (TakesLargeCommands && HasDiskSpace) || copiedBytes <= (maxEntryBytes - EntryBytes) / 8;
+        if (!fits || !TryChange(collection)) return false;
+        Drop(collection.Slot, collection.Head);
+        NoteRemoval();
+        return true;
+    }
+
     private Collection? Create(int slot, ReadOnlyMemory<byte> key, ValueKind kind, ulong due)
     {
         Clear(slot, key);
@@ -164,8 +172,11 @@ public sealed partial class Rehearsal
     /// <summary>Lets apply drop the items of a head. They stay in the table until then, so no command reuses their id.</summary>
     private void Drop(int slot, BlockRecord record)
     {
-        if (!record.IsHead || IsRefused) return;
-        var head = CollectionHead.Parse(record.Value);
+        if (record.IsHead && !IsRefused) Drop(slot, CollectionHead.Parse(record.Value));
+    }
+
+    private void Drop(int slot, in CollectionHead head)
+    {
         int atOnce = (int)Math.Min(head.Items, KeyValueStore.DroppedAtOnce);
         Spend(atOnce * (WorkOfChange / 4));
         (growth, changes) = (growth - head.Bytes, changes + atOnce);

@@ -21,6 +21,15 @@ public sealed class Collection
     /// <summary>The work of finding an item (see <see cref="Keyspace.Spend"/>).</summary>
     private const int WorkOfSearch = 1_024;
 
+    /// <summary>Fewer items are always removed in place, because dropped ones need further log entries.</summary>
+    private const int LargeRemoval = 1_024;
+
+    /// <summary>A copy takes memory in the store, in the effects and in the log. A removed item is only in the undo log.</summary>
+    private const int RemovalsPerCopy = 3;
+
+    /// <summary>A larger item costs no more to remove, because the undo log keeps a large value by a reference.</summary>
+    private const int MaxBytesOfRemoval = 2_048;
+
     private readonly AppliedKeys keys;
     private readonly SlotTable table;
     private byte[] state;
@@ -158,14 +167,39 @@ public sealed class Collection
         return Exists && table.Blocks.TryFind(Tree, stored, out _) && keys.RemoveItems(this, stored, 1);
     }
 
-    /// <summary>Removes items from a rank on. They must exist. The log gets a few bytes for all of them.</summary>
+    /// <summary>Removes items from a rank on. They must exist. The log gets a few bytes for all of them, or the few that stay.</summary>
     [SkipLocalsInit]
     public void RemoveRange(long first, long number)
     {
         if (number <= 0) return;
         ArgumentOutOfRangeException.ThrowIfGreaterThan(number, Items - first);
-        keys.RemoveItems(this, Stored(At(first).Key, stackalloc byte[ItemKeys.MaxBytes]), number);
+        if (LeavesFew(number) && this.TryKeepOnly(number, [(0, first), (first + number, Items - first - number)])) return;
+        RemoveFrom(At(first).Key, number);
     }
+
+    /// <summary>Returns true if a removal of so many items is large, and leaves so few that <see cref="Renew"/> may be cheaper.</summary>
+    public bool LeavesFew(long removed) => removed >= LargeRemoval && removed >= RemovalsPerCopy * (Items - removed);
+
+    /// <summary>Drops all items in O(1), if copying some back is cheaper than removing the others. Count, state and expiry stay.</summary>
+    /// <param name="removed">The number of items that will not be copied.</param>
+    /// <param name="keptBytes">The memory of the other items.</param>
+    /// <returns>The old items, for reading; null if nothing was dropped.</returns>
+    public Collection? Renew(long removed, long keptBytes)
+    {
+        bool isCheaper = RemovalsPerCopy * keptBytes <= Math.Min(Bytes - keptBytes, removed * MaxBytesOfRemoval);
+        if (!isCheaper || !keys.TryDropItems(this, keptBytes)) return null;
+        var old = (Collection)MemberwiseClone();
+        (old.IsClosed, Items, Bytes) = (true, 0, 0);
+        return old;
+    }
+
+    /// <summary>Prepares for a number of reads by rank. Many of them get an index.</summary>
+    public ItemsByRank ByRank(long reads) => new(this, keys, table, reads);
+
+    /// <summary>Removes items that exist, from a key on. Returns false if the command is refused.</summary>
+    [SkipLocalsInit]
+    internal bool RemoveFrom(ReadOnlySpan<byte> key, long number) =>
+        keys.RemoveItems(this, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), number);
 
     internal void Seek(ref BlockCursor cursor, long rank)
     {

@@ -27,6 +27,8 @@ public ref struct ItemReader
     /// <summary>The present item.</summary>
     public Item Current { get; private set; }
 
+    internal readonly BlockRecord Record => cursor.Record;
+
     /// <summary>Returns this reader.</summary>
     public readonly ItemReader GetEnumerator() => this;
 

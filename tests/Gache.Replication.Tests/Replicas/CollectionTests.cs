@@ -133,19 +133,19 @@ public sealed class CollectionTests
     public void An_entry_that_changes_many_items_is_applied_on_another_thread_and_causes_no_election()
     {
         using var room = Room.OfVoters(3);
-        for (int i = 0; i < 51; i++) Push(room, 400);
+        for (int i = 0; i < 69; i++) Push(room, 400); // so many stay that they are not copied
         room.Tick(10);
         (Seat leader, ulong term) = (room.Leader, room.Leader.Core.Term);
         foreach (Seat seat in room.Seats) seat.HoldsOtherThreads = true;
         Task answer = leader.Replica.RunAsync(new Change(static list => list.RemoveRange(0, 20_399))).AsTask();
         room.Tick(150);
         Assert.False(answer.IsCompleted);
-        Assert.All(room.Seats, static seat => Assert.Equal(20_400, CountAt(seat)));
+        Assert.All(room.Seats, static seat => Assert.Equal(27_600, CountAt(seat)));
 
         foreach (Seat seat in room.Seats) seat.HoldsOtherThreads = false;
-        room.Until("all have applied it", () => answer.IsCompleted && room.Seats.All(static seat => CountAt(seat) == 1));
+        room.Until("all have applied it", () => answer.IsCompleted && room.Seats.All(static seat => CountAt(seat) == 7_201));
         Push(room, 1);
-        Assert.Equal((2, term), (CountAt(leader), leader.Core.Term));
+        Assert.Equal((7_202, term), (CountAt(leader), leader.Core.Term));
     }
 
     private static long CountAt(Seat seat) => seat.Store.TryGet(Key, out ValueRef value) ? value.Head!.Value.Count : 0;

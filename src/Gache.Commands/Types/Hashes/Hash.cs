@@ -45,7 +45,9 @@ internal readonly ref struct Hash
         for (int i = 2; i < args.Count && context.Stored.HoldsItems; i++)
             if (!context.Fits(args.Span(i).Length)) return false;
 
-        if (items is null)
+        Collection? target = items ?? HashConversion.ConvertBefore(context, key, packed, args);
+        if (context.Keys.IsRefused) return false;
+        if (target is null)
         {
             ByteWriter changed = CommandContext.BeginValue();
             added = PackedHash.WriteWith(context, packed, args, changed);
@@ -53,7 +55,7 @@ internal readonly ref struct Hash
         }
 
         for (int i = 2; i < args.Count && !context.Keys.IsRefused; i += 2)
-            if (HashItems.Set(items, args.Span(i), args.Span(i + 1))) added++;
+            if (HashItems.Set(target, args.Span(i), args.Span(i + 1))) added++;
 
         return true;
     }
@@ -99,6 +101,7 @@ internal readonly ref struct Hash
     public void Reply(long[] ranks, HashParts parts)
     {
         int[] positions = PackedHash.PositionsOf(packed);
+        ItemsByRank byRank = items?.ByRank(ranks.Length) ?? default;
         for (int i = 0; i < ranks.Length && !context.Keys.IsRefused; i++)
         {
             if (items is null)
@@ -108,7 +111,7 @@ internal readonly ref struct Hash
                 continue;
             }
 
-            HashItem item = HashItems.Read(items.At(ranks[i]));
+            HashItem item = HashItems.Read(byRank.At(ranks[i]));
             Reply(parts == HashParts.Values ? default : item.Field, item.Value, parts);
         }
     }

@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Items;
@@ -19,9 +20,9 @@ internal static class HashConversion
         !IsSmall(context, after) && (IsSmall(context, before) || context.Stored.CanConvert(after.Count / 2, BytesAsItems(after)));
 
     /// <summary>Stores a hash as items, with the key's expiry. Its bytes must not be in the store.</summary>
-    public static void Convert(CommandContext context, ReadOnlyMemory<byte> key, PackedValue hash)
+    public static Collection? Convert(CommandContext context, ReadOnlyMemory<byte> key, PackedValue hash)
     {
-        if (context.Keys.Create(key, ValueKind.Hash, Expiry.Keep) is not { } items) return;
+        if (context.Keys.Create(key, ValueKind.Hash, Expiry.Keep) is not { } items) return null;
         int[] positions = PackedHash.PositionsOf(hash);
         HashItems.SetNextNumber(items, (ulong)positions.Length);
 
@@ -31,6 +32,18 @@ internal static class HashConversion
             hash.Position = positions[i];
             HashItems.Put(items, (ulong)i, hash.Next(), hash.Next());
         }
+
+        return items;
+    }
+
+    /// <summary>Converts a small hash before a command sets many fields, so that these are not packed first. Else returns null.</summary>
+    public static Collection? ConvertBefore(CommandContext context, ReadOnlyMemory<byte> key, PackedValue hash, in RespArgs args)
+    {
+        if (!context.AreTooManyToPack(args.Count / 2) || !IsSmall(context, hash)) return null;
+        ByteWriter copy = CommandContext.BeginValue();
+        PackedValue.WriteHead(copy, ValueKind.Hash);
+        copy.WriteBytes(hash.Items);
+        return Convert(context, key, new PackedValue(copy.Written));
     }
 
     private static bool IsSmall(CommandContext context, PackedValue hash) => context.IsSmall(hash.Count / 2, hash.Items.Length);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Gache.Commands.Scratch;
 using Gache.Primitives;
 using Gache.Store.Items;
 
@@ -8,8 +9,8 @@ namespace Gache.Commands.Types.Hashes;
 /// <remarks>The head's state is the number that the next new field gets (8 bytes, little-endian).</remarks>
 internal static class HashItems
 {
-    /// <summary>The work of sorting one field. It also bounds the memory of the sort.</summary>
-    private const int WorkOfSorting = 1_024;
+    /// <summary>The work for each field beside the sort. It is counted first, so that a large hash leaves the step at once.</summary>
+    private const int WorkOfField = 1_024;
 
     private const int KeptBytes = 16 * 1024;
 
@@ -63,11 +64,12 @@ internal static class HashItems
     /// <summary>Returns the ranks of all fields, the oldest first. There are none if the command is refused.</summary>
     public static long[] RanksByAge(CommandContext context, Collection hash)
     {
-        context.Keys.Spend(hash.Items * WorkOfSorting);
-        if (context.Keys.IsRefused) return [];
-        (ulong[] numbers, long[] ranks) = (new ulong[hash.Items], new long[hash.Items]);
-        foreach (Item item in hash.Read()) (numbers[item.Rank], ranks[item.Rank]) = (Read(item).Number, item.Rank);
-        Array.Sort(numbers, ranks);
+        context.Keys.Spend(hash.Items * WorkOfField);
+        Weighed[] fields = context.Stored.NewArray<Weighed>(hash.Items);
+        foreach (Item item in hash.Read()) fields[item.Rank] = new Weighed(Read(item).Number, (int)item.Rank);
+        fields = MergeSort.Sort(context.Stored, fields);
+        long[] ranks = context.Stored.NewArray<long>(fields.Length);
+        for (int i = 0; i < ranks.Length; i++) ranks[i] = fields[i].Index;
         return ranks;
     }
 

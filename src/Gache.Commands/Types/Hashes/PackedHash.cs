@@ -1,3 +1,4 @@
+using Gache.Commands.Scratch;
 using Gache.Primitives;
 using Gache.Store;
 
@@ -100,7 +101,8 @@ internal static class PackedHash
 
         private readonly RespArgs args;
         private readonly int step;
-        private readonly Dictionary<byte[], int>? places;
+        private readonly DistinctValues? names;
+        private readonly int[] places = [];
         private readonly bool[]? areTaken;
         private ulong takenBits; // for a few fields
 
@@ -110,14 +112,15 @@ internal static class PackedHash
             int count = (args.Count - 2) / step;
             if (count > 1) context.Keys.Spend((long)(items + (8 * count)) * WorkOfLookUp);
             if (count <= MaxCompared) return;
-            (places, areTaken) = (new Dictionary<byte[], int>(count, ByteKeys.Instance), new bool[args.Count]);
-            for (int i = 2; i < args.Count; i += step) places[args.Span(i).ToArray()] = i;
+            (names, places, areTaken) = (new DistinctValues(context.Stored), new int[count], new bool[args.Count]);
+            for (int i = args.Count - step; i >= 2 && !context.Keys.IsRefused; i -= step)
+                if (names.Add(args.Span(i))) places[names.Values.Count - 1] = i;
         }
 
         /// <summary>Returns the index of the last argument that names a field; -1 if none does.</summary>
         public readonly int LastOf(ReadOnlySpan<byte> field)
         {
-            if (places is not null) return places.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(field, out int at) ? at : -1;
+            if (names is not null) return names.TryFind(field, out int index) ? places[index] : -1;
             for (int i = args.Count - step; i >= 2; i -= step)
                 if (args.Span(i).SequenceEqual(field)) return i;
 

@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using Gache.Commands.Scratch;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.Lists.ListEnd;
@@ -116,10 +116,11 @@ internal static class ListCommands
 
         if (!StoredList.TryOpen(context, args[1], out StoredList list)) return;
         long most = count < 0 ? 1 : AllIfZero(count);
-        List<long> indexes = list.IndexesOf(args.Span(2), rank < 0 ? Right : Left, most, Math.Abs(rank) - 1, AllIfZero(maxCompared));
+        ChunkedList<long> indexes =
+            list.IndexesOf(args.Span(2), rank < 0 ? Right : Left, most, Math.Abs(rank) - 1, AllIfZero(maxCompared));
         if (count >= 0) context.Reply.Array(indexes.Count);
         else if (indexes.Count == 0) context.Reply.Null();
-        foreach (long index in indexes) context.Reply.Number(index);
+        for (int i = 0; i < indexes.Count; i++) context.Reply.Number(indexes[i]);
     }
 
     private static long AllIfZero(long count) => count == 0 ? long.MaxValue : count;
@@ -152,24 +153,14 @@ internal static class ListCommands
     private static void RemoveEqual(CommandContext context, in RespArgs args)
     {
         if (!TryReadDirected(context, args.Span(2), out long most) || !StoredList.TryOpen(context, args[1], out StoredList list)) return;
-        List<long> indexes = list.IndexesOf(args.Span(3), most < 0 ? Right : Left, AllIfZero(Math.Abs(most)));
-        if (most < 0) indexes.Reverse();
-        List<(long First, long Count)> ranges = [];
-        foreach (long index in indexes)
-        {
-            if (ranges is [.., var (first, count)] && first + count == index) ranges[^1] = (first, count + 1);
-            else ranges.Add((index, 1));
-        }
-
-        if (ranges.Count > 0) list.Remove(CollectionsMarshal.AsSpan(ranges));
-        context.Reply.Number(indexes.Count);
+        context.Reply.Number(list.RemoveEqual(args[3], most < 0 ? Right : Left, AllIfZero(Math.Abs(most))));
     }
 
     private static void Trim(CommandContext context, in RespArgs args)
     {
         if (!TryOpenRange(context, args, out StoredList list, out long first, out long count)) return;
         if (count == 0) context.Keys.Remove(args[1]); // this costs O(1)
-        else if (count < list.Count) list.Remove([(0, first), (first + count, list.Count - first - count)]);
+        else if (count < list.Count) list.Trim(first, count);
         context.Reply.Ok();
     }
 }

@@ -1,3 +1,4 @@
+using Gache.Commands.Scratch;
 using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -9,7 +10,7 @@ namespace Gache.Commands.Types.Lists;
 /// <remarks>It is valid until any key changes, so it takes one change. A change that returns false has written its error.</remarks>
 internal readonly ref struct StoredList
 {
-    /// <summary>The work of noting a match (see <see cref="Keyspace.Spend"/>). It also bounds the memory of these notes.</summary>
+    /// <summary>The work of noting a match (see <see cref="Keyspace.Spend"/>).</summary>
     private const int WorkOfMatch = 256;
 
     /// <summary>The work of passing a packed element in a change.</summary>
@@ -41,15 +42,23 @@ internal readonly ref struct StoredList
     }
 
     /// <summary>Replaces a key of any type and its expiry by a list, or removes it if there is no element.</summary>
-    public static bool TryReplace(CommandContext context, ReadOnlyMemory<byte> key, List<byte[]> elements)
+    public static bool TryReplace(CommandContext context, ReadOnlyMemory<byte> key, int count, Func<int, ReadOnlySpan<byte>> elementAt)
     {
-        long bytes = elements.Sum(static element => (long)element.Length);
-        context.Keys.Spend(2 * bytes);
+        long bytes = 0;
+        for (int i = 0; i < count; i++) bytes += PackedValue.ItemHeadBytes + elementAt(i).Length;
+        if (context.Stored.HoldsItems && !context.IsSmall(count, (int)Math.Min(bytes, StoreLimits.MaxValueBytes)))
+        {
+            if (context.Keys.Create(key, ValueKind.List, Expiry.Never) is not { } created) return false;
+            Span<byte> place = stackalloc byte[ListPlaces.MaxWholeBytes];
+            for (int i = 0; i < count && !context.Keys.IsRefused; i++) created.Put(ListPlaces.Write(i, place), elementAt(i));
+            return Recount(created);
+        }
+
         if (bytes > StoreLimits.MaxValueBytes) context.Stored.Refuse(CommandEnd.TooLarge);
         if (context.Keys.IsRefused) return false;
         ByteWriter draft = BeginPacked();
-        foreach (byte[] element in elements) draft.WriteBlob(element);
-        return new StoredList(context, key, null, default).TryStore(draft, elements.Count, Expiry.Never);
+        for (int i = 0; i < count; i++) draft.WriteBlob(elementAt(i));
+        return new StoredList(context, key, null, default).TryStore(draft, count, Expiry.Never);
     }
 
     /// <summary>Returns the element with an index that exists. It is empty if the command is refused.</summary>
@@ -78,9 +87,10 @@ internal readonly ref struct StoredList
     /// <param name="most">The search ends with this many indexes, at least 1.</param>
     /// <param name="skipped">The number of matches to leave out first.</param>
     /// <param name="maxCompared">The search ends after this many elements.</param>
-    public List<long> IndexesOf(ReadOnlySpan<byte> element, ListEnd from, long most, long skipped = 0, long maxCompared = long.MaxValue)
+    public ChunkedList<long> IndexesOf(
+        ReadOnlySpan<byte> element, ListEnd from, long most, long skipped = 0, long maxCompared = long.MaxValue)
     {
-        List<long> indexes = [];
+        ChunkedList<long> indexes = new();
         long passed = 0;
         foreach (ReadOnlySpan<byte> one in Read(from, 0, Math.Min(Count, maxCompared)))
         {
@@ -97,9 +107,17 @@ internal readonly ref struct StoredList
     /// <summary>Adds elements at one end, one after the other.</summary>
     public bool TryPush(ListEnd end, Elements elements)
     {
-        if (items is null) return TrySplice(end == ListEnd.Left ? 0 : Count, 0, elements, isReversed: end == ListEnd.Left);
-        ListItems.Push(items, end, elements);
-        return Recount(items);
+        Collection? target = items;
+        if (target is null && context.AreTooManyToPack(elements.Count) && context.IsSmall(packed.Count, packed.Items.Length))
+        {
+            ByteWriter copy = BeginPacked();
+            copy.WriteBytes(packed.Items);
+            if ((target = Convert(new PackedValue(copy.Written), Expiry.Keep)) is null) return false;
+        }
+
+        if (target is null) return TrySplice(end == ListEnd.Left ? 0 : Count, 0, elements, isReversed: end == ListEnd.Left);
+        ListItems.Push(target, end, elements);
+        return Recount(target);
     }
 
     /// <summary>Adds an element, so that it gets this index.</summary>
@@ -141,29 +159,63 @@ internal readonly ref struct StoredList
     }
 
     /// <summary>Removes elements at one end. They must exist.</summary>
-    public void Remove(ListEnd end, long count) => Remove([(end == ListEnd.Left ? 0 : Count - count, count)]);
+    public void Remove(ListEnd end, long count) => Trim(end == ListEnd.Left ? count : 0, Count - count);
 
-    /// <summary>Removes ranges of elements. They must exist, in ascending order, and must not overlap.</summary>
-    public void Remove(scoped ReadOnlySpan<(long First, long Count)> ranges)
+    /// <summary>Keeps only a range of elements. They must exist.</summary>
+    public void Trim(long first, long count)
     {
-        if (items is not null)
+        if (items is null) TrimPacked(first, count);
+        else if (!context.Keys.IsRefused)
         {
-            for (int i = ranges.Length - 1; i >= 0 && !context.Keys.IsRefused; i--) items.RemoveRange(ranges[i].First, ranges[i].Count);
+            items.Trim(first, count);
             Recount(items);
-            return;
+        }
+    }
+
+    /// <summary>Removes up to a number of equal elements, beginning at one end. Returns their number.</summary>
+    public long RemoveEqual(ReadOnlyMemory<byte> element, ListEnd from, long most)
+    {
+        (long passed, long count, long first, long end) = (0, 0, Count, 0);
+        foreach (ReadOnlySpan<byte> one in Read(from, 0, Count))
+        {
+            long index = from == ListEnd.Left ? passed++ : Count - ++passed;
+            if (!one.SequenceEqual(element.Span)) continue;
+            (first, end) = (Math.Min(first, index), Math.Max(end, index + 1));
+            if (++count == most) break;
         }
 
+        if (count == 0 || context.Keys.IsRefused) return 0;
+        if (items is null) RemovePackedEqual(element.Span, first, end, count);
+        else
+        {
+            if (end - first == count) items.RemoveRange(first, count);
+            else items.RemoveWhere(first, end, count, EqualTo(element));
+            Recount(items);
+        }
+
+        return count;
+    }
+
+    private static ItemFilter EqualTo(ReadOnlyMemory<byte> element) => item => item.Value.SequenceEqual(element.Span);
+
+    private void RemovePackedEqual(ReadOnlySpan<byte> element, long first, long end, long count)
+    {
         ByteWriter draft = BeginPacked();
         PackedValue rest = packed;
-        (long passed, long count) = (0, Count);
-        foreach ((long first, long removed) in ranges)
-        {
-            draft.WriteBytes(Take(ref rest, first - passed));
-            Take(ref rest, removed);
-            (passed, count) = (first + removed, count - removed);
-        }
+        draft.WriteBytes(Take(ref rest, first));
+        for (long i = first; i < end; i++)
+            if (rest.Next() is var one && !one.SequenceEqual(element)) draft.WriteBlob(one);
 
         draft.WriteBytes(rest.Items[rest.Position..]);
+        TryStore(draft, Count - count, Expiry.Keep);
+    }
+
+    private void TrimPacked(long first, long count)
+    {
+        ByteWriter draft = BeginPacked();
+        PackedValue rest = packed;
+        Take(ref rest, first);
+        draft.WriteBytes(first + count == Count ? rest.Items[rest.Position..] : Take(ref rest, count));
         if (count < Count) TryStore(draft, count, Expiry.Keep);
     }
 
@@ -224,11 +276,12 @@ internal readonly ref struct StoredList
     private bool ShouldConvert(long count, int bytes) => !context.IsSmall(count, bytes) && context.Stored.HoldsItems
         && (context.IsSmall(packed.Count, packed.Items.Length) || context.Stored.CanConvert(count, bytes));
 
-    private void Convert(PackedValue elements, Expiry expiry)
+    private Collection? Convert(PackedValue elements, Expiry expiry)
     {
-        if (context.Keys.Create(key, ValueKind.List, expiry) is not { } created) return;
+        if (context.Keys.Create(key, ValueKind.List, expiry) is not { } created) return null;
         Span<byte> place = stackalloc byte[ListPlaces.MaxWholeBytes];
         for (long i = 0; !elements.IsAtEnd && !context.Keys.IsRefused; i++) created.Put(ListPlaces.Write(i, place), elements.Next());
         Recount(created);
+        return created;
     }
 }

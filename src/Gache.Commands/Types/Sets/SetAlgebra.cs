@@ -1,3 +1,4 @@
+using Gache.Commands.Scratch;
 using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -6,12 +7,9 @@ using static Gache.Commands.KeyAccess;
 
 namespace Gache.Commands.Types.Sets;
 
-/// <summary>Intersections, unions and differences of sets. They compare the keys of items, so no long member is hashed again.</summary>
+/// <summary>Intersections, unions and differences of sets.</summary>
 internal static class SetAlgebra
 {
-    /// <summary>The work of remembering one member, and of each byte of its key. They also bound that memory.</summary>
-    private const int WorkOfKept = 1_024, WorkOfKeptByte = 16;
-
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
@@ -27,20 +25,20 @@ internal static class SetAlgebra
         },
     ];
 
-    private static CommandRow Listing(string name, string summary, Func<CommandContext, Collection[], List<SetMember>> combine)
+    private static CommandRow Listing(string name, string summary, Func<CommandContext, Collection[], CopiedValues> combine)
     {
         return SetCommands.Row(name, "key…", -2, summary, Read, Run) with { Keys = KeyPositions.All };
 
         void Run(CommandContext context, in RespArgs args)
         {
             if (Open(context, args, 1, args.Count - 1) is not { } sets) return;
-            List<SetMember> members = combine(context, sets);
+            CopiedValues members = combine(context, sets);
             context.Reply.Set(members.Count);
             SetReplies.Write(context, members);
         }
     }
 
-    private static CommandRow Storing(string name, string summary, Func<CommandContext, Collection[], List<SetMember>> combine)
+    private static CommandRow Storing(string name, string summary, Func<CommandContext, Collection[], CopiedValues> combine)
     {
         return SetCommands.Row(name, "target key…", -3, summary, ReadWrite, Run) with
         {
@@ -51,16 +49,11 @@ internal static class SetAlgebra
         void Run(CommandContext context, in RespArgs args)
         {
             if (Open(context, args, 2, args.Count - 2) is not { } sets) return;
-            List<SetMember> members = combine(context, sets);
+            CopiedValues members = combine(context, sets);
 
-            // The target may be one of the sets. That one still reads its old items.
             if (context.Keys.Create(args[1], ValueKind.Set, Expiry.Never) is not { } target) return;
-            for (int i = 0; i < members.Count && !context.Keys.IsRefused; i++)
-            {
-                Item item = members[i].Item;
-                if (target.Put(item.Key, item.Value)) target.Count++;
-            }
-
+            Weighed[] order = MergeSort.Sort(context.Stored, members.Count, i => Crc32C.Compute(members[i])); // as the items' keys
+            for (int i = 0; i < order.Length && !context.Keys.IsRefused; i++) SetItems.Add(target, members[order[i].Index]);
             context.Reply.Number(target.Count);
         }
     }
@@ -79,7 +72,7 @@ internal static class SetAlgebra
         }
 
         if (error is not null) context.Reply.Error(error);
-        else if (Open(context, args, 2, (int)count) is { } sets) context.Reply.Number(Intersect(context, sets, most).Count);
+        else if (Open(context, args, 2, (int)count) is { } sets) context.Reply.Number(FindCommon(sets, most, members: null));
     }
 
     /// <summary>Opens the sets of some arguments. If a key holds another type, writes the error and returns null.</summary>
@@ -95,66 +88,56 @@ internal static class SetAlgebra
         return sets;
     }
 
-    private static List<SetMember> Intersect(CommandContext context, Collection[] sets) => Intersect(context, sets, most: 0);
+    private static CopiedValues Intersect(CommandContext context, Collection[] sets)
+    {
+        var members = new CopiedValues(context.Stored);
+        FindCommon(sets, most: 0, members);
+        return members;
+    }
 
-    /// <summary>Looks for each member of the smallest set in the others. It stops after the most members, unless that is 0.</summary>
-    private static List<SetMember> Intersect(CommandContext context, Collection[] sets, long most)
+    /// <summary>Counts the members of the smallest set that the others have. It stops after the most members, unless that is 0.</summary>
+    private static long FindCommon(Collection[] sets, long most, CopiedValues? members)
     {
         Array.Sort(sets, static (a, b) => a.Count.CompareTo(b.Count));
-        List<SetMember> members = [];
+        long count = 0;
         foreach (Item item in sets[0].Read())
         {
             int next = 1;
             while (next < sets.Length && sets[next].TryGet(item.Key, out _)) next++;
             if (next < sets.Length) continue;
-            context.Keys.Spend(WorkOfKept);
-            members.Add(new SetMember(sets[0], item.Rank));
-            if (members.Count == most) break;
+            members?.Add(SetItems.MemberOf(item));
+            if (++count == most) break;
         }
 
-        return members;
+        return count;
     }
 
-    private static List<SetMember> Unite(CommandContext context, Collection[] sets)
+    private static CopiedValues Unite(CommandContext context, Collection[] sets)
     {
-        context.Keys.Spend(sets.Sum(static set => set.Count) * WorkOfKept);
-        var seen = new HashSet<byte[]>(ByteKeys.Instance);
-        List<SetMember> members = [];
+        var members = new DistinctValues(context.Stored);
         foreach (Collection set in sets)
-        {
-            foreach (Item item in set.Read())
-                if (TryKeep(context, seen, item)) members.Add(new SetMember(set, item.Rank));
-        }
+            foreach (Item item in set.Read()) members.Add(SetItems.MemberOf(item));
 
-        return members;
+        return members.Values;
     }
 
     /// <summary>Reads the sets that are smaller than the first one, and searches in the others. Each costs the smaller size.</summary>
-    private static List<SetMember> Subtract(CommandContext context, Collection[] sets)
+    private static CopiedValues Subtract(CommandContext context, Collection[] sets)
     {
         Collection first = sets[0];
-        Collection[] smaller = [.. sets.Skip(1).Where(set => set.Count < first.Count)];
         Collection[] larger = [.. sets.Skip(1).Where(set => set.Count >= first.Count)];
-        context.Keys.Spend((first.Count + smaller.Sum(static set => set.Count)) * WorkOfKept);
-        var removed = new HashSet<byte[]>(ByteKeys.Instance);
-        foreach (Collection set in smaller)
-            foreach (Item item in set.Read()) TryKeep(context, removed, item);
+        var removed = new DistinctValues(context.Stored);
+        foreach (Collection set in sets.Where(set => set.Count < first.Count))
+            foreach (Item item in set.Read()) removed.Add(item.Key);
 
-        List<SetMember> members = [];
+        var members = new CopiedValues(context.Stored);
         foreach (Item item in first.Read())
         {
-            bool isRemoved = removed.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(item.Key);
+            bool isRemoved = removed.TryFind(item.Key, out _);
             for (int i = 0; i < larger.Length && !isRemoved; i++) isRemoved = larger[i].TryGet(item.Key, out _);
-            if (!isRemoved) members.Add(new SetMember(first, item.Rank));
+            if (!isRemoved) members.Add(SetItems.MemberOf(item));
         }
 
         return members;
-    }
-
-    /// <summary>Remembers the key of an item. Returns false if it is known.</summary>
-    private static bool TryKeep(CommandContext context, HashSet<byte[]> keys, Item item)
-    {
-        context.Keys.Spend(item.Key.Length * WorkOfKeptByte);
-        return keys.GetAlternateLookup<ReadOnlySpan<byte>>().Add(item.Key);
     }
 }

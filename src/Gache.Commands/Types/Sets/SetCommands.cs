@@ -1,3 +1,5 @@
+using System.Collections;
+using Gache.Commands.Scratch;
 using Gache.Store;
 using Gache.Store.Items;
 using static Gache.Commands.CommandTraits;
@@ -76,7 +78,10 @@ internal static class SetCommands
         if (!scan.TryReadOptions(set.Exists)) return;
         List<long> ranks = scan.Page(set, prefix: default, SetItems.MemberOf);
         context.Reply.Array(ranks.Count);
-        SetReplies.Write(context, ranks.ConvertAll(rank => new SetMember(set, rank)));
+        ItemsByRank items = set.ByRank(ranks.Count);
+        var members = new CopiedValues(context.Stored);
+        for (int i = 0; i < ranks.Count && !context.Keys.IsRefused; i++) members.Add(SetItems.MemberOf(items.At(ranks[i])));
+        SetReplies.Write(context, members);
     }
 
     private static void GetRandom(CommandContext context, in RespArgs args)
@@ -109,9 +114,24 @@ internal static class SetCommands
         {
             SetReplies.WriteAll(context, set);
             context.Keys.Remove(args[1]);
-            return;
         }
+        else if (RandomRanks.IsDense(set.Count, count)) PopMany(context, set, count);
+        else PopFew(context, set, count);
+    }
 
+    /// <summary>Holds one bit for each member, so that it also works when memory is full.</summary>
+    private static void PopMany(CommandContext context, Collection set, long count)
+    {
+        BitArray marks = RandomRanks.Mark(context, set.Count, count);
+        foreach (Item item in set.Read())
+            if (marks[(int)item.Rank]) context.Reply.Bulk(SetItems.MemberOf(item));
+
+        set.RemoveWhere(0, set.Items, count, item => marks[(int)item.Rank]);
+        set.Count -= count;
+    }
+
+    private static void PopFew(CommandContext context, Collection set, long count)
+    {
         long[] ranks = RandomRanks.Choose(context, set.Count, count);
         WriteInTurn(context, set, ranks);
         Array.Sort(ranks); // a removal changes only the ranks behind it
@@ -121,7 +141,8 @@ internal static class SetCommands
 
     private static void WriteInTurn(CommandContext context, Collection set, long[] ranks)
     {
-        for (int i = 0; i < ranks.Length && !context.Keys.IsRefused; i++) context.Reply.Bulk(SetItems.MemberOf(set.At(ranks[i])));
+        ItemsByRank items = set.ByRank(ranks.Length);
+        for (int i = 0; i < ranks.Length && !context.Keys.IsRefused; i++) context.Reply.Bulk(SetItems.MemberOf(items.At(ranks[i])));
     }
 
     private static void Move(CommandContext context, in RespArgs args)

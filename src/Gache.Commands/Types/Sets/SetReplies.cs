@@ -1,16 +1,7 @@
-using System.Runtime.InteropServices;
+using Gache.Commands.Scratch;
 using Gache.Store.Items;
 
 namespace Gache.Commands.Types.Sets;
-
-/// <summary>A member of a set, without a copy of its bytes. It is valid until that set changes.</summary>
-/// <param name="set">The set.</param>
-/// <param name="rank">The rank of the member's item.</param>
-internal readonly struct SetMember(Collection set, long rank)
-{
-    /// <summary>The member's item.</summary>
-    public Item Item => set.At(rank);
-}
 
 /// <summary>Writes members as the elements of a reply.</summary>
 /// <remarks>
@@ -19,46 +10,39 @@ internal readonly struct SetMember(Collection set, long rank)
 /// </remarks>
 internal static class SetReplies
 {
-    private const int WorkOfSorting = 1_024;
+    private const int WorkOfMember = 128;
 
     /// <summary>Writes all members of a set.</summary>
     public static void WriteAll(CommandContext context, Collection set)
     {
-        List<SetMember> few = [];
+        var few = new CopiedValues(context.Stored);
         foreach (Item item in set.Read())
         {
-            if (set.Count <= ItemScan.OnePageElements) few.Add(new SetMember(set, item.Rank));
+            if (set.Count <= ItemScan.OnePageElements) few.Add(SetItems.MemberOf(item));
             else context.Reply.Bulk(SetItems.MemberOf(item));
         }
 
         Write(context, few);
     }
 
-    /// <summary>Writes members of any sets. It may change the order of the list.</summary>
-    public static void Write(CommandContext context, List<SetMember> members)
+    /// <summary>Writes copied members.</summary>
+    public static void Write(CommandContext context, CopiedValues members)
     {
-        if (members.Count is > 1 and <= ItemScan.OnePageElements)
+        Weighed[]? order = members.Count is > 1 and <= ItemScan.OnePageElements ? Sort(context, members) : null;
+        for (int i = 0; i < members.Count && !context.Keys.IsRefused; i++)
         {
-            context.Keys.Spend(members.Count * WorkOfSorting);
-            SortKey[] keys = [.. members.Select(static member => SortKey.Of(member.Item.Key[ItemName.ScatterBytes..]))];
-            keys.AsSpan().Sort(CollectionsMarshal.AsSpan(members), SortKey.Compare);
+            context.Keys.Spend(WorkOfMember);
+            context.Reply.Bulk(members[order?[i].Index ?? i]);
         }
-
-        for (int i = 0; i < members.Count && !context.Keys.IsRefused; i++) context.Reply.Bulk(SetItems.MemberOf(members[i].Item));
     }
 
-    /// <summary>An integer, or the bytes of another member as its item's key has them.</summary>
-    private readonly record struct SortKey(long Number, byte[]? Bytes)
+    private static Weighed[] Sort(CommandContext context, CopiedValues members)
     {
-        public static SortKey Of(ReadOnlySpan<byte> name) =>
-            Numbers.TryParse(name, out long number) ? new(number, null) : new(0, [.. name]);
+        // The lowest bit of an integer does not fit into its weight, because all other members need a higher one.
+        return MergeSort.Sort(context.Stored, members.Count, WeightOf, BreakTie);
 
-        public static int Compare(SortKey a, SortKey b) => (a.Bytes, b.Bytes) switch
-        {
-            (null, null) => a.Number.CompareTo(b.Number),
-            (null, _) => -1,
-            (_, null) => 1,
-            _ => a.Bytes.AsSpan().SequenceCompareTo(b.Bytes),
-        };
+        long? NumberAt(int index) => Numbers.TryParse(members[index], out long number) ? number : null;
+        ulong WeightOf(int index) => NumberAt(index) is { } number ? (ulong)(number ^ long.MinValue) >> 1 : ulong.MaxValue;
+        int BreakTie(int a, int b) => NumberAt(a)?.CompareTo(NumberAt(b).GetValueOrDefault()) ?? members.Compare(a, b);
     }
 }

@@ -1,6 +1,5 @@
-using System.Runtime.InteropServices;
+using Gache.Commands.Scratch;
 using Gache.Commands.Types.Sets;
-using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Items;
 
@@ -37,10 +36,18 @@ internal enum Aggregate
 /// <param name="Weight">The factor for its scores.</param>
 internal readonly record struct Source(Collection Items, double Weight);
 
-/// <summary>A member of a result.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Score">Its score.</param>
-internal readonly record struct CombinedMember(byte[] Name, double Score);
+/// <summary>The members of a result, by their ranks.</summary>
+internal readonly struct CombinedMembers(CopiedValues names, ChunkedList<double> scores, Weighed[] order)
+{
+    /// <summary>The number of members.</summary>
+    public int Count => order.Length;
+
+    /// <summary>Returns the name of a member.</summary>
+    public ReadOnlySpan<byte> NameAt(int rank) => names[order[rank].Index];
+
+    /// <summary>Returns the score of a member.</summary>
+    public double ScoreAt(int rank) => scores[order[rank].Index];
+}
 
 /// <summary>Computes a union, an intersection or a difference. The result is incomplete if the command is refused.</summary>
 /// <param name="keys">Counts the work.</param>
@@ -48,32 +55,24 @@ internal readonly record struct CombinedMember(byte[] Name, double Score);
 /// <param name="aggregate">Combines the scores of one member.</param>
 internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggregate aggregate)
 {
-    /// <summary>The work of keeping a member, and each byte of its name. It also bounds the memory of a result.</summary>
-    private const int WorkOfMember = 512, WorkOfByte = 8;
-
-    private const int WorkOfComparison = 48;
-
     /// <summary>Takes one member with its weighted score. Returns false to get no more.</summary>
     private delegate bool Visitor(ReadOnlySpan<byte> name, double score);
 
     /// <summary>Returns the members of the result in their order.</summary>
-    public List<CombinedMember> Compute(Combining operation)
+    public CombinedMembers Compute(Combining operation)
     {
-        List<CombinedMember> members = [];
+        ChunkedList<double> scores = new();
+        CopiedValues names = operation == Combining.Union ? Unite(scores) : new(keys.Stored);
         bool Keep(ReadOnlySpan<byte> name, double score)
         {
-            members.Add(new CombinedMember(Copy(name), score));
+            names.Add(name);
+            scores.Add(score);
             return true;
         }
 
-        if (operation == Combining.Union) Unite(members);
-        else if (operation == Combining.Intersection) Intersect(Keep);
-        else Subtract(Keep);
-
-        keys.Spend(int.Log2(members.Count) * members.Sum(static member => WorkOfComparison + (member.Name.Length / 4L)));
-        if (keys.IsRefused) return [];
-        members.Sort(static (a, b) => a.Score == b.Score ? a.Name.AsSpan().SequenceCompareTo(b.Name) : a.Score.CompareTo(b.Score));
-        return members;
+        if (operation == Combining.Intersection) Intersect(Keep);
+        else if (operation == Combining.Difference) Subtract(Keep);
+        return new(names, scores, MergeSort.Sort(keys.Stored, scores.Count, i => Scores.ToOrdered(scores[i]), names.Compare));
     }
 
     /// <summary>Counts the members that all keys have, up to a limit of at least 1.</summary>
@@ -87,24 +86,18 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
     /// <summary>Zero times an infinity, and the sum of opposite infinities, count as zero.</summary>
     private static double OrZero(double score) => double.IsNaN(score) ? 0 : score;
 
-    private void Unite(List<CombinedMember> members)
+    private CopiedValues Unite(ChunkedList<double> scores)
     {
-        var places = new Dictionary<byte[], int>(ByteKeys.Instance).GetAlternateLookup<ReadOnlySpan<byte>>();
+        var names = new DistinctValues(keys.Stored);
         bool Add(ReadOnlySpan<byte> name, double score)
         {
-            keys.Spend(WorkOfMember + name.Length);
-            if (places.TryGetValue(name, out int place))
-            {
-                ref CombinedMember member = ref CollectionsMarshal.AsSpan(members)[place];
-                member = member with { Score = Combine(member.Score, score) };
-                return true;
-            }
-
-            members.Add(new CombinedMember(Copy(name), score));
-            return places.Dictionary.TryAdd(members[^1].Name, members.Count - 1);
+            if (names.Add(name)) scores.Add(score);
+            else if (names.TryFind(name, out int index)) scores[index] = Combine(scores[index], score);
+            return true;
         }
 
         foreach (Source source in BySize()) Visit(source, Add);
+        return names.Values;
     }
 
     private void Intersect(Visitor found)
@@ -170,10 +163,4 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
         Aggregate.Min => other < score ? other : score,
         _ => other > score ? other : score,
     };
-
-    private byte[] Copy(ReadOnlySpan<byte> name)
-    {
-        keys.Spend(WorkOfMember + ((long)WorkOfByte * name.Length));
-        return name.ToArray();
-    }
 }

@@ -56,17 +56,19 @@ internal static class CombineCommands
             return;
         }
 
-        List<CombinedMember> members = combination.Compute(operation);
+        CombinedMembers members = combination.Compute(operation);
         if (output == Output.Reply)
         {
             MemberForm form = MemberReplies.FormOf(context, options.WithScores);
             MemberReplies.Begin(context, members.Count, form);
             for (int i = 0; i < members.Count && !context.Keys.IsRefused; i++)
-                MemberReplies.Write(context, members[i].Name, members[i].Score, form);
+                MemberReplies.Write(context, members.NameAt(i), members.ScoreAt(i), form);
         }
         else if (SortedSetItems.TryCreate(context, args[1], members.Count, out SortedSetItems target))
         {
-            for (int i = 0; i < members.Count && !context.Keys.IsRefused; i++) target.Add(members[i].Name, members[i].Score);
+            var writer = new SortedSetWriter(context.Keys, target);
+            for (int i = 0; i < members.Count && !context.Keys.IsRefused; i++) writer.Add(members.NameAt(i), members.ScoreAt(i));
+            writer.Finish();
             context.Reply.Number(members.Count);
         }
     }

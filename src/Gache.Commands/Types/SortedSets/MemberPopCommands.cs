@@ -87,9 +87,8 @@ internal static class MemberPopCommands
     private static void Take(
         CommandContext context, ReadOnlyMemory<byte> key, SortedSetItems set, long count, bool isHighest, MemberForm form)
     {
-        if (count < set.Count && !set.MayChange(count)) return;
         var range = new MemberRange(set, isHighest ? set.Count - count : 0, count);
         MemberReplies.Write(context, range.Read(isHighest), form);
-        set.RemoveRange(key, range.First, count);
+        RangeRemoval.Remove(context.Keys, key, range);
     }
 }

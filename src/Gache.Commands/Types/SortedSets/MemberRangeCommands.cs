@@ -41,7 +41,7 @@ internal static class MemberRangeCommands
     private static CommandFunction Removing(RangeKind kind) => (context, in args) =>
     {
         if (MemberRange.Find(context, args[1], kind, args.Span(2), args.Span(3)) is not { } range) return;
-        range.Set.RemoveRange(args[1], range.First, range.Count);
+        RangeRemoval.Remove(context.Keys, args[1], range);
         context.Reply.Number(range.Count);
     };
 
@@ -58,7 +58,9 @@ internal static class MemberRangeCommands
     {
         if (default(Query).Find(context, args, keyAt: 2) is not { } range) return;
         if (!SortedSetItems.TryCreate(context, args[1], range.Count, out SortedSetItems target)) return;
-        foreach (ScoredMember member in range.Read(isBackwards: false)) target.Add(member);
+        var writer = new SortedSetWriter(context.Keys, target);
+        writer.Add(range);
+        writer.Finish();
         context.Reply.Number(range.Count);
     }
 

@@ -165,7 +165,12 @@ internal static class SortedSetCommands
         long[] ranks = RandomRanks.Choose(context, set.Count, count);
         if (args.Count > 2) MemberReplies.Begin(context, ranks.Length, form);
         else if (set.Count == 0) context.Reply.Null();
-        for (int i = 0; i < ranks.Length && !context.Keys.IsRefused; i++) MemberReplies.Write(context, set.Read(ranks[i], 1), form);
+        ItemsByRank items = set.Items.ByRank(ranks.Length);
+        for (int i = 0; i < ranks.Length && !context.Keys.IsRefused; i++)
+        {
+            var member = new ScoredMember(items.At(ranks[i]));
+            MemberReplies.Write(context, member.Name, member.Score, form);
+        }
     }
 
     private static void Scan(CommandContext context, in RespArgs args)
@@ -180,9 +185,10 @@ internal static class SortedSetCommands
 
         List<long> ranks = scan.Page(set.Items, SortedSetItems.MemberPrefix, set.NameOf);
         MemberReplies.Begin(context, ranks.Count, MemberForm.Flat);
+        ItemsByRank items = set.Items.ByRank(ranks.Count);
         for (int i = 0; i < ranks.Count && !context.Keys.IsRefused; i++)
         {
-            Item item = set.Items.At(ranks[i]);
+            Item item = items.At(ranks[i]);
             WriteScanned(context, set.NameOf(item), Scores.Unpack(item.Value));
         }
     }

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
-using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Items;
@@ -138,16 +137,6 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         else items.Count++;
     }
 
-    /// <summary>Adds a member that the set does not have.</summary>
-    [SkipLocalsInit]
-    public void Add(ReadOnlySpan<byte> name, double score) =>
-        Put(new MemberPlace(MemberKey(name, stackalloc byte[KeyBytes]), ItemName.RestOf(name), null), score);
-
-    /// <summary>Adds a member of another sorted set, which this one does not have.</summary>
-    [SkipLocalsInit]
-    public void Add(in ScoredMember member) =>
-        Put(new MemberPlace(MemberKey(member, stackalloc byte[KeyBytes]), member.Rest, null), member.Score);
-
     /// <summary>Removes a member. Returns true if the set had it.</summary>
     [SkipLocalsInit]
     public bool Remove(ReadOnlySpan<byte> name)
@@ -160,31 +149,6 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         return true;
     }
 
-    /// <summary>Removes members from a rank on. They must exist. Removing all costs O(1), and the set must not be used then.</summary>
-    /// <param name="key">The key of this set.</param>
-    /// <param name="first">The first rank.</param>
-    /// <param name="number">The number of members.</param>
-    [SkipLocalsInit]
-    public void RemoveRange(ReadOnlyMemory<byte> key, long first, long number)
-    {
-        if (number == 0) return;
-        if (number == Count)
-        {
-            keys.Remove(key);
-            return;
-        }
-
-        if (!MayChange(number)) return;
-
-        // All keys are read first, because a reader must search again after each change.
-        ByteWriter memberKeys = CommandContext.BeginValue();
-        Span<byte> buffer = stackalloc byte[KeyBytes];
-        foreach (ScoredMember member in Read(first, number)) memberKeys.WriteBlob(MemberKey(member, buffer));
-        items.RemoveRange(first, number);
-        for (var reader = new ByteReader(memberKeys.Written); reader.Remaining > 0 && !keys.IsRefused;) items.Remove(reader.ReadBlob());
-        items.Count -= number;
-    }
-
     /// <summary>Refuses the command at once, and returns false, if the work that is left cannot add or remove so many members.</summary>
     public bool MayChange(long members)
     {
@@ -192,7 +156,8 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         return !keys.IsRefused;
     }
 
-    private static Span<byte> OrderKey(double score, scoped ReadOnlySpan<byte> written, Span<byte> buffer)
+    /// <summary>Writes a key of the first range.</summary>
+    public static Span<byte> OrderKey(double score, scoped ReadOnlySpan<byte> written, Span<byte> buffer)
     {
         buffer[0] = OrderRange;
         BinaryPrimitives.WriteUInt64BigEndian(buffer[1..], Scores.ToOrdered(score));
@@ -200,7 +165,16 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         return buffer[..(NameInOrderKey + written.Length)];
     }
 
-    private static Span<byte> MemberKey(scoped in ScoredMember member, Span<byte> buffer)
+    /// <summary>Writes a key of the second range.</summary>
+    public Span<byte> MemberKey(scoped ReadOnlySpan<byte> name, Span<byte> buffer)
+    {
+        SpendOnName(name);
+        buffer[0] = MemberRange;
+        return buffer[..(1 + ItemName.WriteScattered(name, buffer[1..]))];
+    }
+
+    /// <summary>Writes that key for a stored member, without hashing a long name again.</summary>
+    public static Span<byte> MemberKey(scoped in ScoredMember member, Span<byte> buffer)
     {
         buffer[0] = MemberRange;
         return buffer[..(1 + ItemName.Scatter(member.Written, member.Rest, buffer[1..]))];
@@ -225,13 +199,6 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         }
 
         return low;
-    }
-
-    private Span<byte> MemberKey(scoped ReadOnlySpan<byte> name, Span<byte> buffer)
-    {
-        SpendOnName(name);
-        buffer[0] = MemberRange;
-        return buffer[..(1 + ItemName.WriteScattered(name, buffer[1..]))];
     }
 
     /// <summary>Counts the work of the SHA-256 of a long name.</summary>

@@ -1,8 +1,10 @@
-using System.Numerics;
+using System.Buffers.Binary;
+using Gache.Commands.Scratch;
 using Gache.Commands.Types.Lists;
 using Gache.Commands.Types.Sets;
 using Gache.Commands.Types.SortedSets;
 using Gache.Store;
+using Gache.Store.Effects;
 using Gache.Store.Items;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
@@ -17,10 +19,7 @@ internal static class SortCommands
     /// <summary>The work of holding an element, a weight or a value of the result (see <see cref="DatabaseKeys.Spend"/>).</summary>
     private const int WorkOfCopy = 1_024;
 
-    /// <summary>The work for each byte of these. It bounds their memory, too.</summary>
-    private const int WorkOfByte = 12;
-
-    private const int WorkOfComparison = 96;
+    private const int WorkOfValue = 64;
 
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
@@ -53,11 +52,16 @@ internal static class SortCommands
         // A set has no order. As in Redis, its members get one if they are stored or if a script gets them.
         bool needsOrder = size.Kind == ValueKind.Set && (options.TargetAt > 0 || context.Script is not null);
         long skipped = Math.Min(options.Skipped, size.Count), count = Math.Min(options.Most, size.Count - skipped);
-        List<byte[]>? elements = options.KeepsOrder && !needsOrder ? Copy(context, args[1], size, skipped, count, options.IsDescending)
-            : Sort(context, Copy(context, args[1], size, 0, size.Count, isBackwards: false), options)?.GetRange((int)skipped, (int)count);
-        if (elements is null) return;
-        if (options.TargetAt > 0) Store(context, args[options.TargetAt], elements, options.Gets);
-        else Reply(context, elements, options.Gets);
+        bool sorts = !options.KeepsOrder || needsOrder;
+        CopiedValues elements = sorts
+            ? Copy(context, args[1], size, 0, size.Count, isBackwards: false)
+            : Copy(context, args[1], size, skipped, count, options.IsDescending);
+        Weighed[]? order = null;
+        if ((sorts && !TrySort(context, elements, options, out order)) || context.Keys.IsRefused) return;
+
+        var page = new Page(elements, order, (int)skipped, (int)count);
+        if (options.TargetAt > 0) Store(context, args[options.TargetAt], page, options.Gets);
+        else Reply(context, page, options.Gets);
     }
 
     /// <summary>Finds the type and the size of the source. A missing key is an empty list.</summary>
@@ -68,57 +72,58 @@ internal static class SortCommands
     }
 
     /// <summary>Copies elements in their own order. Some may be missing if the command is refused.</summary>
-    private static List<byte[]> Copy(
+    private static CopiedValues Copy(
         CommandContext context, ReadOnlyMemory<byte> key, CollectionSize size, long skipped, long count, bool isBackwards)
     {
-        List<byte[]> elements = [];
+        var elements = new CopiedValues(context.Stored);
         context.Keys.Spend(count * WorkOfCopy);
         if (size.Kind == ValueKind.List && StoredList.TryOpen(context, key, out StoredList list))
         {
             foreach (ReadOnlySpan<byte> one in list.Read(isBackwards ? ListEnd.Right : ListEnd.Left, skipped, count))
-                elements.Add(CopyOf(context, one));
+                elements.Add(one);
         }
         else if (size.Kind == ValueKind.SortedSet && SortedSetItems.TryOpen(context, key, out SortedSetItems sorted))
         {
             foreach (ScoredMember one in sorted.Read(isBackwards ? size.Count - 1 - skipped : skipped, count, isBackwards))
-                elements.Add(CopyOf(context, one.Name));
+                elements.Add(one.Name);
         }
         else if (size.Kind == ValueKind.Set && context.TryOpen(key, ValueKind.Set, out Collection? set))
         {
-            foreach (Item one in set.Read(skipped, count)) elements.Add(CopyOf(context, SetItems.MemberOf(one)));
+            foreach (Item one in set.Read(skipped, count)) elements.Add(SetItems.MemberOf(one));
         }
 
         return elements;
     }
 
-    private static byte[] CopyOf(CommandContext context, ReadOnlySpan<byte> bytes)
-    {
-        context.Keys.Spend((long)WorkOfByte * bytes.Length);
-        return context.Keys.IsRefused ? [] : bytes.ToArray();
-    }
-
-    /// <summary>Returns the elements in order; null if the command is refused, or if the error for a wrong number is written.</summary>
-    private static List<byte[]>? Sort(CommandContext context, List<byte[]> elements, SortOptions options)
+    /// <summary>Finds the order of the elements. Returns false after it has written the error for a wrong number.</summary>
+    private static bool TrySort(CommandContext context, CopiedValues elements, SortOptions options, out Weighed[] order)
     {
         (SortPattern? by, bool isAlphabetic) = options.KeepsOrder ? (null, true) : (options.By, options.IsAlphabetic);
-        var weighed = new Weighed[elements.Count];
-        (long comparedBytes, bool areNumbers) = (0, true);
-        for (int i = 0; i < weighed.Length && !context.Keys.IsRefused; i++)
+        CopiedValues texts = by is not null && isAlphabetic ? new(context.Stored) : elements;
+        order = context.Stored.NewArray<Weighed>(elements.Count);
+        bool areNumbers = true;
+        for (int i = 0; i < order.Length && !context.Keys.IsRefused; i++)
         {
-            ReadOnlySpan<byte> weight = elements[i];
-            bool hasWeight = by is null || by.TryFind(context, elements[i], out weight);
-            double number = isAlphabetic && hasWeight ? 1 : 0; // a missing text comes before an empty one
-            if (hasWeight && !isAlphabetic) areNumbers &= TryReadNumber(context, weight, out number);
-            byte[] text = by is null || !isAlphabetic ? elements[i] : hasWeight ? CopyOf(context, weight) : [];
-            weighed[i] = new Weighed(number, text, i);
-            comparedBytes += text.Length;
+            ReadOnlySpan<byte> text = elements[i];
+            bool exists = by is null || by.TryFind(context, elements[i], out text);
+            double number = 0;
+            if (exists && !isAlphabetic) areNumbers &= TryReadNumber(context, text, out number);
+            if (texts != elements) texts.Add(exists ? text : default);
+            ulong weight = !isAlphabetic ? Scores.ToOrdered(number) : exists ? WeightOf(text) : 0;
+            order[i] = new Weighed(options.IsDescending ? ~weight : weight, i);
         }
 
-        context.Keys.Spend((((long)WorkOfComparison * weighed.Length) + (comparedBytes / 2)) * BitOperations.Log2((uint)weighed.Length));
-        if (context.Keys.IsRefused || !(areNumbers || context.Fail("ERR One or more scores can't be converted into double"))) return null;
-        int direction = options.IsDescending ? -1 : 1;
-        weighed.AsSpan().Sort((a, b) => a.CompareWeights(b) is not 0 and int order ? direction * order : a.Index - b.Index);
-        return [.. weighed.Select(one => elements[one.Index])];
+        if (!areNumbers) return context.Fail("ERR One or more scores can't be converted into double");
+        order = MergeSort.Sort(context.Stored, order, (a, b) => options.IsDescending ? texts.Compare(b, a) : texts.Compare(a, b));
+        return true;
+    }
+
+    /// <summary>Returns a text's beginning as a number. It is never 0, because a missing text comes before an empty one.</summary>
+    private static ulong WeightOf(ReadOnlySpan<byte> text)
+    {
+        Span<byte> weight = [1, 0, 0, 0, 0, 0, 0, 0];
+        text[..Math.Min(text.Length, weight.Length - 1)].CopyTo(weight[1..]);
+        return BinaryPrimitives.ReadUInt64BigEndian(weight);
     }
 
     /// <summary>Reads a number as Redis's SORT does: spaces may precede it, a zero byte ends it, and an empty text is zero.</summary>
@@ -130,7 +135,7 @@ internal static class SortCommands
         return text.IsEmpty || (Scores.TryParse(context.Keys, text.TrimStart(" \t\n\v\f\r"u8), out number) && !double.IsSubnormal(number));
     }
 
-    private static void Reply(CommandContext context, List<byte[]> elements, List<SortPattern> gets)
+    private static void Reply(CommandContext context, Page elements, List<SortPattern> gets)
     {
         context.Reply.Array(CountValues(context, elements, gets));
         for (int i = 0; i < elements.Count && !context.Keys.IsRefused; i++)
@@ -140,37 +145,37 @@ internal static class SortCommands
             {
                 if (get.TryFind(context, elements[i], out ReadOnlySpan<byte> value)) context.Reply.Bulk(value);
                 else context.Reply.Null();
-                context.Keys.Spend(value.Length);
+                context.Keys.Spend(WorkOfValue + value.Length);
                 if (context.Keys.IsRefused) return;
             }
         }
     }
 
-    private static void Store(CommandContext context, ReadOnlyMemory<byte> target, List<byte[]> elements, List<SortPattern> gets)
+    private static void Store(CommandContext context, ReadOnlyMemory<byte> target, Page elements, List<SortPattern> gets)
     {
         int count = CountValues(context, elements, gets);
-        List<byte[]> values = gets.Count == 0 ? elements : [];
-        for (int i = values.Count; i < count && !context.Keys.IsRefused; i++)
-        {
-            bool exists = gets[i % gets.Count].TryFind(context, elements[i / gets.Count], out ReadOnlySpan<byte> value);
-            values.Add(exists ? CopyOf(context, value) : []);
-        }
+        var values = new CopiedValues(context.Stored);
+        for (int i = 0; gets.Count > 0 && i < count && !context.Keys.IsRefused; i++)
+            values.Add(gets[i % gets.Count].TryFind(context, elements[i / gets.Count], out ReadOnlySpan<byte> value) ? value : default);
 
-        if (StoredList.TryReplace(context, target, values)) context.Reply.Number(count);
+        if (context.Keys.IsRefused) return;
+        if (StoredList.TryReplace(context, target, count, i => gets.Count == 0 ? elements[i] : values[i])) context.Reply.Number(count);
     }
 
     /// <summary>Returns the number of values in the result. Too many refuse the command at once.</summary>
-    private static int CountValues(CommandContext context, List<byte[]> elements, List<SortPattern> gets)
+    private static int CountValues(CommandContext context, Page elements, List<SortPattern> gets)
     {
         long found = (long)elements.Count * gets.Count;
         context.Keys.Spend(found * WorkOfCopy);
+        if (found > int.MaxValue) context.Stored.Refuse(CommandEnd.TooMuchMemory);
         return context.Keys.IsRefused ? 0 : Math.Max(elements.Count, (int)found);
     }
 
-    /// <summary>The weight of an element. The numbers are compared first, and then the texts.</summary>
-    private readonly record struct Weighed(double Number, byte[] Text, int Index)
+    /// <summary>The elements that LIMIT chooses. Without an order, only these were copied.</summary>
+    private readonly struct Page(CopiedValues elements, Weighed[]? order, int skipped, int count)
     {
-        public int CompareWeights(Weighed other) =>
-            Number != other.Number ? Number.CompareTo(other.Number) : Math.Sign(Text.AsSpan().SequenceCompareTo(other.Text));
+        public int Count => count;
+
+        public ReadOnlySpan<byte> this[int index] => elements[order?[skipped + index].Index ?? index];
     }
 }

@@ -1,3 +1,4 @@
+using Gache.Commands.Scratch;
 using Gache.Store.Items;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.Types.Streams.StreamCommands;
@@ -68,7 +69,7 @@ internal static class ClaimCommands
         if (!context.Passes(error) || !PendingCommands.TryFindGroup(context, args, out ConsumerGroup? group)) return;
         context.Stored.AllowReserve();
         Consumer consumer = group.Join(args.Span(3));
-        UInt128 next = Choose(group, start, most, minIdle, out List<(PendingEntry Entry, bool Exists)> chosen);
+        UInt128 next = Choose(group, start, most, minIdle, out ChunkedList<(PendingEntry Entry, bool Exists)> chosen);
         List<UInt128> claimed = [], deleted = [];
         for (int i = 0; i < chosen.Count && !context.Keys.IsRefused; i++)
         {
@@ -86,9 +87,9 @@ internal static class ClaimCommands
     }
 
     /// <summary>Finds pending entries that are idle or deleted. Returns the id at which to go on; 0 at the end.</summary>
-    private static UInt128 Choose(ConsumerGroup group, UInt128 start, long most, long minIdle, out List<(PendingEntry, bool)> chosen)
+    private static UInt128 Choose(ConsumerGroup group, UInt128 start, long most, long minIdle, out ChunkedList<(PendingEntry, bool)> chosen)
     {
-        chosen = [];
+        chosen = new();
         long attempts = most * AttemptsPerEntry;
         foreach (Item item in group.Read(group.Pending(first: start)))
         {

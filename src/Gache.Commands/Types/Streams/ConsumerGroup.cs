@@ -29,6 +29,8 @@ internal sealed class ConsumerGroup
     /// <summary>A command that gets no entry notes its date only this seldom, so that most polls write nothing.</summary>
     private const int SeenStepMilliseconds = 1_000;
 
+    private const int BatchEntries = 512;
+
     private readonly Collection items;
     private readonly GroupKey key;
     private readonly ulong number;
@@ -126,12 +128,18 @@ internal sealed class ConsumerGroup
     public long RemoveConsumer(ReadOnlySpan<byte> name)
     {
         if (FindConsumer(name) is not { } consumer) return 0;
-        List<UInt128> ids = IdsOf(Pending(consumer));
-        for (int i = 0; i < ids.Count && !Stream.Keys.IsRefused; i++) items.Remove(Part(PendingTag).Id(ids[i]).Bytes);
-        Remove(Pending(consumer));
+        long count = Pending(consumer).Count;
+        for (long left = count; left > 0 && !Stream.Keys.IsRefused; left -= BatchEntries)
+        {
+            Ranks owned = Pending(consumer).Take(BatchEntries);
+            List<UInt128> ids = IdsOf(owned);
+            Remove(owned);
+            foreach (UInt128 id in ids) items.Remove(Part(PendingTag).Id(id).Bytes);
+        }
+
         items.Remove(Part(NamesTag).Number(consumer.Number).Bytes);
         items.Remove(ConsumerKey(name).Bytes);
-        return ids.Count;
+        return count;
     }
 
     /// <summary>Returns the items of the pending entries of all consumers or of one, between two ids. Each key ends with its id.</summary>

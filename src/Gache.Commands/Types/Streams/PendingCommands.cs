@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using Gache.Commands.Scratch;
 using Gache.Store.Items;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.Types.Streams.StreamCommands;
@@ -94,7 +95,7 @@ internal static class PendingCommands
         if (!context.Passes(error) || !TryFindGroup(context, args, out ConsumerGroup? group)) return;
         bool hasOwner = at + 3 < args.Count;
         Consumer? owner = hasOwner ? group.FindConsumer(args.Span(at + 3)) : null;
-        var found = new List<PendingEntry>();
+        var found = new ChunkedList<PendingEntry>();
         foreach (Item item in group.Read(hasOwner && owner is null ? default : group.Pending(owner, first, last)))
         {
             if (found.Count >= most) break;

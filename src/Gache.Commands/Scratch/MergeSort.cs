@@ -1,0 +1,56 @@
+using System.Runtime.InteropServices;
+using Gache.Store.Effects;
+
+namespace Gache.Commands.Scratch;
+
+/// <summary>Stands for an element in a sort.</summary>
+/// <param name="Weight">Decides the order, unless two are equal.</param>
+/// <param name="Index">Tells the caller which element it is.</param>
+[StructLayout(LayoutKind.Sequential, Pack = 4)]
+internal readonly record struct Weighed(ulong Weight, int Index);
+
+/// <summary>A stable sort that ends when the command's time is over. The sort of the class library cannot be stopped.</summary>
+internal static class MergeSort
+{
+    private const int WorkOfStep = 32;
+    private const int StepsPerCheck = 256;
+
+    /// <summary>Sorts the indexes from 0 to below a count, as <see cref="Sort(Keyspace, Weighed[], Comparison{int})"/> does.</summary>
+    public static Weighed[] Sort(Keyspace keys, int count, Func<int, ulong> weightOf, Comparison<int>? breakTie = null)
+    {
+        Weighed[] items = keys.NewArray<Weighed>(count);
+        for (int i = 0; i < items.Length && !keys.IsRefused; i++) items[i] = new Weighed(weightOf(i), i);
+        return Sort(keys, items, breakTie);
+    }
+
+    /// <summary>Returns the items in ascending order; none if the command is refused.</summary>
+    /// <param name="keys">Counts the work.</param>
+    /// <param name="items">The items. The array is overwritten.</param>
+    /// <param name="breakTie">Compares two indexes with equal weights.</param>
+    public static Weighed[] Sort(Keyspace keys, Weighed[] items, Comparison<int>? breakTie = null)
+    {
+        Weighed[] sorted = keys.NewArray<Weighed>(items.Length);
+        if (keys.IsRefused) return [];
+        items.CopyTo(sorted, 0);
+        SortInto(keys, items, sorted, breakTie);
+        return keys.IsRefused ? [] : sorted;
+    }
+
+    /// <summary>Both spans begin with the same items. They swap their roles at each level, so nothing is copied back.</summary>
+    private static void SortInto(Keyspace keys, Span<Weighed> source, Span<Weighed> target, Comparison<int>? breakTie)
+    {
+        if (source.Length < 2 || keys.IsRefused) return;
+        int middle = source.Length / 2, left = 0, right = middle, at = 0;
+        SortInto(keys, target[..middle], source[..middle], breakTie);
+        SortInto(keys, target[middle..], source[middle..], breakTie);
+        for (; left < middle && right < source.Length && !keys.IsRefused; at++)
+        {
+            if (at % StepsPerCheck == 0) keys.Spend(Math.Min(StepsPerCheck, source.Length - at) * WorkOfStep);
+            (Weighed a, Weighed b) = (source[left], source[right]);
+            bool takesRight = a.Weight == b.Weight ? breakTie?.Invoke(a.Index, b.Index) > 0 : a.Weight > b.Weight;
+            target[at] = source[takesRight ? right++ : left++];
+        }
+
+        (left < middle ? source[left..middle] : source[right..]).CopyTo(target[at..]);
+    }
+}

@@ -1,0 +1,109 @@
+using Gache.Primitives;
+
+namespace Gache.Store.Items;
+
+/// <summary>Tells whether an item is meant. It may be asked twice for one item, and must change nothing.</summary>
+/// <param name="item">The item, with the rank that it had before the change.</param>
+public delegate bool ItemFilter(Item item);
+
+/// <summary>Copies and removes many items. It reads in batches, because a reader must search again after each change.</summary>
+public static class BulkChanges
+{
+    private const int BatchItems = 256;
+    private const int BatchBytes = 16 * 1024;
+
+    /// <summary>Copies a range of another collection's items, without those that a filter names.</summary>
+    public static void PutAll(this Collection target, Collection source, long first, long count, ItemFilter? isLeftOut = null)
+    {
+        var batch = new ByteWriter();
+        foreach (Item item in source.Read(first, count))
+        {
+            if (isLeftOut?.Invoke(item) is true) continue;
+            if (item.Value.Length >= BatchBytes)
+            {
+                target.Put(item.Key, item.Value);
+                continue;
+            }
+
+            batch.WriteBlob(item.Key);
+            batch.WriteBlob(item.Value);
+            if (batch.Length >= BatchBytes) PutBatch(target, batch);
+        }
+
+        PutBatch(target, batch);
+    }
+
+    /// <summary>Removes all items before and behind a range of ranks, which must exist.</summary>
+    public static void Trim(this Collection items, long first, long count)
+    {
+        (long removed, long end) = (items.Items - count, first + count);
+        if (items.LeavesFew(removed) && items.TryKeepOnly(removed, [(first, count)])) return;
+        if (end < items.Items) items.RemoveFrom(items.At(end).Key, items.Items - end);
+        if (first > 0) items.RemoveFrom(items.At(0).Key, first);
+    }
+
+    /// <summary>Removes scattered items. It holds nothing for each of them, and neighbours share one effect.</summary>
+    /// <param name="items">The collection.</param>
+    /// <param name="first">The first rank to look at.</param>
+    /// <param name="end">The rank behind the last one to look at.</param>
+    /// <param name="number">The number of items that the filter names in that range.</param>
+    /// <param name="isRemoved">Names the items.</param>
+    public static void RemoveWhere(this Collection items, long first, long end, long number, ItemFilter isRemoved)
+    {
+        bool IsLeftOut(Item item) => item.Rank >= first && item.Rank < end && isRemoved(item);
+        if (items.LeavesFew(number) && items.TryKeepOnly(number, [(0, items.Items)], IsLeftOut)) return;
+
+        // The batches go backwards, because a removal changes the ranks behind it.
+        var runs = new ByteWriter();
+        for (long to = end; to > first; to -= BatchItems)
+        {
+            long from = Math.Max(first, to - BatchItems);
+            FindRuns(items.Read(from, to - from), isRemoved, runs);
+            for (var reader = new ByteReader(runs.Written); reader.Remaining > 0;)
+                if (!items.RemoveFrom(reader.ReadBlob(), reader.ReadUInt32())) return;
+        }
+    }
+
+    /// <summary>Copies the items that stay to a new id. Returns false, and changes nothing, if that would not be cheaper.</summary>
+    internal static bool TryKeepOnly(
+        this Collection items, long removed, ReadOnlySpan<(long First, long Count)> ranges, ItemFilter? isLeftOut = null)
+    {
+        long bytes = 0;
+        foreach ((long first, long count) in ranges)
+        {
+            foreach (Item item in items.Read(first, count))
+                if (isLeftOut?.Invoke(item) is not true) bytes += CollectionHead.BytesOfItem(item.Key.Length, item.Value.Length);
+        }
+
+        if (items.Renew(removed, bytes) is not { } old) return false;
+        foreach ((long first, long count) in ranges) items.PutAll(old, first, count, isLeftOut);
+        return true;
+    }
+
+    private static void PutBatch(Collection target, ByteWriter batch)
+    {
+        for (var reader = new ByteReader(batch.Written); reader.Remaining > 0;) target.Put(reader.ReadBlob(), reader.ReadBlob());
+        batch.Clear();
+    }
+
+    /// <summary>Writes the first key and the length of each run of neighbours that a filter names.</summary>
+    private static void FindRuns(ItemReader items, ItemFilter filter, ByteWriter runs)
+    {
+        runs.Clear();
+        uint length = 0;
+        foreach (Item item in items)
+        {
+            if (filter(item))
+            {
+                if (length++ == 0) runs.WriteBlob(item.Key);
+            }
+            else if (length > 0)
+            {
+                runs.WriteUInt32(length);
+                length = 0;
+            }
+        }
+
+        if (length > 0) runs.WriteUInt32(length);
+    }
+}
