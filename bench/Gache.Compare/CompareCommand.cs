@@ -23,6 +23,7 @@ internal static class CompareCommand
         Option<int?> mostKeys = NumberOption.Create(
             "--most-keys", "N", "growth, collections: the most keys or items [10000000]", 10_000, 100_000_000);
         Option<int?> mostCallers = NumberOption.Create("--most-connections", "N", "growth: the largest number of connections [10000]", 10, 10_000);
+        Option<int?> items = NumberOption.Create("--items", "N", "the items of a collection [1000000]", 20_000, 10_000_000);
         var only = new Option<string?>("--only")
         {
             HelpName = "NAMES",
@@ -45,6 +46,7 @@ internal static class CompareCommand
             Rounds = parse.GetValue(rounds) ?? defaultRounds,
             Duration = TimeSpan.FromSeconds(parse.GetValue(seconds) ?? defaultSeconds),
             MostKeys = parse.GetValue(mostKeys) ?? 10_000_000,
+            Items = parse.GetValue(items) ?? 1_000_000,
             MostCallers = parse.GetValue(mostCallers) ?? 10_000,
             Only = parse.GetValue(only)?.Split(',', StringSplitOptions.TrimEntries),
             Works = parse.GetValue(works)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries),
@@ -59,6 +61,7 @@ internal static class CompareCommand
             var word = name == "builds" ? new Command(name, what) { other, rounds, seconds } : new Command(name, what) { rounds, seconds, only, dry };
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
             if (name == "growth") word.Options.Add(mostCallers);
+            if (name == "large") word.Options.Add(items);
             if (name == "network") word.Options.Add(roundTrips);
             if (name == "redis") word.Options.Add(works);
             if (name is "redis" or "followers") word.Options.Add(beside);
@@ -94,6 +97,7 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word("commands", "Measures mixed pipelines and channels.", 5, CommandsMode.RunAsync, 1));
         compare.Subcommands.Add(Word(
             "collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("large", "Compares single large commands with Valkey. Only prints.", 3, LargeMode.RunAsync, 1));
         compare.Subcommands.Add(Word("growth", "Measures many keys, many connections and large values.", 3, GrowthMode.RunAsync, 2));
         compare.Subcommands.Add(Word(
             "failover",

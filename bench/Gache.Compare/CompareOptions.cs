@@ -12,6 +12,9 @@ internal sealed record CompareOptions
     /// <summary>The largest number of keys in the growth mode.</summary>
     public required int MostKeys { get; init; }
 
+    /// <summary>The number of items in the large mode.</summary>
+    public required int Items { get; init; }
+
     /// <summary>The largest number of connections in the growth mode.</summary>
     public required int MostCallers { get; init; }
 
