@@ -137,8 +137,9 @@ public sealed partial class Rehearsal
     /// <inheritdoc/>
     internal override bool TryDropItems(Collection collection, long copiedBytes)
     {
-        bool fits = (TakesLargeCommands && HasDiskSpace) || copiedBytes <= (maxEntryBytes - EntryBytes) / 8;
-        if (!fits || !TryChange(collection)) return false;
+        long capacity = (maxEntryBytes - EntryBytes) / 8;
+        if (TakesLargeCommands && HasDiskSpace) capacity = Math.Max(capacity, MaxGroupBytes - bytesOfParts - maxEntryBytes);
+        if (copiedBytes > capacity || !TryChange(collection)) return false;
         Drop(collection.Slot, collection.Head);
         NoteRemoval();
         return true;
