@@ -181,17 +181,16 @@ public sealed class BlockingTests
     });
 
     [Fact]
-    public async Task One_command_reads_or_removes_a_hundred_thousand_items_and_a_larger_one_changes_nothing()
+    public async Task One_command_reads_or_removes_hundreds_of_thousands_of_items()
     {
         await using Shard shard = await Shard.StartAsync(3, Shard.Steady);
         Node leader = await shard.LeaderAsync();
         using RespClient client = await ConnectAsync(shard.Nodes.First(node => node != leader));
         for (int i = 0; i < 50; i++) await client.AskLineAsync($"RPUSH list {string.Join(' ', Enumerable.Repeat('x', 10_000))}");
-        string refusal = await client.AskLineAsync("LTRIM list 0 0");
-        Assert.StartsWith("-ERR these commands take too long", refusal, StringComparison.Ordinal);
         Assert.Equal(100_000, (await client.AskLineAsync("LRANGE list 1 100000")).Count(static letter => letter == 'x'));
         Assert.Equal("OK", await client.AskLineAsync("LTRIM list 100000 -1"));
         Assert.Equal(":400000", await client.AskLineAsync("LLEN list"));
+        Assert.Equal(["OK", ":1"], await client.AskLinesAsync("LTRIM list 0 0", "LLEN list"));
     }
 
     [Fact]

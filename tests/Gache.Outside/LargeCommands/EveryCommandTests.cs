@@ -26,7 +26,7 @@ public sealed class EveryCommandTests
         Assert.Empty((chosen ?? []).Except(Cases.Groups.Select(static group => group.Name)));
         using var folder = new TestFolder();
         await using var redis = new RealRedis(folder.Path);
-        await using var node = new Node("node", folder["node"], null, "--request-timeout", "2m") { HasRaft = false };
+        await using var node = new Node("node", folder["node"], null, "--request-timeout", "2m", "--redis-flush") { HasRaft = false };
         await node.StartReadyAsync();
         (await redis.ConnectAsync()).Dispose();
         using DigestClient theirs = new(redis.Port), ours = new(node.Port);

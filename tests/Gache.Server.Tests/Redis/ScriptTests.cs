@@ -83,7 +83,7 @@ public sealed class ScriptTests
     [Theory]
     [InlineData(Way.Leader, "while true do end", "-ERR the script takes too long")]
     [InlineData(Way.Follower, "while true do pcall(redis.call, 'SET', 'c', 1) end", "-ERR the script takes too long")]
-    [InlineData(Way.Leader, "local s = 'x' while true do pcall(function() s = s .. s end) end", "-ERR the script needs more than")]
+    [InlineData(Way.Leader, "while true do pcall(string.rep, 'x', 2^30) end", "-ERR the script needs more than")]
     [InlineData(Way.Leader, "local t = {} t[1], t[2] = t, t return t", "-ERR ")]
     [InlineData(Way.Leader, "for i = 1, 900 do redis.call('SET', i, ('x'):rep(1e4)) end", "-ERR a command or a transaction stores at")]
     [InlineData(Way.Leader, "pcall(redis.call, 'GET', '\\0gache/access')", "-NOPERM ")]
