@@ -500,6 +500,31 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         static string LoginOf(string file) => file.Split('\n').First(line => line.StartsWith("user", StringComparison.Ordinal)).Split('"')[1];
     }
 
+    [Fact]
+    public async Task With_a_password_the_page_shows_the_cluster_only_after_a_login()
+    {
+        const string Password = "open: sesame \u5bc6";
+        using var folder = new TestFolder();
+        await using var node = new Node("node1", folder["node1"], null, "--requirepass", Password) { HasRaft = false };
+        await node.StartReadyAsync();
+        await using BrowserPage page = await BrowserPage.OpenAsync(folder["browser"]);
+        await page.GoToAsync($"{node.Url}/ui");
+        await page.ShowsAsync("#token", "This cluster asks who you are.");
+        await LogInAsync(user: "ann");
+        await page.ShowsAsync("#token", "The cluster does not know this password or token.");
+        Assert.Equal("", await page.TextAsync("#shards"));
+        await LogInAsync(user: "");
+        await page.ShowsAsync("#shards", node.Api);
+        await page.ShowsAsync("#keys", "curl -u default -L");
+
+        async Task LogInAsync(string user)
+        {
+            await page.RunAsync($"document.getElementById('secret').value = '{Password}'");
+            await page.RunAsync($"document.getElementById('user').value = '{user}'");
+            await page.ClickAsync("#login-form button");
+        }
+    }
+
     /// <summary>Checks the time of an act, unless the machine's load is so high that times say nothing.</summary>
     /// <param name="limit">The longest time that is fast enough.</param>
     /// <param name="act">Returns how long it took.</param>
