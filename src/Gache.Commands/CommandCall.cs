@@ -38,6 +38,7 @@ public sealed class CommandCall
         foreach (Invocation command in commands)
         {
             (CommandRow row, RespArgs args) = command;
+            Arguments += args.Count;
             Reach reach = row.ReachWith(args);
             NeedsLeader |= reach != Reach.NamedKeys || command.Database != 0
                 || row.Group is >= CommandGroup.Sets and <= CommandGroup.Streams;
@@ -85,6 +86,9 @@ public sealed class CommandCall
 
     /// <summary>True if only a leader of feature level 3 can execute the call.</summary>
     public bool NeedsLeader { get; }
+
+    /// <summary>The number of arguments of all commands, with their names.</summary>
+    public int Arguments { get; }
 
     /// <summary>The size of the call in bytes.</summary>
     public int Bytes { get => field + (Options.Rights?.Bytes ?? 0); private init; }

@@ -12,6 +12,8 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
     /// <summary>A buffer up to this size needs no budget.</summary>
     private const int FreeBytes = 16 * 1024;
 
+    private const int LargeBytes = 1024 * 1024;
+
     private static readonly byte[] Dropped = new byte[8 * 1024]; // nobody reads it, so all threads may write to it
 
     private byte[] bytes = [];
@@ -66,8 +68,15 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
     {
         int size = Math.Max(needed, Math.Min(Math.Max(128, 2 * bytes.Length), limit + Dropped.Length));
         if (needed > limit + Dropped.Length) Stop(ReplyState.TooLarge);
-        else if (size > FreeBytes + share.Bytes && !share.TryGrow(size - FreeBytes - share.Bytes)) Stop(ReplyState.NoMemory);
-        else Array.Resize(ref bytes, size);
+        else if (!TryResize(size) && !TryResize(Math.Min(size, needed + (needed / 8)))) Stop(ReplyState.NoMemory);
+    }
+
+    private bool TryResize(int size)
+    {
+        if (size > FreeBytes + share.Bytes && !share.TryGrow(size - FreeBytes - share.Bytes)) return false;
+        if (size > LargeBytes && keys.IsLong && !keys.MayAllocate(size)) return false;
+        Array.Resize(ref bytes, size);
+        return true;
     }
 
     private void Stop(ReplyState why)

@@ -64,6 +64,9 @@ public sealed class RespWriter(IBufferWriter<byte> output)
         output = other;
     }
 
+    /// <summary>Lets the output grow at once for so many bytes. One that doubles would take three times their memory.</summary>
+    public void EnsureCapacity(int bytes) => Reserve(bytes + MostLineBytes);
+
     /// <summary>Writes <c>OK</c>.</summary>
     public void Ok() => Raw("+OK\r\n"u8);
 

@@ -54,10 +54,20 @@ public sealed partial class MemoryPlanTests
         long calls = settings.Memory.Part(CallLimits.MaxBytesOfAllConnections).LimitBytes;
 
         Assert.True(settings.MaxRequestBytes >= Math.Max(largest, command * 4 / 3), "a line of a batch, in base64");
-        Assert.True(settings.MaxReplyBytes >= command, "a reply");
+        Assert.True(settings.MaxHeldBytes >= command, "a reply");
         Assert.True(calls - CallLimits.ReservedForSmallBytes(calls) >= largest, "a forwarded request");
         Assert.True(plan.Replica.MaxQueuedBytes >= largest, "the queue");
         Assert.True(plan.Replica.MaxWaitingBytes >= command, "a write that waits");
+    }
+
+    [Theory]
+    [InlineData(3700)] // what a machine of 4 GiB reports
+    [InlineData(4096)]
+    public void A_node_of_4_GiB_takes_a_million_arguments_and_128_MiB(int limitMiB)
+    {
+        var settings = new ApiSettings { AdvertisedApi = "me:8001", Memory = new ByteBudget(Plan(limitMiB).RequestBytes) };
+        Assert.InRange(settings.MaxArguments, 1_000_000, int.MaxValue);
+        Assert.InRange(settings.MaxReplyBytes, 128 * MiB, settings.MaxCommandBytes);
     }
 
     [Fact]
@@ -69,7 +79,7 @@ public sealed partial class MemoryPlanTests
         Assert.Equal(new ReplicaOptions { MaxStoreBytes = 4L << 30 }, plan.Replica);
         Assert.Equal(new RaftOptions(), plan.Raft);
         Assert.Equal((12_000, 64 * 1024, WatchBounds.MaxInFlightBytesOfAll), (plan.Connections, plan.BufferBytes, plan.WatchBytes));
-        Assert.Equal((16 * MiB, 16 * MiB), (settings.MaxRequestBytes, settings.MaxReplyBytes));
+        Assert.Equal((16 * MiB, 16 * MiB), (settings.MaxRequestBytes, settings.MaxHeldBytes));
         Assert.False(settings.Memory.Part((long)ManyLimits.MaxReadingTransactions * TxnCommand.MaxAnswerBytes).IsReduced);
         Assert.Null(plan.HeapBytes);
     }

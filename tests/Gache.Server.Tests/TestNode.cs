@@ -66,6 +66,10 @@ internal sealed class TestNode : IAsyncDisposable
         return router;
     }
 
+    /// <summary>Gives a node this memory for requests. Each of its budgets has half of it.</summary>
+    public static Func<ApiSettings, ApiSettings> WithMemory(int mebibytes) =>
+        settings => settings with { Memory = new ByteBudget((long)mebibytes << 20) };
+
     /// <summary>Starts a node that leads a <see cref="RealShard"/>.</summary>
     public static async Task<TestNode> StartRealAsync(Func<ApiSettings, ApiSettings>? change = null, ILoggerFactory? log = null) =>
         await StartAsync(RealShard.WithLongTimeout(change), log: log, real: await RealShard.StartAsync());

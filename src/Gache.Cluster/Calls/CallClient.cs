@@ -3,8 +3,7 @@ using Gache.Primitives;
 
 namespace Gache.Cluster.Calls;
 
-/// <summary>Calls over TCP. Uses up to three connections to each address, and dials them when there is a call: one for small calls, one for what may be
-/// large, and one for calls that may wait long. So none of them delays the others.</summary>
+/// <summary>Calls over TCP. Dials a connection for each <see cref="LaneKind"/> that it needs, so that none delays the others.</summary>
 /// <remarks>
 /// A call is sent at most once (P11). It ends as <see cref="CallOutcome.NotSent"/> only if it was never given to a connection whose peer was accepted.
 /// It ends as <see cref="CallOutcome.Refused"/> only if the receiver said so itself, or if another node than expected was there.
@@ -28,7 +27,7 @@ public sealed class CallClient : ICalls, IAsyncDisposable
     /// <summary>The counters of this client.</summary>
     public CallCounters Counters => options.Counters;
 
-    /// <summary>The number of connections that are remembered now, open or not. There are up to three for each address.</summary>
+    /// <summary>The number of connections that are remembered now, open or not.</summary>
     internal int RememberedLanes
     {
         get
@@ -48,11 +47,12 @@ public sealed class CallClient : ICalls, IAsyncDisposable
     /// <inheritdoc/>
     public void Call(string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done, CancellationToken givenUp)
     {
-        Invariant.Holds(body.Length <= CallLimits.MaxBodyBytes, $"a {kind} call of {body.Length} bytes; at most {CallLimits.MaxBodyBytes} are allowed");
+        Invariant.Holds(body.Length <= kind.MaxBodyBytes(), $"a {kind} call of {body.Length} bytes is too large");
         if (timeout > CallLimits.MaxTimeout) timeout = CallLimits.MaxTimeout;
         if (timeout < TimeSpan.FromMilliseconds(1)) timeout = TimeSpan.FromMilliseconds(1);
         LaneKind way = kind == CallKind.ForwardWait ? LaneKind.Waiting
             : kind == CallKind.AwaitItems ? LaneKind.Blocked
+            : kind == CallKind.LongCommands ? LaneKind.Long
             : kind.IsBulk() || body.Length > CallLimits.SmallBodyBytes ? LaneKind.Bulk
             : LaneKind.Control;
         while (true)

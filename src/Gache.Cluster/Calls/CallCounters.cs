@@ -6,7 +6,7 @@ namespace Gache.Cluster.Calls;
 /// <remarks>One object may serve both. Bytes, bad frames and refused connections are then counted together.</remarks>
 public sealed class CallCounters
 {
-    private const int Kinds = 32; // kind 0 counts all unknown kinds
+    private const int Kinds = 40; // kind 0 counts all unknown kinds
 
     private readonly long[] sent = new long[Kinds];
     private readonly long[] answered = new long[Kinds];

@@ -95,13 +95,20 @@ public enum CallKind : byte
 
     /// <summary>Asks where clients reach the receiver's Sentinel port. The answer is <c>host:port</c>, or empty if it has none.</summary>
     SentinelAddress = 31,
+
+    /// <summary>Like <see cref="Commands"/>, for a long request. Only memory limits it and its answer. It has its own connection.</summary>
+    LongCommands = 32,
 }
 
 /// <summary>Properties of call kinds.</summary>
 internal static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.SentinelAddress;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.LongCommands;
+
+    /// <summary>Returns the most bytes in the body of a request of this kind, and of its answer.</summary>
+    public static int MaxBodyBytes(this CallKind kind) =>
+        kind == CallKind.LongCommands ? (int)CallLimits.MaxBytesOfAllConnections : CallLimits.MaxBodyBytes;
 
     /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
     public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;
@@ -112,7 +119,7 @@ internal static class CallKinds
     /// </summary>
     public static bool EndsWithCaller(this CallKind kind) =>
         kind is CallKind.ForwardWait or CallKind.Steps or CallKind.StepsOfLevel3 or CallKind.Commands or CallKind.AwaitItems
-            or CallKind.StepsInTerm or CallKind.StepsOfLevel4;
+            or CallKind.StepsInTerm or CallKind.StepsOfLevel4 or CallKind.LongCommands;
 
     /// <summary>Returns true if the bodies may be large. Such calls go over a connection of their own.</summary>
     public static bool IsBulk(this CallKind kind) =>

@@ -4,6 +4,7 @@ namespace Gache.Cluster.Calls;
 public static class CallLimits
 {
     /// <summary>The most bytes in the body of a request or an answer: 15 MiB, so that a frame with its head stays below 16 MiB.</summary>
+    /// <remarks><see cref="CallKind.LongCommands"/> may have more.</remarks>
     public const int MaxBodyBytes = 15 * 1024 * 1024;
 
     /// <summary>The longest time that a call may wait for its answer. A longer timeout counts as this.</summary>
@@ -43,7 +44,7 @@ public static class CallLimits
     /// <summary>
     /// The same for all connections together, if the node has the memory. Above this a request is read, dropped and refused.
     /// </summary>
-    public const long MaxBytesOfAllConnections = 256 * 1024 * 1024;
+    public const long MaxBytesOfAllConnections = 1024 * 1024 * 1024;
 
     /// <summary>Returns the part of a budget that only small bodies may use, so that gossip gets through under any load.</summary>
     public static long ReservedForSmallBytes(long budgetBytes) => budgetBytes / 4;

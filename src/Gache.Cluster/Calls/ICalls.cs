@@ -55,6 +55,12 @@ public readonly record struct CallResult(CallOutcome Outcome, ReadOnlyMemory<byt
     /// <summary>True if the receiver runs an earlier version, which does not know calls of this kind.</summary>
     public bool IsOfUnknownKind => Outcome == CallOutcome.Refused && Detail.StartsWith(UnknownKind, StringComparison.Ordinal);
 
+    /// <summary>True if the request would not fit into the receiver's memory even without any other.</summary>
+    public bool IsTooLarge => Outcome == CallOutcome.Refused && Detail.StartsWith(TooLarge, StringComparison.Ordinal);
+
+    /// <summary>The beginning of that refusal.</summary>
+    internal static string TooLarge => "its memory allows calls of at most";
+
     /// <summary>The beginning of the refusal of an unknown kind. Released versions send it, and the frame has no code for it.</summary>
     internal static string UnknownKind => "this node does not know calls of kind";
 }

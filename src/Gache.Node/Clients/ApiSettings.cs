@@ -23,13 +23,23 @@ internal sealed record ApiSettings
     /// </summary>
     public int BufferBytes { get; init; } = LargestBufferBytes;
 
-    /// <summary>
-    /// The largest batch, and the largest command of the Redis protocol, in bytes. It leaves room for others in its budget.
-    /// </summary>
+    /// <summary>The largest batch, in bytes. It leaves room for others in its budget.</summary>
     public int MaxRequestBytes => (int)Math.Min(ManyLimits.MaxBatchBytes, Memory.LargestPartBytes / 4 * 3);
 
-    /// <summary>The largest reply of the Redis protocol, in bytes. Its values and the reply itself must both fit into one budget.</summary>
-    public int MaxReplyBytes => (int)Math.Min(ManyLimits.MaxBatchBytes, Memory.LargestPartBytes / 5 * 2);
+    /// <summary>A batch or a pipeline waits for its client once it holds values with so many bytes.</summary>
+    public int MaxHeldBytes => (int)Math.Min(ManyLimits.MaxBatchBytes, Memory.LargestPartBytes / 5 * 2);
+
+    /// <summary>The size of each budget of the Redis protocol, in bytes.</summary>
+    public long RedisBudgetBytes => Math.Min(BodyLimits.MaxRedisBytesOfAll, Memory.LargestPartBytes);
+
+    /// <summary>The largest command or transaction of the Redis protocol, in bytes. A leader takes as much from another node.</summary>
+    public int MaxCommandBytes => (int)(RedisBudgetBytes / 4 * 3);
+
+    /// <summary>The most arguments of a command, with its name.</summary>
+    public int MaxArguments => MaxCommandBytes / BodyLimits.BytesOfArgument;
+
+    /// <summary>The largest reply of the Redis protocol, in bytes. A leader has room for it beside the forwarded command.</summary>
+    public int MaxReplyBytes => (int)(RedisBudgetBytes / 3 * 2);
 
     /// <summary>
     /// The bytes that the bodies of all running batches may take together. Transactions have the same limit of their own (P10).

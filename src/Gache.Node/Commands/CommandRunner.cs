@@ -68,6 +68,7 @@ internal sealed class CommandRunner
             if (level == ReadLevel.LinearizableAtAnyMember && steps[i].Command.Row is { UsesLeadersState: true }) return;
             steps[i].MakeCall();
             calls[i] = steps[i].Call!;
+            if (RequestWire.IsLarge(calls[i])) return;
         }
 
         StepEnd[] ends = await RunHereAsync(own, steps[0].Permit, calls, level, isLong: false, default).ConfigureAwait(false);
@@ -106,11 +107,12 @@ internal sealed class CommandRunner
         {
             CommandCall next = steps[calls.Count].Call!;
             if ((bytes += next.Bytes) > ManyLimits.BytesAtOnce || SplitCall.ByLeader(router, own, next) is not null) break;
+            if (RequestWire.IsLarge(next)) break;
             calls.Add(next);
         }
 
         bool isKnownOld = computed.IsQuicker(own, peer, calls);
-        StepEnd[] first = calls[0].Bytes > RequestWire.MaxCallBytes ? [StepEnd.Error(RedisErrors.JoinedTooLarge)]
+        StepEnd[] first = RequestWire.IsLarge(calls[0]) ? [new StepEnd(StepEndKind.MustRunLong)]
             : isKnownOld ? [TooOld]
             : await AskAsync(calls, isLong: false).ConfigureAwait(false);
         int at = Array.FindIndex(first, static end => end.IsHandedBack || end.NeedsCompat);

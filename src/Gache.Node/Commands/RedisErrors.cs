@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Node.Problems;
 using Gache.Node.Steps;
 using Gache.Replication;
+using Gache.Store.Scans;
 
 namespace Gache.Node.Commands;
 
@@ -38,7 +39,18 @@ internal static class RedisErrors
     public const string Loading = "LOADING this node cannot serve commands yet; its /readyz says why";
     public const string OnlyForwards = "ERR this node has no shard, it only forwards commands on keys: ask another node";
 
-    public static string ReplyTooLarge(int mostBytes) => $"ERR a reply has at most {mostBytes} bytes: ask for less at once";
+    /// <summary>Ends the error of a limit that follows from the memory for requests.</summary>
+    public const string ByMemory = "with this node's memory: send less at once, or give the nodes more memory";
+
+    public const string LeaderTooOld = "ERR the shard's leader runs an earlier version, which takes 15 MiB, 65,534 commands and as many "
+        + "watched keys at once; nothing was done. Upgrade all nodes, then run gache cluster upgrade";
+
+    /// <remarks>A node that reads a page of items for HTTP compares the whole text, and it may run a released version.</remarks>
+    public static string ReplyTooLarge(int mostBytes, string remedy = "give the nodes more memory") =>
+        $"ERR a reply has at most {mostBytes} bytes: ask for less at once{(mostBytes > ScanQuery.MaxBytesOfPage ? $", or {remedy}" : "")}";
+
+    public static string TooLargeForLeader(string detail) =>
+        $"ERR the command is too large for the shard's leader: {detail}. Send less at once, or give that node more memory";
 
     public static string TooMuchMemory(long maxBytes) => $"ERR a command, a script or a transaction may allocate {maxBytes} bytes here; "
         + "nothing was done. Work in smaller parts, or allow large commands with gache cluster upgrade";

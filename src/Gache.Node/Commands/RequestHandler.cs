@@ -23,6 +23,13 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     /// <summary>A larger request or answer is not read or written on a thread that has other connections or answers.</summary>
     private const int SmallBytes = 16 * 1024;
 
+    /// <summary>The most bytes of a long request with its scripts. No node receives more.</summary>
+    private const long MaxLongBytes = CallLimits.MaxBytesOfAllConnections / 4 * 3;
+
+    private const int BytesOfCommand = 72; // after it was read, beside the request's bytes
+    private const int BytesOfArgument = 8;
+    private const string ScriptsTooLarge = "ERR a transaction has at most 768 MiB together with its scripts";
+
     private static readonly Refusal Starting = new(RefusalCode.NotServing, "the node is starting");
     private static readonly Refusal Unreadable = new(RefusalCode.MemberTooOld, "the leader runs a version that does not know this command");
 
@@ -42,17 +49,28 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
             _ => ends,
         };
 
+        Task<CallResult> CallAsAsync(CallKind kind, ReadOnlyMemory<byte> body, CancellationToken until) =>
+            router.CallAsync(peer, calls[0].Slot, kind, body, isRead, until, timeout);
+
         async Task<StepEnd[]> SendAsync(ReceiptWait? wait, CancellationToken until)
         {
             ReadOnlyMemory<byte> body = RequestWire.Encode(new ForwardedCalls(calls, wait?.Term ?? 0, wait?.Id) { IsLong = isLong }, texts);
-            CallResult result =
-                await router.CallAsync(peer, calls[0].Slot, CallKind.Commands, body, isRead, until, timeout).ConfigureAwait(false);
+            CallResult result = await CallAsAsync(isLong ? CallKind.LongCommands : CallKind.Commands, body, until).ConfigureAwait(false);
+            if (isLong && result.IsOfUnknownKind)
+            {
+                bool fits = body.Length <= CallLimits.MaxBodyBytes && RequestWire.HasShortCounts(calls[0]);
+                if (!fits) return [StepEnd.Error(RedisErrors.LeaderTooOld)];
+                result = await CallAsAsync(CallKind.Commands, body, until).ConfigureAwait(false);
+            }
+
+            if (result.IsTooLarge && calls.Count == 1) return [StepEnd.Error(RedisErrors.TooLargeForLeader(result.Detail))];
             if (isLong && result.Outcome == CallOutcome.Unknown) calls[0].LostLeaders++;
             if (result.Outcome == CallOutcome.Answered && result.Body.Span.SequenceEqual(RequestWire.ScriptsWanted.Span))
             {
                 if (texts.Count > 0) return [StepEnd.Error(ScriptCache.Busy)];
-                calls = TakeWithTexts(calls, texts);
-                return calls.Count == 0 ? [StepEnd.Error(RedisErrors.JoinedTooLarge)] : await SendAsync(wait, until).ConfigureAwait(false);
+                calls = TakeWithTexts(calls, texts, isLong ? MaxLongBytes : RequestWire.MaxCallBytes);
+                if (calls.Count > 0) return await SendAsync(wait, until).ConfigureAwait(false);
+                return [isLong ? StepEnd.Error(ScriptsTooLarge) : new StepEnd(StepEndKind.MustRunLong)];
             }
 
             return (result.Outcome == CallOutcome.Answered ? RequestWire.ReadEnds(result.Body, calls) : null)
@@ -63,26 +81,34 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     /// <inheritdoc/>
     public void Handle(
         Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
-        _ = AnswerAsync(body, answer, abandoned);
+        _ = AnswerAsync(kind, body, answer, abandoned);
 
     /// <summary>Returns the first calls that fit into a request together with their scripts, and adds these scripts.</summary>
-    private static List<CommandCall> TakeWithTexts(List<CommandCall> calls, HashSet<Script> texts)
+    private static List<CommandCall> TakeWithTexts(List<CommandCall> calls, HashSet<Script> texts, long maxBytes)
     {
         long bytes = 0;
         return [.. calls.TakeWhile(call =>
         {
             Script[] added = [.. call.Commands.Select(static one => one.Script).OfType<Script>().Except(texts)];
-            if ((bytes += call.Bytes + added.Sum(static script => (long)script.Text.Length)) > RequestWire.MaxCallBytes) return false;
+            if ((bytes += call.Bytes + added.Sum(static script => (long)script.Text.Length)) > maxBytes) return false;
             texts.UnionWith(added);
             return true;
         })];
     }
 
-    private async Task AnswerAsync(ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
+    private static long BytesOf(CommandCall call) =>
+        ((long)(call.Commands.Count + call.Watched.Count) * BytesOfCommand) + ((long)call.Arguments * BytesOfArgument);
+
+    private async Task AnswerAsync(
+        CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
         if (body.Length > SmallBytes) await router.Yield();
         IShard? own = shard();
-        ForwardedCalls? forwarded = RequestWire.ReadRequest(body, parts.Scripts);
+
+        // The request counts for the budget, too. A reply that can never fit beside it must not be told to try again.
+        long freeBytes = Math.Max(SmallBytes, Math.Min(budget.LimitBytes, MaxLongBytes) - body.Length);
+        int maxReplyBytes = kind == CallKind.LongCommands ? (int)freeBytes : RequestWire.MaxCallBytes;
+        ForwardedCalls? forwarded = RequestWire.ReadRequest(body, parts.Scripts, maxReplyBytes);
         if (own is null || forwarded is null || router.Cluster is { IsComparing: true })
         {
             answer(RequestWire.Encode(own is null ? Starting : forwarded is null ? Unreadable : ManyHandler.Comparing));
@@ -92,6 +118,13 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         if (forwarded.LacksScripts)
         {
             answer(RequestWire.ScriptsWanted);
+            return;
+        }
+
+        using BudgetShare? ofCalls = forwarded.IsLong ? new BudgetShare(budget.Whole ?? budget) : null;
+        if (ofCalls?.TryGrow(forwarded.Calls.Sum(BytesOf)) is false)
+        {
+            answer(RequestWire.Encode(ShardWork.NoRoom));
             return;
         }
 

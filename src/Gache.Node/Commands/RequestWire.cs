@@ -28,13 +28,14 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
 /// then whether it is long (1), a list of scripts, and the number of calls (2). A list is the number of its blobs (4), and these. A call
 /// is its flags (1), the largest value and reply (4, 4), perhaps an arrival (8), perhaps two lists of the caller's prefixes, the number of
 /// watched keys (2) with a blob and a version (8, 8) for each, and the number of commands (2). A command is its database (1), the number
-/// of its arguments (4), and a blob for each. A script is named by its hash.
+/// of its arguments (4), and a blob for each. A script is named by its hash. In <see cref="CallKind.LongCommands"/> a call's
+/// number 65,535 is followed by the real one (4).
 /// Answers and receipts have for each call the kind of its result (1). A reply follows with flags (1) and a blob, and a refusal with its
 /// code (1) and a blob.
 /// </remarks>
 internal static class RequestWire
 {
-    /// <summary>The most bytes of one call, and of one reply. With the calls before them they fit into a call between nodes.</summary>
+    /// <summary>The most bytes of one call, and of one reply, unless it is a long request between nodes of this version.</summary>
     public const int MaxCallBytes = ManyLimits.MaxJoinedBytes;
 
     /// <summary>The most bytes of a receipt for calls that have changed nothing. They can run again, and must not fill the log.</summary>
@@ -59,12 +60,19 @@ internal static class RequestWire
     /// <summary>The answer of a leader that lacks a script. It has executed nothing.</summary>
     public static ReadOnlyMemory<byte> ScriptsWanted { get; } = new[] { byte.MaxValue };
 
+    /// <summary>Returns true if a call is a long request from its start. Merely to read it would hold the step too long.</summary>
+    public static bool IsLarge(CommandCall call) => call.Bytes > MaxCallBytes || call.Arguments + call.Watched.Count >= ushort.MaxValue;
+
+    /// <summary>Returns true if released versions can read the numbers of a call's commands and watched keys.</summary>
+    public static bool HasShortCounts(CommandCall call) => Math.Max(call.Commands.Count, call.Watched.Count) < ushort.MaxValue;
+
     /// <summary>Encodes a request.</summary>
     /// <param name="request">The request.</param>
     /// <param name="texts">The scripts whose texts go along; null for none.</param>
     public static ReadOnlyMemory<byte> Encode(ForwardedCalls request, IReadOnlyCollection<Script>? texts = null)
     {
-        var writer = new ByteWriter(32 + request.Calls.Sum(static call => 16 + (5 * call.Commands.Count) + call.Bytes));
+        int textBytes = texts?.Sum(static script => sizeof(uint) + script.Text.Length) ?? 0;
+        var writer = new ByteWriter(32 + textBytes + request.Calls.Sum(static call => 40 + (5 * call.Commands.Count) + call.Bytes));
         writer.WriteUInt64(request.Term);
         writer.WriteUInt64(request.Receipt?.Process ?? 0);
         writer.WriteUInt64(request.Receipt?.Number ?? 0);
@@ -85,7 +93,7 @@ internal static class RequestWire
                 WriteList(writer, rights.Write);
             }
 
-            writer.WriteUInt16((ushort)call.Watched.Count);
+            WriteCount(writer, call.Watched.Count);
             foreach ((ReadOnlyMemory<byte> key, KeyVersion version) in call.Watched)
             {
                 writer.WriteBlob(key.Span);
@@ -93,7 +101,7 @@ internal static class RequestWire
                 writer.WriteUInt64(version.Due);
             }
 
-            writer.WriteUInt16((ushort)call.Commands.Count);
+            WriteCount(writer, call.Commands.Count);
             foreach (Invocation command in call.Commands)
             {
                 RespArgs args = command.Args;
@@ -109,7 +117,8 @@ internal static class RequestWire
     /// <summary>Reads a request. Returns null if it is malformed, or has a command that this version does not know.</summary>
     /// <param name="bytes">The request. The arguments of the calls are parts of it.</param>
     /// <param name="cache">Has scripts, and takes those of the request.</param>
-    public static ForwardedCalls? ReadRequest(ReadOnlyMemory<byte> bytes, ScriptCache cache)
+    /// <param name="maxLongReplyBytes">The largest reply that this node sends for a long request.</param>
+    public static ForwardedCalls? ReadRequest(ReadOnlyMemory<byte> bytes, ScriptCache cache, int maxLongReplyBytes = MaxCallBytes)
     {
         var reader = new ByteReader(bytes.Span);
         ulong term = reader.ReadUInt64();
@@ -121,7 +130,7 @@ internal static class RequestWire
         var calls = new CommandCall[count];
         for (int i = 0; i < count; i++)
         {
-            if (ReadCall(ref reader, bytes, scripts) is not { } call) return null;
+            if (ReadCall(ref reader, bytes, scripts, isLong ? maxLongReplyBytes : int.MaxValue) is not { } call) return null;
             calls[i] = call;
         }
 
@@ -228,23 +237,36 @@ internal static class RequestWire
         return blobs;
     }
 
+    private static void WriteCount(ByteWriter writer, int count)
+    {
+        writer.WriteUInt16((ushort)Math.Min(count, ushort.MaxValue));
+        if (count >= ushort.MaxValue) writer.WriteUInt32((uint)count);
+    }
+
+    /// <summary>Reads a number of commands or watched keys. Each has twelve bytes or more, which limits a wrong number.</summary>
+    private static int ReadCount(ref ByteReader reader)
+    {
+        uint count = reader.ReadUInt16();
+        return (int)Math.Min(count == ushort.MaxValue ? reader.ReadUInt32() : count, (reader.Remaining / 12) + 1);
+    }
+
     private static bool IsKey(int length) => length is > 0 and <= StoreLimits.MaxKeyBytes;
 
-    private static CommandCall? ReadCall(ref ByteReader reader, ReadOnlyMemory<byte> bytes, in KnownScripts scripts)
+    private static CommandCall? ReadCall(ref ByteReader reader, ReadOnlyMemory<byte> bytes, in KnownScripts scripts, int maxReplyBytes)
     {
         byte flags = reader.ReadByte();
         int maxValueBytes = (int)Math.Min(reader.ReadUInt32(), StoreLimits.MaxValueBytes);
-        var options = new CallOptions((flags & FirstFlag) != 0, maxValueBytes, (int)Math.Min(reader.ReadUInt32(), MaxCallBytes));
+        var options = new CallOptions((flags & FirstFlag) != 0, maxValueBytes, (int)Math.Min(reader.ReadUInt32(), maxReplyBytes));
         if ((flags & ArrivalFlag) != 0) options = options with { Arrival = (long)reader.ReadUInt64() };
         if ((flags & RightsFlag) != 0) options = options with { Rights = new KeyRights(ReadList(ref reader), ReadList(ref reader)) };
-        WatchedKey[] watched = Bounded(reader.ReadUInt16(), reader) is var keys and > 0 ? new WatchedKey[keys] : [];
+        WatchedKey[] watched = ReadCount(ref reader) is var keys and > 0 ? new WatchedKey[keys] : [];
         for (int i = 0; i < watched.Length; i++)
         {
             watched[i] = new WatchedKey(ReadPart(ref reader, bytes), new KeyVersion(reader.ReadUInt64(), reader.ReadUInt64()));
             if (!IsKey(watched[i].Key.Length)) return null;
         }
 
-        var commands = new Invocation[Bounded(reader.ReadUInt16(), reader)];
+        var commands = new Invocation[ReadCount(ref reader)];
         for (int i = 0; i < commands.Length; i++)
         {
             if (ReadCommand(ref reader, bytes) is not { } command) return null;

@@ -133,7 +133,7 @@ internal sealed class ShardRequest : StoreRequest
     /// <summary>Executes a call. The number in the answer of a reply is its position in the buffer.</summary>
     private StepEnd Execute(CommandCall call, AppliedKeys keys, CommandContext context, ReplyBuffer replies, Refusal? noSpace)
     {
-        int from = replies.Length, maxBytes = call.Options.MaxReplyBytes;
+        int from = replies.Length, maxBytes = MaxReplyBytesOf(call);
         bool hasWatchedChanged = false, mustQueue = false;
         context.Refusal = null;
         replies.BeginReply(from, maxBytes);
@@ -179,6 +179,9 @@ internal sealed class ShardRequest : StoreRequest
     private static bool IsOnStringsOfOneSlot(CommandCall call) =>
         call is { IsTransaction: true, IsOnOneSlot: true } && call.Commands.All(static one => one.Row.Group == CommandGroup.Strings);
 
+    /// <summary>A larger reply needs a long request. It would hold the step, and would not fit into the answer to another node.</summary>
+    private int MaxReplyBytesOf(CommandCall call) => Math.Min(call.Options.MaxReplyBytes, IsLong ? int.MaxValue : RequestWire.MaxCallBytes);
+
     /// <summary>Returns true for the first try of a blocking command that would take the item of an older one.</summary>
     private bool MustStandInLine(CommandCall call, AppliedKeys keys) =>
         call.Options.Arrival == 0 && !IsLong && waits is { IsEmpty: false } && CommandWait.Of(call, Parts) is { } wait
@@ -196,6 +199,10 @@ internal sealed class ShardRequest : StoreRequest
             CommandEnd.OtherShard => (default, RedisErrors.CrossSlot),
             CommandEnd.TooMuchWork when !IsLong => (new StepEnd(StepEndKind.MustRunLong), null),
             CommandEnd.TooLarge or CommandEnd.TooMuchMemory when !IsLong && keys.TakesLargeCommands =>
+                (new StepEnd(StepEndKind.MustRunLong), null),
+            CommandEnd.NoMemory when !IsLong && keys.TakesLargeCommands && call.Bytes > BudgetShare.SmallBytes =>
+                (new StepEnd(StepEndKind.MustRunLong), null), // its own arguments may hold the budget, at each retry
+            _ when reply == ReplyState.TooLarge && MaxReplyBytesOf(call) < call.Options.MaxReplyBytes =>
                 (new StepEnd(StepEndKind.MustRunLong), null),
             _ when own is not null => (default, own),
             CommandEnd.TooMuchWork when keys.IsLarge => (default, RedisErrors.TooMuchTime),

@@ -39,8 +39,9 @@ internal static class SplitCall
         CommandRunner runner, IShard own, ShardOperation whole, List<int>[] parts, CancellationToken gone)
     {
         CommandCall call = whole.Call!;
+        ILookup<ReadOnlyMemory<byte>, WatchedKey> watched = call.Watched.ToLookup(static one => one.Key, ByteKeys.Instance);
         CommandOperation[] steps =
-            [.. parts.Select(part => new CommandOperation { IsPart = true }.Begin(whole.Permit, PartOf(call, part)))];
+            [.. parts.Select(part => new CommandOperation { IsPart = true }.Begin(whole.Permit, PartOf(call, part, watched)))];
         using var share = new BudgetShare(runner.Replies);
         string? stopped = null;
         await runner.RunAsync(own, steps, () => (stopped = Reserve(steps, share, call.Options, gone)) is null, gone).ConfigureAwait(false);
@@ -60,12 +61,12 @@ internal static class SplitCall
         };
     }
 
-    /// <summary>Reserves memory for the replies so far and for their merged copy (P10). Returns the error, or null.</summary>
+    /// <summary>Reserves memory for the replies so far (P10). Returns the error, or null.</summary>
     private static string? Reserve(CommandOperation[] steps, BudgetShare share, CallOptions options, CancellationToken gone)
     {
         long bytes = steps.Sum(static step => (long)step.Result.Value.Length);
         return bytes > options.MaxReplyBytes ? RedisErrors.ReplyTooLarge(options.MaxReplyBytes)
-            : bytes > BudgetShare.SmallBytes && !share.TryGrow((2 * bytes) - share.Bytes) ? RedisErrors.TooManyValues
+            : bytes > BudgetShare.SmallBytes && !share.TryGrow(bytes - share.Bytes) ? RedisErrors.TooManyValues
             : gone.IsCancellationRequested ? RedisErrors.Late
             : null;
     }
@@ -80,10 +81,10 @@ internal static class SplitCall
         TPlace PlaceOf(int slot) => places.TryGetValue(slot, out TPlace? known) ? known : places[slot] = placeOf(slot);
     }
 
-    private static CommandCall PartOf(CommandCall call, List<int> part)
+    private static CommandCall PartOf(CommandCall call, List<int> part, ILookup<ReadOnlyMemory<byte>, WatchedKey> allWatched)
     {
         Invocation whole = call.Commands[0];
-        WatchedKey[] watched = [.. call.Watched.Where(one => part.Exists(i => whole.KeyAt(i).Span.SequenceEqual(one.Key.Span)))];
+        WatchedKey[] watched = allWatched.Count == 0 ? [] : [.. part.SelectMany(i => allWatched[whole.KeyAt(i)]).Distinct()];
         return new CommandCall([whole with { Args = whole.Args.Only(part) }], watched) { Options = call.Options };
     }
 

@@ -47,7 +47,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         (ItemCursor? from, int count) = (query.From, query.Limit);
         for (int tries = 0; tries < MaxTries; tries++)
         {
-            int maxBytes = count == 1 ? settings.MaxReplyBytes : Math.Min(settings.MaxReplyBytes, ScanQuery.MaxBytesOfPage);
+            int maxBytes = count == 1 ? settings.MaxHeldBytes : Math.Min(settings.MaxHeldBytes, ScanQuery.MaxBytesOfPage);
             Invocation[] reading = from is { } known ? ItemPage.CommandsFor(key, known, count) : [];
             var call = new CommandCall([ItemPage.Command("TYPE", key), .. reading])
             {

@@ -248,7 +248,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
 
     /// <summary>Returns true if there is time and memory for further steps. Reserves the memory for the replies so far (P10).</summary>
     private bool MayGoOn() => session.Deadline.MayStart()
-        && HeldBytes() is var held && held <= host.Settings.MaxReplyBytes && session.TryReserve(LeastShare + held);
+        && HeldBytes() is var held && held <= host.Settings.MaxHeldBytes && session.TryReserve(LeastShare + held);
 
     private ValueTask ArmIfWaiting(ValueTask work)
     {

@@ -9,6 +9,9 @@ namespace Gache.Node.Sessions;
 /// <summary>Runs a command that the client's node answers itself, or queues for a transaction. All earlier commands have ended.</summary>
 internal static class NodeAnswer
 {
+    /// <summary>The memory that a subscription needs for each channel until it is confirmed.</summary>
+    private const int BytesOfChannel = 128;
+
     /// <summary>How long a login waits for a starting node to learn the rights.</summary>
     private static readonly TimeSpan LongestLogin = TimeSpan.FromMinutes(1);
 
@@ -27,11 +30,10 @@ internal static class NodeAnswer
         string? error = session.Login.Identify(out Grant grant);
         Permit? permit = error is null || command.IsForAll ? RedisLogin.Authorize(grant, invocation, out error) : null;
         bool isMoved = error is null && (error = session.MovedTo(invocation)) is not null; // the client then watches elsewhere
-        ReadOnlyMemory<byte>[]? newlyWatched = command.Has(CommandTraits.Watches) && session.Queue is null && !isMoved
-            ? session.Watch.NewKeysOf(invocation)
-            : null;
         if (error is null && session.Queue is null && command.LoginOf?.Invoke(args) is { } login)
             error = await session.Login.LogInAsync(login.Name, login.Secret).ConfigureAwait(false);
+        int? watchedBefore = command.Has(CommandTraits.Watches) && session.Queue is null && !isMoved ? session.Watch.Count : null;
+        if (command.IsSubscription && args.Count > RedisLogin.MaxUnmeteredArguments) error ??= ReserveChannels(session, args.Count);
         bool isUnknown = false;
         if (error is null && session.Queue is { } queue && !command.IsNeverQueued) error = queue.Add(invocation, reply);
         else if (error is null && command.Answer is { } answer) answer(session, args, reply);
@@ -45,10 +47,18 @@ internal static class NodeAnswer
         }
 
         CommandOutcome outcome = reply.Errors > errors ? CommandOutcome.OfError(reply.LastError!, isUnknown) : new(CommandOutcomeKind.Done);
-        if (newlyWatched is not null && outcome.Error is not null) session.Watch.Lose(newlyWatched, outcome.Error);
+        if (watchedBefore is { } kept && outcome.Error is not null) session.Watch.Lose(kept, outcome.Error);
         session.End(command, args, outcome, session.Host.Timer.Now - began);
         if (reply.Unflushed >= session.Host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);
         if (session.ReplyMemory.Bytes > 0) session.ReplyMemory.Become(0);
+    }
+
+    /// <summary>Reserves memory for a subscription with very many channels (P10). Returns the error, or null.</summary>
+    private static string? ReserveChannels(RedisSession session, int count)
+    {
+        int most = session.Host.Settings.MaxReplyBytes / BytesOfChannel;
+        return count > most ? $"ERR a command has at most {most} channels {RedisErrors.ByMemory}"
+            : session.ReserveReply((long)count * BytesOfChannel);
     }
 
     /// <summary>Waits until a starting node knows the rights. Libraries give up if their login or their first commands fail.</summary>
@@ -68,7 +78,7 @@ internal static class NodeAnswer
         RespWriter reply = session.Reply;
         var written = new ByteWriter();
         var apart = new RespWriter(written) { IsVersion3 = reply.IsVersion3 };
-        bool isTransaction = command.Has(CommandTraits.RunsTransaction), isSubscription = command.Group == CommandGroup.Channels;
+        bool isTransaction = command.Has(CommandTraits.RunsTransaction), isSubscription = command.IsSubscription;
         Rights needs = !isTransaction ? command.NeedsWith(args)
             : (session.Queue?.Needs ?? Rights.None) | (session.Watch.Count > 0 ? Rights.Read : Rights.None);
         session.Deadline.Start();

@@ -202,7 +202,7 @@ internal sealed class PlainRun(SessionHost host)
     private void EndReads(List<CommandOperation> steps)
     {
         int ended = 0;
-        for (long held = 0; ended < steps.Count && held <= host.Settings.MaxReplyBytes; held += steps[ended++].Result.Value.Length)
+        for (long held = 0; ended < steps.Count && held <= host.Settings.MaxHeldBytes; held += steps[ended++].Result.Value.Length)
         {
             bool lacksMemory = ended > 0 && reads[ended].Refusal is { } refusal && refusal == reads.NoRoom; // they are read again later
             if (lacksMemory || !TryEnd(steps[ended], reads[ended])) break;

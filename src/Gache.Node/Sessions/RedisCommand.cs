@@ -46,6 +46,9 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>True for <c>GET</c>, and for writes of a whole string such as <c>SET</c>. Only these may take the shortcut.</summary>
     public bool IsPlain => Plain is not null || Has(CommandTraits.PlainRead);
 
+    /// <summary>True if the command subscribes or unsubscribes.</summary>
+    public bool IsSubscription => Group == CommandGroup.Channels && Later is not null;
+
     /// <summary>True if a node answers the command before it can serve keys.</summary>
     public bool IsAnsweredAtStart => Answer is not null && !Has(CommandTraits.HealthCheck);
 

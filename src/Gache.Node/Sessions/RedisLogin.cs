@@ -2,7 +2,6 @@ using System.Net;
 using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
-using Gache.Node.Steps;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
 
@@ -15,8 +14,8 @@ namespace Gache.Node.Sessions;
 /// <param name="address">The client's address, by which guessing is slowed down.</param>
 internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = false, bool lacksTls = false, IPAddress? address = null)
 {
-    /// <summary>The most arguments of a command on several keys. These and the watched keys must fit into one call of reads.</summary>
-    public const int MaxArguments = ManyLimits.MaxJoinedReads - TransactionCommands.MaxWatchedKeys;
+    /// <summary>The most arguments of a command that waits for keys, or has neither keys nor channels. Nothing meters its work.</summary>
+    public const int MaxUnmeteredArguments = 20_384;
 
     private const string OnlyTls = "NOPERM this node answers only over TLS";
 
@@ -99,8 +98,9 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
     public static Permit? Authorize(Grant grant, in Invocation invocation, out string? error)
     {
         (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
-        bool isTooLong = args.Count > MaxArguments && command.Keys != KeyPositions.One;
-        error = isTooLong ? $"ERR a command has at most {MaxArguments} words, unless it is on one key" : null;
+        bool isTooLong = args.Count > MaxUnmeteredArguments
+            && (command.Run is null ? !command.IsSubscription : command.Blocking?.TimeoutOf(args) is not null);
+        error = isTooLong ? $"ERR a command has at most {MaxUnmeteredArguments} arguments if it waits, or is not on keys" : null;
         if (isTooLong) return null;
         Rights needs = command.NeedsWith(args);
         Permit? permit = null;

@@ -13,6 +13,8 @@ namespace Gache.Node.Sessions;
 /// <summary>One Redis client. Executes its commands in their order (P14), and writes their replies. See DESIGN.md.</summary>
 internal sealed class RedisSession(SessionHost host, IClientConnection connection, RespWriter reply, RedisLogin login) : IDisposable
 {
+    private const int BytesInARow = 2 * 1024 * 1024;
+
     private CommandRun? run; // only while commands on keys run
     private Script? foundScript; // for the next command; the cache may have no memory for it
 
@@ -190,6 +192,9 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
             reply.Raw(rest.Span[..count]);
             rest = rest[count..];
             if (reply.Unflushed >= host.FlushAt) await connection.FlushAsync().ConfigureAwait(false);
+
+            // A quick reader must not hold the socket's thread. The end of the command reads the reply once more.
+            if (written.Length > BytesInARow && rest.Length % BytesInARow < count) await host.Router.Yield();
         }
     }
 

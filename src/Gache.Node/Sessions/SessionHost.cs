@@ -124,7 +124,7 @@ internal abstract class SessionHost : IDisposable
     public void Dispose() => timer.Dispose();
 
     /// <summary>Returns a new part of the node's memory.</summary>
-    protected ByteBudget NewBudget() => Settings.Memory.Part(BodyLimits.MaxBytesOfAll);
+    protected ByteBudget NewBudget() => Settings.Memory.Part(Settings.RedisBudgetBytes);
 
     private void Poll()
     {

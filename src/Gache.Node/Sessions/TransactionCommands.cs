@@ -3,11 +3,9 @@ using Gache.Commands.Scripts;
 using Gache.Commands.Types;
 using Gache.Node.Access;
 using Gache.Node.Commands;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Store;
-using Gache.Store.Transactions;
 using static Gache.Commands.CommandTraits;
 
 namespace Gache.Node.Sessions;
@@ -15,8 +13,8 @@ namespace Gache.Node.Sessions;
 /// <summary>Commands that combine several commands into one transaction.</summary>
 internal static class TransactionCommands
 {
-    /// <summary>The most keys that a connection may watch.</summary>
-    public const int MaxWatchedKeys = TxnCommand.MaxOperations;
+    /// <summary>A transaction with more commands and watched keys, or more KiB, does not begin on the socket's thread.</summary>
+    private const int SmallCount = 1_024;
 
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
@@ -31,7 +29,7 @@ internal static class TransactionCommands
                     return;
                 }
 
-                session.Queue = new CommandQueue(session.Host.Queued, session.Database);
+                session.Queue = new CommandQueue(session.Host.Queued, session.Host.Settings.MaxCommandBytes, session.Database);
                 reply.Ok();
             },
         },
@@ -76,9 +74,9 @@ internal static class TransactionCommands
             return;
         }
 
-        if (session.Watch.Count + args.Count - 1 > MaxWatchedKeys)
+        if (session.Watch.ErrorOf(args) is { } tooMany)
         {
-            reply.Error($"ERR at most {MaxWatchedKeys} keys can be watched");
+            reply.Error(tooMany);
             return;
         }
 
@@ -86,8 +84,8 @@ internal static class TransactionCommands
         Invocation watch = session.InvocationOf(session.Host.Rows.Find("WATCH"u8)!, args);
         if (RedisLogin.Authorize(grant, watch, out string? error) is { } permit)
         {
-            // The keys that are watched already go along. So the shard refuses keys that no transaction could compare together.
-            var call = new CommandCall([watch], [.. session.Watch.All]) { Options = session.Options };
+            // A key that is watched already goes along. So the shard refuses keys that no transaction could compare together.
+            var call = new CommandCall([watch], [.. session.Watch.All.Take(1)]) { Options = session.Options };
             CommandOperation step = await session.CallAsync(permit, call).ConfigureAwait(false);
             error = step.Error ?? session.Watch.Add(watch, WatchCommand.VersionsOf(step.Result.Value.Span));
         }
@@ -108,6 +106,7 @@ internal static class TransactionCommands
 
     private static async Task ExecuteAsync(RedisSession session, CommandQueue queue, RespWriter reply)
     {
+        if (queue.Calls.Count + session.Watch.Count + (queue.Bytes / 1_024) > SmallCount) await session.Host.Router.Yield();
         string? error = await queue.FindScriptsAsync(session).ConfigureAwait(false);
         if (error is not null || Authorize(session, queue, out Grant grant, out error) is not { } permit)
         {
@@ -156,7 +155,8 @@ internal static class TransactionCommands
     /// <summary>Answers the commands that use no keys, and puts their replies between those of the shard.</summary>
     private static void WriteReplies(RedisSession session, CommandQueue queue, ReadOnlyMemory<byte> ofShard, RespWriter reply)
     {
-        int maxBytes = session.Host.Settings.MaxReplyBytes;
+        long maxBytes = (long)ofShard.Length + session.Host.Settings.MaxHeldBytes;
+        if (ofShard.Length > session.Host.FlushAt) reply.EnsureCapacity(ofShard.Length);
         ReadOnlySpan<byte> rest = ofShard.Span;
         Replies.TakeHead(ref rest);
         reply.Array(queue.Calls.Count);
@@ -179,17 +179,22 @@ internal static class TransactionCommands
 
 /// <summary>The commands of a transaction that was not carried out yet.</summary>
 /// <param name="budget">Limits the memory of all large transactions together (P10).</param>
+/// <param name="maxBytes">The most bytes of the commands.</param>
 /// <param name="database">The database of the connection.</param>
-internal sealed class CommandQueue(ByteBudget budget, int database) : IDisposable
+internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database) : IDisposable
 {
     /// <summary>A transaction that is larger than this takes its memory from the budget.</summary>
     public const int SmallBytes = 16 * 1024;
 
-    private const int CommandBytes = 96; // what a command takes beside its own bytes
+    private const int CommandBytes = 72; // what a command takes beside its own bytes
+    private const int ArgumentBytes = 8;
 
     private readonly List<Invocation> calls = [];
     private readonly BudgetShare share = new(budget);
-    private long bytes;
+    private long heldBytes;
+
+    /// <summary>The bytes of the commands.</summary>
+    public long Bytes { get; private set; }
 
     /// <summary>The commands.</summary>
     public IReadOnlyList<Invocation> Calls => calls;
@@ -210,11 +215,12 @@ internal sealed class CommandQueue(ByteBudget budget, int database) : IDisposabl
         if (command.IsForAll || (command.Run is null && command.Answer is null))
             return $"ERR {command.Name} can be no part of a transaction here";
 
-        if (calls.Count == ManyLimits.MaxLines || (bytes += args.Length) > TxnCommand.MaxBytes)
-            return $"ERR a transaction has at most {ManyLimits.MaxLines} commands and {TxnCommand.MaxBytes} bytes";
+        Bytes += args.Length;
+        heldBytes += args.Length + CommandBytes + ((long)args.Count * ArgumentBytes);
+        if (Bytes > maxBytes || heldBytes > budget.LimitBytes - (budget.LimitBytes / WatchedKeys.ShareOfBudget))
+            return $"ERR a transaction has at most {maxBytes} bytes, fewer in short commands, {RedisErrors.ByMemory}";
 
-        long held = bytes + ((calls.Count + 1L) * CommandBytes);
-        if (held > SmallBytes && !share.TryGrow(held - share.Bytes))
+        if (heldBytes > SmallBytes && !share.TryGrow(heldBytes - share.Bytes))
             return "TRYAGAIN too many large transactions wait for their EXEC at this node";
 
         calls.Add(invocation with { Args = args.Keep() });

@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Node.Commands;
 using Gache.Primitives;
 using Gache.Store.Effects;
 
@@ -8,10 +9,14 @@ namespace Gache.Node.Sessions;
 /// <param name="budget">Limits the memory of all long keys together (P10).</param>
 internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
 {
+    /// <summary>The keys of one connection may take this part of the budget. Its transaction may take the rest.</summary>
+    public const int ShareOfBudget = 8;
+
     private const int BytesOfKey = 64; // beside its own bytes
 
-    private readonly Dictionary<ReadOnlyMemory<byte>, KeyVersion> versions = new(ByteKeys.Instance);
+    private readonly OrderedDictionary<ReadOnlyMemory<byte>, KeyVersion> versions = new(ByteKeys.Instance);
     private readonly BudgetShare share = new(budget);
+    private long bytes;
 
     /// <summary>The number of keys.</summary>
     public int Count => versions.Count;
@@ -22,9 +27,10 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
     /// <summary>Says whether the next transaction may run.</summary>
     public WatchState State { get; private set; }
 
-    /// <summary>Returns the keys of a <c>WATCH</c> that are not watched yet.</summary>
-    public ReadOnlyMemory<byte>[] NewKeysOf(Invocation watch) =>
-        [.. Enumerable.Range(1, watch.Args.Count - 1).Select(watch.KeyAt).Where(key => !versions.ContainsKey(key))];
+    /// <summary>Returns the error if the keys of a <c>WATCH</c> are too many for the node's memory; else null.</summary>
+    public string? ErrorOf(in RespArgs watch) => BytesWith(watch) <= budget.LimitBytes / ShareOfBudget ? null
+        : $"ERR watched keys have at most {budget.LimitBytes / ShareOfBudget} bytes, counting {BytesOfKey} more for each, "
+            + RedisErrors.ByMemory;
 
     /// <summary>Returns the keys of a command that were missing when the client began to watch them; null if there are none.</summary>
     /// <remarks>A missing key has no revision. If a command finds it, and it is deleted again, only that command can tell.</remarks>
@@ -44,12 +50,16 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
     public string? Add(in Invocation watch, KeyVersion[] present)
     {
         RespArgs args = watch.Args;
-        long bytes = versions.Keys.Sum(static key => (long)key.Length + BytesOfKey) + args.Length + (args.Count * BytesOfKey);
-        if (bytes > CommandQueue.SmallBytes && bytes > share.Bytes && !share.TryGrow(bytes - share.Bytes))
+        long needed = BytesWith(args);
+        if (needed > CommandQueue.SmallBytes && needed > share.Bytes && !share.TryGrow(needed - share.Bytes))
             return "TRYAGAIN too many long keys are watched at this node";
 
         for (int i = 1; i < args.Count; i++)
-            if (!versions.TryAdd(watch.KeyAt(i).ToArray(), present[i - 1]) && !versions[watch.KeyAt(i)].Matches(present[i - 1])) Break();
+        {
+            byte[] key = watch.KeyAt(i).ToArray();
+            if (versions.TryAdd(key, present[i - 1])) bytes += key.Length + BytesOfKey;
+            else if (!versions[key].Matches(present[i - 1])) Break();
+        }
 
         return null;
     }
@@ -58,24 +68,32 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
     public void Break() => Worsen(WatchState.Changed);
 
     /// <summary>Records that keys could not be watched. Some clients do not look at the answer to <c>WATCH</c>.</summary>
-    /// <param name="added">The keys that were not watched before.</param>
+    /// <param name="kept">The number of keys that were watched before.</param>
     /// <param name="error">The reply.</param>
-    public void Lose(IEnumerable<ReadOnlyMemory<byte>> added, string error)
+    public void Lose(int kept, string error)
     {
-        foreach (ReadOnlyMemory<byte> key in added) versions.Remove(key);
+        for (int last = versions.Count - 1; last >= kept; last--)
+        {
+            bytes -= versions.GetAt(last).Key.Length + BytesOfKey;
+            versions.RemoveAt(last);
+        }
+
         Worsen(CommandErrors.IsTemporary(error) ? WatchState.Refused : WatchState.Hopeless);
     }
 
     /// <summary>Forgets all keys.</summary>
     public void Clear()
     {
-        State = WatchState.Intact;
+        (State, bytes) = (WatchState.Intact, 0);
         versions.Clear();
+        if (share.Bytes > 0) versions.TrimExcess();
         share.Become(0);
     }
 
     /// <inheritdoc/>
     public void Dispose() => share.Dispose();
+
+    private long BytesWith(in RespArgs watch) => bytes + watch.Length + ((long)watch.Count * BytesOfKey);
 
     private void Worsen(WatchState state) => State = state > State ? state : State;
 }

@@ -88,6 +88,7 @@ internal sealed class CallPart : IAsyncDisposable
         Router router = host.Parts.Router;
         var many = new ManyHandler(
             () => host.Parts.Shard, router, budget, () => router.Cluster?.Outdated, () => router.Cluster is { IsComparing: true });
+        var commands = new RequestHandler(() => host.Parts.Shard, router, budget, host.Parts.Commands);
         return new NodeCalls(new Dictionary<CallKind, ICallHandler>
         {
             [CallKind.Forward] = forward,
@@ -103,7 +104,8 @@ internal sealed class CallPart : IAsyncDisposable
             [CallKind.JoinedReads] = many,
             [CallKind.CountKeys] = many,
             [CallKind.SentinelAddress] = new SentinelAddressHandler(host.Settings.Sentinel),
-            [CallKind.Commands] = new RequestHandler(() => host.Parts.Shard, router, budget, host.Parts.Commands),
+            [CallKind.Commands] = commands,
+            [CallKind.LongCommands] = commands,
             [CallKind.KillScript] = new KillHandler(host.Parts.Commands.LongScript),
             [CallKind.AwaitItems] = new WaitHandler(() => host.Parts.Shard, router, host.Parts.Commands),
             [CallKind.Subscribers] = new RemoteSubscribers(router, host.Parts.Commands.Subscribers, memory.Part(memory.LimitBytes / 4)),

@@ -13,11 +13,9 @@ namespace Gache.Server.Resp;
 /// <param name="input">The pipe. Between <see cref="Begin"/> and <see cref="End"/> one of its reads is open.</param>
 /// <param name="budget">Limits the memory of all commands that wait.</param>
 /// <param name="bufferBytes">The bytes that the pipe holds of every client anyway. They need no budget.</param>
-internal sealed class CommandInput(PipeReader input, ByteBudget budget, int bufferBytes) : IDisposable
+/// <param name="maxBytes">The most bytes of one client's commands that wait until it reads replies.</param>
+internal sealed class CommandInput(PipeReader input, ByteBudget budget, int bufferBytes, int maxBytes) : IDisposable
 {
-    /// <summary>The most bytes of one client's commands that wait until it reads replies.</summary>
-    public const int MostBytes = 64 * 1024 * 1024;
-
     /// <summary>A client that reads while it sends rarely pauses for longer.</summary>
     private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(250);
 
@@ -62,7 +60,7 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
         while (!end.IsCompleted && !last.IsCompleted)
         {
             long needed = last.Buffer.Length - bufferBytes;
-            if (last.Buffer.Length > MostBytes || (needed > share.Bytes && !share.TryGrow(needed - share.Bytes)))
+            if (last.Buffer.Length > maxBytes || (needed > share.Bytes && !share.TryGrow(needed - share.Bytes)))
             {
                 await end.WaitAsync(LongestDeadlock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 return end.IsCompleted;

@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Sessions;
 using Gache.Node.Steps;
@@ -21,8 +22,8 @@ namespace Gache.Server.Resp;
 /// <summary>Finds the commands in the bytes of a connection, gives them to its session, and sends the replies.</summary>
 internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeFeature, IDisposable
 {
-    /// <summary>The most words of a command on one key. So it can add 100,000 fields with their values.</summary>
-    public const int MaxWordsForOneKey = 1 << 18;
+    /// <summary>A command that is larger than this is not copied or checked on the socket's thread.</summary>
+    private const int LargeBytes = 2 * 1024 * 1024;
 
     /// <summary>An incomplete command that is larger than this takes its memory from the node's budget.</summary>
     private const int SmallBytes = 16 * 1024;
@@ -71,9 +72,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         (this.connection, this.server) = (connection, server);
         (input, output) = (connection.Transport.Input, connection.Transport.Output);
         socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
-        received = new CommandInput(input, server.Unread, server.Settings.BufferBytes);
+        received = new CommandInput(input, server.Unread, server.Settings.BufferBytes, server.Settings.MaxCommandBytes);
         reply = new RespWriter(output) { MayLaterCommandsChange = MayLaterCommandsChange };
-        reader = new RespReader(server.Settings.MaxRequestBytes, MaxWordsForOneKey);
+        reader = new RespReader(server.Settings.MaxCommandBytes, server.Settings.MaxArguments);
         share = new BudgetShare(server.Arriving);
         running = new BudgetShare(server.Running);
         ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
@@ -145,11 +146,12 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                     ? await SendMessagesUntilAsync(ReadAsync().AsTask()).ConfigureAwait(false)
                     : await ReadAsync().ConfigureAwait(false);
                 if (stopping.IsCancellationRequested || (read.Buffer.IsEmpty && read.IsCompleted)) break;
+                if (keptBytes > LargeBytes) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
                 ReadOnlySequence<byte> arrived = BeginBytes(read);
                 for (RespFound found = RespFound.Command; found != RespFound.Incomplete && !session.IsEnding; EndCalls(found))
                 {
                     found = BeginCalls();
-                    if ((begun += calls.Count) >= Replica.MostRequestsInARow)
+                    if ((begun += calls.Count) >= Replica.MostRequestsInARow || running.Bytes > LargeBytes)
                     {
                         begun = 0;
                         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // other clients need this thread
@@ -263,7 +265,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         if (sender?.TryEnd() is false) session.IsEnding = true;
         sender = null;
         Details.LastAt = Environment.TickCount64;
-        if (last.Count <= FewWords || running.Bytes >= (long)Math.Min(last.Count, RedisLogin.MaxArguments) * WordBytes) return found;
+        if (last.Count <= FewWords || running.Bytes >= BytesToRun(last)) return found;
         refusedBytes = last.Length;
         calls.RemoveAt(calls.Count - 1);
         return found;
@@ -279,12 +281,13 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         }
 
         if (running.Bytes > 0) running.Become(0);
-        if (calls.Count + refusedBytes > 0) reader.Release();
+        if (calls.Count + refusedBytes > 0 || found == RespFound.TooLarge) reader.Release();
         refusedBytes = 0;
         calls.Clear();
         if (found == RespFound.TooLarge)
         {
-            string error = $"ERR a command has at most {server.Settings.MaxRequestBytes} bytes and {MaxWordsForOneKey} words";
+            string error = $"ERR a command has at most {server.Settings.MaxCommandBytes} bytes and {server.Settings.MaxArguments} "
+                + $"arguments {RedisErrors.ByMemory}";
             BeginSkip(bytes.Span[at..], error);
             RefuseUnread(error);
         }
@@ -305,7 +308,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <summary>Reads the next commands, up to as many as run at once.</summary>
     private RespFound Gather()
     {
-        int first = at, words = 0;
+        (int first, long needed) = (at, 0);
         while (true)
         {
             if (isSkipping)
@@ -327,18 +330,20 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
             if (found != RespFound.Command) return found;
             at += args.Length;
             calls.Add(args);
-            words += Math.Min(args.Count, RedisLogin.MaxArguments);
-            if (words > FewWords && !TryReserve(words)) return RespFound.Command;
+            needed += BytesToRun(args);
+            if (needed > SmallBytes && !TryReserve(needed)) return RespFound.Command;
             if (calls.Count == ManyLimits.LinesAtOnce || at - first >= ManyLimits.BytesAtOnce) return RespFound.Command;
         }
     }
 
-    /// <summary>
-    /// Reserves the memory for commands with this many words, in steps that spare most commands the shared counter (P10).
-    /// </summary>
-    private bool TryReserve(int words)
+    /// <summary>Returns the memory that a command needs while it runs, beside its own bytes.</summary>
+    private static long BytesToRun(in RespArgs args) =>
+        Math.Max(Math.Min(args.Count, RedisLogin.MaxUnmeteredArguments) * WordBytes, (long)args.Count * BodyLimits.BytesOfArgument);
+
+    /// <summary>Reserves the memory for running commands, in steps that spare most commands the shared counter (P10).</summary>
+    private bool TryReserve(long needed)
     {
-        long missing = ((long)words * WordBytes) - running.Bytes;
+        long missing = needed - running.Bytes;
         return missing <= 0 || running.TryGrow(missing + (2 * SmallBytes));
     }
 
@@ -368,7 +373,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private void Keep(ReadOnlySpan<byte> more)
     {
         int length = keptBytes + more.Length;
-        if (kept.Length < length) Array.Resize(ref kept, Math.Max(length, Math.Min(2 * kept.Length, server.Settings.MaxRequestBytes)));
+        if (kept.Length < length) Array.Resize(ref kept, Math.Max(length, Math.Min(2 * kept.Length, server.Settings.MaxCommandBytes)));
         more.CopyTo(kept.AsSpan(keptBytes));
         keptBytes = length;
     }
@@ -381,9 +386,18 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     {
         int needed = Math.Max(reader.Needed, keptBytes);
         bool isLarge = !isSkipping && needed > SmallBytes;
-        if (isLarge && needed > share.Bytes && !share.TryGrow(needed - share.Bytes))
+        long missing = isLarge ? Math.Min(needed + reader.PlacesBytes, server.Arriving.LimitBytes) - share.Bytes : 0;
+        if (isLarge && needed > server.Settings.MaxRequestBytes && ErrorOfLogin() is { } unknown)
         {
-            Refuse();
+            Refuse(unknown); // a client without rights must not fill the budget with one command
+            RefuseUnread(unknown);
+            isLarge = false;
+        }
+        else if (missing > 0 && !share.TryGrow(missing))
+        {
+            server.Clients.MakeRoom(server.Arriving);
+            errorAfterSkip = "TRYAGAIN this node is receiving too many large values at once"; // its first word depends on what follows
+            Refuse(errorAfterSkip);
             isLarge = false;
         }
 
@@ -400,13 +414,14 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         if (share.Bytes > 0) share.Become(0);
     }
 
-    /// <summary>Refuses the command that is arriving, because there is no memory for it.</summary>
-    private void Refuse()
+    private string? ErrorOfLogin() => session.Login.Identify(out Grant grant) ?? (RedisLogin.IsKnown(grant) ? null : RedisErrors.NoLogin);
+
+    /// <summary>Drops the command that is arriving.</summary>
+    private void Refuse(string error)
     {
-        server.Clients.MakeRoom(server.Arriving);
         reader.Abandon();
-        errorAfterSkip = "TRYAGAIN this node is receiving too many large values at once"; // its first word depends on what follows
-        BeginSkip(kept.AsSpan(0, keptBytes), errorAfterSkip);
+        reader.Release();
+        BeginSkip(kept.AsSpan(0, keptBytes), error);
         int passed = Skip(kept.AsSpan(0, keptBytes));
         kept.AsSpan(passed, keptBytes - passed).CopyTo(kept);
         keptBytes -= passed;
@@ -422,7 +437,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private void BreakTransaction(ReadOnlySpan<byte> beginning, string error)
     {
         if (session.Queue is not null) session.Queue.IsBroken = true;
-        else if (RespReader.IsWatch(beginning)) session.Watch.Lose([], error);
+        else if (RespReader.IsWatch(beginning)) session.Watch.Lose(session.Watch.Count, error);
     }
 
     private int Skip(ReadOnlySpan<byte> refused)

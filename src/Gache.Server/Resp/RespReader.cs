@@ -51,6 +51,9 @@ internal sealed class RespReader(int maxBytes, int maxWords)
     /// <summary>The length that the present command has at least, in bytes, as far as it is known.</summary>
     public int Needed { get; private set; }
 
+    /// <summary>The memory for the places of the present command's arguments so far, in bytes.</summary>
+    public long PlacesBytes => found * 2L * sizeof(int);
+
     /// <summary>The reply to bytes that are <see cref="RespFound.Malformed"/>.</summary>
     public string Error { get; private set; } = "";
 
@@ -107,7 +110,7 @@ internal sealed class RespReader(int maxBytes, int maxWords)
             if (head != RespFound.Command) return head;
             if (at + length + 2 > maxBytes)
             {
-                (skippedBytes, skippedWords) = (length + 2, expected - found - 1);
+                (skippedBytes, skippedWords, found) = (length + 2, expected - found - 1, 0);
                 return RespFound.TooLarge;
             }
 
@@ -131,7 +134,7 @@ internal sealed class RespReader(int maxBytes, int maxWords)
     }
 
     /// <summary>Gives up an incomplete command. Call <see cref="Skip"/> to skip its remaining bytes.</summary>
-    public void Abandon() => (skippedBytes, skippedWords) = (0, expected - found);
+    public void Abandon() => (skippedBytes, skippedWords, found) = (0, expected - found, 0);
 
     /// <summary>Skips the rest of a command that is too large.</summary>
     /// <param name="bytes">The received bytes.</param>
@@ -150,7 +153,7 @@ internal sealed class RespReader(int maxBytes, int maxWords)
             if (skippedBytes > 0) return RespFound.Incomplete;
             if (skippedWords == 0)
             {
-                (found, expected, Needed) = (0, -1, 0);
+                (expected, Needed) = (-1, 0);
                 return RespFound.Command;
             }
 
@@ -167,7 +170,7 @@ internal sealed class RespReader(int maxBytes, int maxWords)
     {
         if (found > 0) places.AsSpan(first, found).CopyTo(places);
         first = 0;
-        if (places.Length > 1_024 && found < 16) Array.Resize(ref places, 16);
+        if (places.Length > 1_024 && found < places.Length / 4) Array.Resize(ref places, Math.Max(16, 2 * found));
     }
 
     /// <summary>Reads a command that is a plain line.</summary>

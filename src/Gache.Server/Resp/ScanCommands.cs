@@ -6,6 +6,7 @@ using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Node.Sessions;
+using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
@@ -16,13 +17,8 @@ namespace Gache.Server.Resp;
 /// <summary>Commands that list or count a database's keys. <see cref="ServerSession.FindKeys"/> says which shards they cover.</summary>
 internal static class ScanCommands
 {
-    /// <summary>The most keys that KEYS returns.</summary>
-    public const int MostKeys = 100_000;
-
     /// <summary>RANDOMKEY chooses among this many keys, from a random slot on.</summary>
     private const int RandomChoices = 256;
-
-    private const int BytesOfListed = 48; // what a key in a list takes beside its own bytes
 
     /// <summary>Stands for a type that no key has.</summary>
     private const ValueKind NoType = (ValueKind)byte.MaxValue;
@@ -31,7 +27,7 @@ internal static class ScanCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("SCAN", "cursor [MATCH pattern] [COUNT keys] [TYPE type]", -2, "lists keys, page by page", ScanAsync),
-        Of("KEYS", "pattern", 2, "lists keys, at most 100,000", ListAsync, Dangerous),
+        Of("KEYS", "pattern", 2, "lists all keys that match", ListAsync, Dangerous),
         Of("RANDOMKEY", "", 1, "returns some key", ChooseAsync),
         Of("DBSIZE", "", 1, "counts the keys", CountAsync, Fast) with { NeedsInManual = "`--observe` or `--read ''`" },
     ];
@@ -102,26 +98,36 @@ internal static class ScanCommands
     private static async Task ListAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         var listing = new KeyListing(session, args.Span(1).ToArray());
-        List<ReadOnlyMemory<byte>> found = listing.Found;
         await session.Server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
-        using CancellationTokenSource late = session.Deadline.LimitCalls(); // soon afterwards the client is told to repeat
-        long bytes = 0;
-        int mostBytes = session.Server.Settings.MaxReplyBytes;
-        for (ScanPosition at = ScanPosition.Start; !at.IsEnd;)
+        ApiSettings settings = session.Server.Settings;
+        long endsAt = session.Server.NowMilliseconds + (long)settings.MaxCommandTime.TotalMilliseconds;
+        List<byte[]> pages = []; // encoded, so they take no more memory than the reply
+        var page = new ByteWriter();
+        var writer = new RespWriter(page);
+        int count = 0, bytes = 0;
+        for (ScanPosition at = ScanPosition.Start; !at.IsEnd; session.Deadline.Start())
         {
-            int before = found.Count;
             (at, string? error) = await listing.ReadAsync(at, ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
-            for (int i = before; i < found.Count; i++) bytes += found[i].Length;
-            if (error is null && (found.Count > MostKeys || bytes > mostBytes))
-                error = $"ERR more than {MostKeys} keys match, or more than {mostBytes} bytes of keys: use SCAN";
-            if (!at.IsEnd && late.IsCancellationRequested) error ??= "ERR KEYS takes too long here: use SCAN";
-            error ??= session.ReserveReply(bytes + ((long)found.Count * BytesOfListed));
+            foreach (ReadOnlyMemory<byte> key in listing.Found) writer.Bulk(key.Span);
+            if (page.Length > 0) pages.Add(page.Written.ToArray());
+            (count, bytes) = (count + listing.Found.Count, bytes + page.Length);
+            listing.Found.Clear();
+            page.Clear();
+            if (bytes > settings.MaxReplyBytes)
+                error ??= $"ERR the matching keys have more than {settings.MaxReplyBytes} bytes: use SCAN, or give the node more memory";
+
+            if (!at.IsEnd && session.Server.NowMilliseconds > endsAt) error ??= "ERR KEYS takes too long for --max-command-time: use SCAN";
+            if (!at.IsEnd && !session.Deadline.MayStart()) error ??= RedisErrors.Late; // the deadline may have answered
+            error ??= session.ReserveReply(bytes);
             if (error is null) continue;
             reply.Error(error);
             return;
         }
 
-        Write(reply, found);
+        if (pages.Count > 1) await session.Server.Router.Yield(); // this thread may have run the replica's step
+        reply.EnsureCapacity(bytes);
+        reply.Array(count);
+        foreach (byte[] encoded in pages) reply.Raw(encoded);
     }
 
     private static async Task ChooseAsync(RedisSession session, RespArgs args, RespWriter reply)

@@ -98,7 +98,7 @@ public sealed class BoundsTests
                 Calling.Until(() => port.Arrived.Count > before || port.Server.Counters.RefusedRequests > 0, "it is accepted or refused");
             }
 
-            Assert.InRange(port.Server.HeldBytes, 100_000_000, CallLimits.MaxBytesOfAllConnections);
+            Assert.InRange(port.Server.HeldBytes, 100_000_000, Port.MemoryBytes / 2);
             (FrameHead head, byte[] words) = diallers[^1].ReceiveFrame();
             Assert.Equal((FrameType.Refusal, 1ul), (head.Type, head.RequestId));
             Assert.Contains("overloaded", System.Text.Encoding.UTF8.GetString(words));

@@ -12,6 +12,8 @@ namespace Gache.Cluster.Tests.Calls;
 /// <summary>The cluster port of one node in a test, on a free loopback port. It records the calls that arrive.</summary>
 internal sealed class Port : IAsyncDisposable, ICallHandler
 {
+    public const long MemoryBytes = 512 << 20;
+
     public static readonly ClusterId Cluster = new(77);
 
     private readonly Socket listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -20,13 +22,14 @@ internal sealed class Port : IAsyncDisposable, ICallHandler
     private ClusterIdentity identity;
 
     public Port(uint id, ClusterId? cluster = null, TimeProvider? time = null, int port = 0, IPAddress? ip = null,
-        ClusterKey? key = null, bool allowsClearText = false, ClusterKeys? keys = null)
+        ClusterKey? key = null, bool allowsClearText = false, ClusterKeys? keys = null, long memoryBytes = MemoryBytes)
     {
         identity = new ClusterIdentity(new NodeId(id), cluster ?? Cluster, 1000 + id);
         Server = new CallServer(new CallServerOptions
         {
             Identity = () => Identity,
             Handler = this,
+            Memory = new ByteBudget(memoryBytes),
             Logger = Log,
             Time = time ?? PatientTime.Instance,
             Keys = keys ?? (key is null ? null : new ClusterKeys(key)),

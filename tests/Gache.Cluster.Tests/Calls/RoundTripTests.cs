@@ -12,6 +12,7 @@ public sealed class RoundTripTests
     [InlineData(CallKind.Grant, 70_000)]
     [InlineData(CallKind.ImportChunk, 1_000_003)]
     [InlineData(CallKind.Forward, CallLimits.MaxBodyBytes)]
+    [InlineData(CallKind.LongCommands, CallLimits.MaxBodyBytes + 1)]
     public async Task Request_arrives_as_it_was_sent_and_so_does_its_answer(CallKind kind, int length)
     {
         await using var port = new Port(1);

@@ -1,5 +1,4 @@
 using Gache.EndToEnd.Harness;
-using Gache.Node.Sessions;
 using Gache.Replication;
 using Gache.Store.Scans;
 using Gache.Tests;
@@ -75,11 +74,11 @@ public sealed class LateStepsTests
     /// <summary>A client that does not look at the answer to WATCH would repeat the transaction for ever after a null.</summary>
     [Theory]
     [InlineData("a", 1, "-CROSSSLOT")] // in the other shard
-    [InlineData("k", RedisLogin.MaxArguments, "-ERR a command has at most")]
-    [InlineData("k", Resp.RedisConnection.MaxWordsForOneKey, "-ERR a command has at most")] // refused before it is read
+    [InlineData("k", 20_000, "-ERR watched keys have at most")]
+    [InlineData("k", 280_000, "-ERR a command has at most")] // refused before it is read
     public async Task A_transaction_fails_if_one_of_its_watches_can_never_succeed(string key, int times, string refusal)
     {
-        await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards);
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards, TestNode.WithMemory(11));
         using RespClient client = await node.ConnectAsync();
         Assert.Equal("OK", await client.AskAsync("WATCH", "k"));
         Assert.StartsWith(refusal, await client.AskAsync(["watch", .. Enumerable.Repeat(key, times)]), StringComparison.Ordinal);
@@ -119,10 +118,10 @@ public sealed class LateStepsTests
 
     /// <summary>A client cannot do better with a repeat. Until the command ends, its connection carries out nothing else.</summary>
     [Fact]
-    public async Task Keys_does_not_go_on_after_its_client_has_given_up()
+    public async Task Keys_ends_after_the_longest_time_of_a_command()
     {
         const int Pages = 50;
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMilliseconds(200) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { MaxCommandTime = TimeSpan.FromSeconds(0.2) });
         node.Shard.LooksAtKeys = true;
         node.Shard.Fill(Enumerable.Range(0, Pages * ScanQuery.MaxKeysOfPage).Select(static i => $"{i}"));
         int pages = 0;
@@ -133,7 +132,7 @@ public sealed class LateStepsTests
             return Task.Delay(20);
         };
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        Assert.Matches("^-(ERR KEYS takes too long|TRYAGAIN)", await client.AskAsync("KEYS", "*none"));
+        Assert.Equal("-ERR KEYS takes too long for --max-command-time: use SCAN", await client.AskAsync("KEYS", "*none"));
         Assert.Equal("PONG", await client.AskAsync("PING"));
         Assert.InRange(pages, 1, Pages / 2);
     }

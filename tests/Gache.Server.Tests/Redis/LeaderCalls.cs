@@ -21,6 +21,9 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
     /// <summary>If set, the leader refuses joined reads with these words.</summary>
     public string? RefusalOfJoinedReads { get; set; }
 
+    /// <summary>If set, the leader refuses the call for long requests with these words.</summary>
+    public string? RefusalOfLongCommands { get; set; }
+
     /// <summary>If true, the leader refuses the kinds of calls that no released version knows.</summary>
     public bool IsReleased { get; set; }
 
@@ -51,8 +54,10 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
         string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done,
             CancellationToken givenUp)
     {
+        Xunit.Assert.True(kind == CallKind.LongCommands || body.Length <= CallLimits.MaxBodyBytes);
         Longest = timeout > Longest ? timeout : Longest;
-        if (kind == CallKind.JoinedReads && RefusalOfJoinedReads is { } refusal)
+        if (kind switch { CallKind.JoinedReads => RefusalOfJoinedReads, CallKind.LongCommands => RefusalOfLongCommands, _ => null }
+            is { } refusal)
         {
             done(new CallResult(CallOutcome.Refused, default, refusal));
         }
@@ -62,7 +67,7 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
         }
         else if (Interlocked.Increment(ref count) <= answered)
         {
-            ICallHandler to = kind == CallKind.Commands ? commands : handler;
+            ICallHandler to = kind is CallKind.Commands or CallKind.LongCommands ? commands : handler;
             to.Handle(default, kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")), givenUp);
         }
         else

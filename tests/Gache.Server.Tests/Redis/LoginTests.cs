@@ -14,6 +14,19 @@ public sealed class LoginTests
     private static readonly AccessUser OfA = new() { Read = [Bytes("a")], Write = [Bytes("a")] };
 
     [Fact]
+    public async Task A_very_large_command_is_refused_at_once_unless_a_login_comes_before_it()
+    {
+        await using TestNode node = await SecuredNode.StartRealAsync(("app", OfA));
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        byte[] large = RespClient.Encode("SISMEMBER", "a", new string('x', node.Host.Settings.MaxRequestBytes));
+        await client.SendAsync(large.AsMemory(0, 100));
+        Assert.StartsWith("-NOAUTH", await client.ReadAsync(), StringComparison.Ordinal);
+        await client.SendAsync(large.AsMemory(100));
+        await client.SendAllAsync(RespClient.Encode("AUTH", "app", SecuredNode.TokenOf("app")), large);
+        Assert.Equal(("OK", ":0"), (await client.ReadAsync(), await client.ReadAsync()));
+    }
+
+    [Fact]
     public async Task Nothing_is_answered_before_a_login()
     {
         await using TestNode node = await SecuredNode.StartRealAsync(("app", OfA));

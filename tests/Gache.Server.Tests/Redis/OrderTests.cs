@@ -219,7 +219,7 @@ public sealed class OrderTests
     {
         const int Bytes = 1024 * 1024;
         using var leader = new MemoryShard();
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartAsync(TestNode.WithMemory(isOld ? 256 : 42));
         leader.IsOld = isOld;
         LeaderCalls calls = LeaderCalls.Follow(node, leader);
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);

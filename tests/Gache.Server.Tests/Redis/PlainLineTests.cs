@@ -65,7 +65,8 @@ public sealed class PlainLineTests
         Assert.StartsWith("-ERR unknown command 'FOO'", await client.ReadAsync(), StringComparison.Ordinal);
         Assert.Equal($"[\"{large}\" \"two words\" \"HTTP/1.1\"]", await client.ReadAsync());
 
-        await client.SendAsync(Encoding.ASCII.GetBytes($"DEL{string.Concat(Enumerable.Repeat(" b", RedisLogin.MaxArguments))}\nGET b\n"));
+        string keys = string.Concat(Enumerable.Repeat(" b", RedisLogin.MaxUnmeteredArguments));
+        await client.SendAsync(Encoding.ASCII.GetBytes($"BLPOP{keys} 0\nGET b\n"));
         Assert.StartsWith("-ERR a command has at most", await client.ReadAsync(), StringComparison.Ordinal);
         Assert.Equal("\"two words\"", await client.ReadAsync());
 

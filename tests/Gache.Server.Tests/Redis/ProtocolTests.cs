@@ -110,7 +110,8 @@ public sealed class ProtocolTests
     [Fact]
     public async Task Too_large_values_and_commands_are_refused_and_the_connection_stays_open()
     {
-        await using TestNode node = await TestNode.StartRealAsync(settings => settings with { MaxValueBytes = 1_000 });
+        await using TestNode node = await TestNode.StartRealAsync(
+            settings => settings with { MaxValueBytes = 1_000, Memory = new(32 << 20) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", new string('x', 1_000)));
         Assert.Equal("-ERR a value has at most 1000 bytes here (--max-value)", await client.AskAsync("SET", "k", new string('x', 1_001)));
@@ -123,10 +124,10 @@ public sealed class ProtocolTests
 
     [Theory]
     [InlineData("*1000000\r\n")]
-    [InlineData("*262145\r\n$3\r\nDEL\r\n")]
+    [InlineData("*270337\r\n$3\r\nDEL\r\n")]
     public async Task A_command_that_announces_too_many_words_is_refused_at_once(string beginning)
     {
-        await using TestNode node = await TestNode.StartRealAsync();
+        await using TestNode node = await TestNode.StartRealAsync(TestNode.WithMemory(11));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.SendAsync(Encoding.ASCII.GetBytes(beginning));
         Assert.StartsWith("-ERR a command has at most", await client.ReadAsync(), StringComparison.Ordinal);

@@ -24,9 +24,9 @@ public sealed class RedisBoundsTests
 
     /// <summary>One short command may name a large value again and again.</summary>
     [Fact]
-    public async Task A_reply_has_at_most_16_MiB()
+    public async Task A_reply_has_at_most_a_third_of_the_memory()
     {
-        await using TestNode node = await TestNode.StartRealAsync();
+        await using TestNode node = await TestNode.StartRealAsync(TestNode.WithMemory(48));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
         Assert.Equal(":1", await client.AskAsync("HSET", "h", "f", Large));
@@ -132,9 +132,9 @@ public sealed class RedisBoundsTests
     }
 
     [Fact]
-    public async Task The_list_of_keys_has_at_most_16_MiB()
+    public async Task The_list_of_keys_is_no_larger_than_other_replies()
     {
-        await using TestNode node = await TestNode.StartRealAsync();
+        await using TestNode node = await TestNode.StartRealAsync(TestNode.WithMemory(48));
         await node.Served.FillAsync(Enumerable.Range(0, 9_000).Select(i => $"{i}{new string('k', 2_000)}"));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.StartsWith("-ERR", Short(await client.AskAsync("KEYS", "*")), StringComparison.Ordinal);
@@ -186,7 +186,7 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task Transactions_that_wait_for_their_end_share_a_budget()
     {
-        await using TestNode node = await TestNode.StartRealAsync();
+        await using TestNode node = await TestNode.StartRealAsync(TestNode.WithMemory(256));
         var clients = new List<RespClient>();
         string reply = "QUEUED";
         try
@@ -221,7 +221,7 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task Short_commands_and_watched_keys_count_for_the_budget_of_transactions()
     {
-        await using TestNode node = await TestNode.StartRealAsync();
+        await using TestNode node = await TestNode.StartRealAsync(TestNode.WithMemory(256));
         var clients = new List<RespClient>();
         try
         {
@@ -268,7 +268,8 @@ public sealed class RedisBoundsTests
     public async Task Large_replies_share_a_budget(string line)
     {
         const int HashBytes = 7 * 1024 * 1024;
-        await using TestNode node = await TestNode.StartRealAsync(settings => settings with { MaxValueBytes = 8 * 1024 * 1024 });
+        await using TestNode node = await TestNode.StartRealAsync(
+            settings => settings with { MaxValueBytes = 8 * 1024 * 1024, Memory = new(256 << 20) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
         if (line[0] == 'H') Assert.Equal("OK", await client.AskAsync("SET", "h", $"\u00FFgache\u00FE\u0001\u0001\u0001\0\0\0f\0\0\u0070\0{new string('x', HashBytes)}"));
@@ -424,7 +425,8 @@ public sealed class RedisBoundsTests
     [Fact]
     public async Task Values_that_transactions_have_read_share_a_budget()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
+        await using TestNode node = await TestNode.StartAsync(
+            settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1), Memory = new(256 << 20) });
         node.Shard.IsOld = true;
         using RespClient first = await RespClient.OpenAsync(node.EndPoint);
         string[] keys = [.. Enumerable.Range(0, 7).Select(i => $"{{t}}{i}")];

@@ -116,7 +116,7 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
     {
         var from = new Caller(MemoryShard.Node, Cluster, 1);
         (Gossiper gossip, RequestHandler handler) = leaders[address == AddressOf(0) ? 0 : 1];
-        if (kind == CallKind.Commands) handler.Handle(from, kind, body, Answer, CancellationToken.None);
+        if (kind is CallKind.Commands or CallKind.LongCommands) handler.Handle(from, kind, body, Answer, CancellationToken.None);
         else if (kind is CallKind.GossipDigest or CallKind.GossipDelta) Answer(gossip.Handle(from, kind, body.Span));
         else TestNode.HandlerOf(Shards[address == AddressOf(0) ? 0 : 1]).Handle(from, kind, body, Answer, CancellationToken.None);
 

@@ -21,7 +21,8 @@ public sealed partial class RefusalTests
     [InlineData(Way.Follower)]
     public async Task Each_refusal_counts_once_under_its_kind_and_errors_of_Redis_do_not(Way way)
     {
-        await using RedisNode node = await RedisNode.StartRealAsync(way, static settings => settings with { MaxValueBytes = 100 });
+        await using RedisNode node = await RedisNode.StartRealAsync(
+            way, static settings => settings with { MaxValueBytes = 100, Memory = new(16 << 20) });
         using RespClient client = await node.ConnectAsync();
         (string Kind, string[] Lines)[] cases =
         [
@@ -35,10 +36,10 @@ public sealed partial class RefusalTests
             ("flush", ["FLUSHALL"]),
             ("too-much-work", ["EVAL while(1)do\tend 0"]),
             ("script-too-large", ["EVAL return(string.rep('x',2^30)) 0"]),
-            ("command-too-large", ["DEL" + string.Concat(Enumerable.Repeat(" k", 30_000))]),
-            ("command-too-large", ["RPUSH" + string.Concat(Enumerable.Repeat(" k", 270_000))]),
-            ("transaction-too-large", ["MULTI", .. Enumerable.Repeat("GET k", 10_001), "EXEC"]),
-            ("too-many-watched-keys", [$"WATCH {string.Join(' ', Enumerable.Range(0, 200))}", "UNWATCH"]),
+            ("command-too-large", ["PING" + string.Concat(Enumerable.Repeat(" k", 30_000))]),
+            ("command-too-large", ["RPUSH" + string.Concat(Enumerable.Repeat(" k", 400_000))]),
+            ("transaction-too-large", ["MULTI", .. Enumerable.Repeat($"ECHO {new string('x', 1 << 20)}", 6), "EXEC"]),
+            ("too-many-watched-keys", [$"WATCH {string.Join(' ', Enumerable.Range(0, 20_000))}", "UNWATCH"]),
             ("unsupported-setting", ["CONFIG SET maxmemory-policy allkeys-lru"]),
             ("unsupported-setting", ["MULTI", "CONFIG SET timeout 1", "EXEC"]),
             ("unsupported-setting", ["MULTI", "CONFIG SET timeout 1", "SELECT 99", "EXEC"]),
@@ -95,6 +96,8 @@ public sealed partial class RefusalTests
             ("transaction-too-large", RedisErrors.TooManyChanges(1)),
             ("reply-too-large", RedisErrors.ReplyTooLarge(1)),
             ("reply-too-large", RedisErrors.JoinedTooLarge),
+            ("command-too-large", RedisErrors.TooLargeForLeader("")),
+            ("feature-level", RedisErrors.LeaderTooOld),
             ("memory-full", RedisErrors.Of(ProblemTable.MemoryFull, "")),
             ("disk-full", RedisErrors.Of(ProblemTable.DiskFull, "")),
             ("overloaded", RedisErrors.Of(Declined.Of(Refusal.QueueIsFull))),
@@ -109,6 +112,10 @@ public sealed partial class RefusalTests
 
         static string? LabelOf(CommandOutcome outcome) => RefusalKind.Of(outcome, out _)?.Label;
     }
+
+    [Fact]
+    public void The_error_for_a_page_of_items_has_the_text_that_released_versions_compare() => Assert.Equal(
+        "ERR a reply has at most 1048576 bytes: ask for less at once", RedisErrors.ReplyTooLarge(Store.Scans.ScanQuery.MaxBytesOfPage));
 
     [Fact]
     public async Task The_text_of_an_error_does_not_make_an_outcome_unknown()

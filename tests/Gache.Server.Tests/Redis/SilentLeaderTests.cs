@@ -57,7 +57,7 @@ public sealed class SilentLeaderTests
         await client.SendAsync(RespClient.Encode("SET", "k", new string('x', 1024 * 1024)));
         Assert.Equal("+OK", await client.ReadAsync());
 
-        server.Server.Answers.Take(BodyLimits.MaxBytesOfAll - (256 * 1024));
+        server.Server.Answers.Take(BodyLimits.MaxRedisBytesOfAll - (256 * 1024));
         int before = calls.Count;
         await client.SendAsync(RespClient.Encode(["MGET", .. Enumerable.Repeat("k", Values), "of another slot"]));
         Assert.StartsWith("-TRYAGAIN", await client.ReadAsync(), StringComparison.Ordinal);

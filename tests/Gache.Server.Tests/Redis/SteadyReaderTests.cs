@@ -68,7 +68,7 @@ public sealed class SteadyReaderTests
         await using PipedClient client = server.Connect();
         await client.SendAsync(RespClient.Encode("SET", "small", new string('x', 1_500)));
         Assert.Equal("+OK", await client.ReadAsync());
-        server.Server.Answers.Take(BodyLimits.MaxBytesOfAll);
+        server.Server.Answers.Take(BodyLimits.MaxRedisBytesOfAll);
         await client.SendAsync(Enumerable.Repeat(RespClient.Encode("GET", "small"), Gets).SelectMany(static one => one).ToArray());
         for (int i = 0; i < Gets; i++) Assert.Equal("$1500", await client.ReadAsync());
         await client.SendAsync(Enumerable.Repeat(RespClient.Encode("GETEX", "small"), Gets).SelectMany(static one => one).ToArray());

@@ -1,5 +1,4 @@
 using Gache.EndToEnd.Harness;
-using Gache.Server.Resp;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -24,9 +23,9 @@ public sealed class UnreadRepliesTests
     [Fact]
     public async Task A_pipeline_that_is_too_long_ends_its_connection()
     {
-        await using TestNode node = await TestNode.StartRealAsync();
+        await using TestNode node = await TestNode.StartRealAsync(TestNode.WithMemory(128));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        await Assert.ThrowsAsync<IOException>(() => SendAsync(client, 2 * CommandInput.MostBytes / Text.Length));
+        await Assert.ThrowsAsync<IOException>(() => SendAsync(client, 2 * node.Host.Settings.MaxCommandBytes / Text.Length));
     }
 
     [Fact]

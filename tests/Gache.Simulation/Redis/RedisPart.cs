@@ -85,7 +85,7 @@ internal sealed class RedisPart : SessionHost, ICallHandler
     public void Handle(
         Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
-        if (kind == CallKind.Commands) requests.Handle(from, kind, body, answer, abandoned);
+        if (kind is CallKind.Commands or CallKind.LongCommands) requests.Handle(from, kind, body, answer, abandoned);
         else if (kind == CallKind.AwaitItems) waits.Handle(from, kind, body, answer, abandoned);
         else if (kind == CallKind.Subscribers) reports.Handle(from, kind, body, answer, abandoned);
         else batches.Handle(from, kind, body, answer, abandoned);

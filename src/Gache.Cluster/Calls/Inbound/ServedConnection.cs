@@ -99,7 +99,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
     /// <summary>Sends the handler's answer. Any thread may call this.</summary>
     public void Answer(ServedRequest request, ReadOnlyMemory<byte> body)
     {
-        Invariant.Holds(body.Length <= CallLimits.MaxBodyBytes, $"an answer to {request.Kind} of {body.Length} bytes; at most {CallLimits.MaxBodyBytes} are allowed");
+        Invariant.Holds(body.Length <= request.Kind.MaxBodyBytes(), $"an answer to {request.Kind} of {body.Length} bytes is too large");
         if (!requests.TryAnswer(request, body.Length)) return;
         options.Counters.RequestServed(request.Kind);
         answers!.Add(new OutgoingFrame(FrameType.Answer, request.Kind, request.Id, body));
@@ -247,6 +247,8 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
         }
 
         if (isStopping) return Stopping;
+        long mostBytes = budget.LimitBytes - CallLimits.ReservedForSmallBytes(budget.LimitBytes);
+        if (frame.IsDropped && frame.Head.BodyLength > mostBytes) return $"{CallResult.TooLarge} {mostBytes} bytes";
         if (frame.IsDropped) return "this node is overloaded: unanswered requests use all the memory that they may use";
         return !frame.Head.Kind.IsKnown() ? $"{CallResult.UnknownKind} {(byte)frame.Head.Kind}" : null;
     }

@@ -32,7 +32,7 @@ internal sealed class ServedRequests(ByteBudget budget)
             }
 
             requests.Add(request.Id, request);
-            bytes += request.HeldBytes;
+            CountBytes(request, request.HeldBytes);
             if (request.Kind == CallKind.AwaitItems) blocked++;
             return HasRoom;
         }
@@ -46,7 +46,7 @@ internal sealed class ServedRequests(ByteBudget budget)
             if (!requests.ContainsKey(request.Id)) return false;
             budget.Return(request.HeldBytes);
             budget.Take(answerBytes); // a request that was carried out cannot be refused any more; a handler with large answers reserves memory before
-            bytes += answerBytes - request.HeldBytes;
+            CountBytes(request, answerBytes - request.HeldBytes);
             request.HeldBytes = answerBytes;
             request.HasAnswer = true;
             WakeIfRoom();
@@ -106,12 +106,15 @@ internal sealed class ServedRequests(ByteBudget budget)
     private bool HasRoom => requests.Count - blocked < CallLimits.MaxServedRequests && blocked < 2 * CallLimits.MaxBlockedCalls
         && bytes < CallLimits.MaxServedBytes;
 
+    /// <summary>Only the budget limits long requests. One of them would stop the reading, and its caller could not give it up.</summary>
+    private void CountBytes(ServedRequest request, int more) => bytes += request.Kind == CallKind.LongCommands ? 0 : more;
+
     private void Release(ulong id)
     {
         if (!requests.Remove(id, out ServedRequest? request)) return;
         if (!request.HasAnswer) request.Abandon();
         budget.Return(request.HeldBytes);
-        bytes -= request.HeldBytes;
+        CountBytes(request, -request.HeldBytes);
         if (request.Kind == CallKind.AwaitItems) blocked--;
         WakeIfRoom();
     }

@@ -163,7 +163,13 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
         CallPreambleAnswer? answer = CallPreambleAnswer.TryDecode(body, out fault);
         if (answer is null) return new CallDialled(null, fault);
         string? refusal = answer.Refusal ?? own.MismatchAt(address, answer.Acceptor, expected);
-        if (refusal is null) return new CallDialled(new DialledConnection(transport, close, own, answer.Acceptor, budget, options.Counters), "", Met: answer.Acceptor);
+        if (refusal is null)
+        {
+            var accepted =
+                new DialledConnection(transport, close, own, answer.Acceptor, budget, options.Counters) { Version = answer.Version };
+            return new CallDialled(accepted, "", Met: answer.Acceptor);
+        }
+
         options.Counters.ConnectionRefused();
         return new CallDialled(null, $"it refused: {refusal}", IsRefused: true, answer.Acceptor);
     }

@@ -22,6 +22,9 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
     /// <summary>The identity of the peer.</summary>
     public ClusterIdentity Met { get; } = met;
 
+    /// <summary>The newest version of the frames that the peer understands.</summary>
+    public required ushort Version { get; init; }
+
     /// <summary>The pair of the cluster's key that signed the peer's certificate; null in clear text.</summary>
     public string? Pair { get; set; }
 

@@ -130,6 +130,7 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
             LaneKind.Bulk => (CallLimits.MaxPendingCalls, CallLimits.MaxPendingBulkBytes),
             LaneKind.Waiting => (CallLimits.MaxWaitingCalls, CallLimits.MaxPendingControlBytes),
             LaneKind.Blocked => (CallLimits.MaxBlockedCalls, CallLimits.MaxPendingBlockedBytes),
+            LaneKind.Long => (CallLimits.MaxWaitingCalls, CallLimits.MaxBytesOfAllConnections),
             _ => (CallLimits.MaxPendingCalls, CallLimits.MaxPendingControlBytes),
         };
         if (pendingCalls >= maxCalls) return $"{pendingCalls} calls to {address} are already pending";
@@ -209,6 +210,12 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
             if (!call.ExpectedReceiver.IsNone && call.ExpectedReceiver != connection.Met.Node)
             {
                 EndUnsent([call], new CallResult(CallOutcome.Refused, default, $"{address} belongs to node {connection.Met.Node}, not to node {call.ExpectedReceiver}"));
+                continue;
+            }
+
+            if (kind == LaneKind.Long && connection.Version < CallPreamble.VersionWithLongCommands) // it would close the connection
+            {
+                EndUnsent([call], new CallResult(CallOutcome.Refused, default, $"{CallResult.UnknownKind} {(byte)call.Kind}"));
                 continue;
             }
 

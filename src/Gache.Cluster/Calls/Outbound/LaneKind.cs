@@ -14,4 +14,7 @@ internal enum LaneKind
 
     /// <summary>Waits of blocking commands. There may be one for each client, so they have limits of their own.</summary>
     Blocked,
+
+    /// <summary>Long requests. One of them may keep its connection busy for seconds.</summary>
+    Long,
 }

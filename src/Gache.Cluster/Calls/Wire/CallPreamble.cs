@@ -18,7 +18,10 @@ internal sealed record CallPreamble(ClusterIdentity Sender, NodeId ExpectedRecei
     public const ushort MinVersion = 1;
 
     /// <summary>The newest version of the frames that this build understands.</summary>
-    public const ushort MaxVersion = 1;
+    public const ushort MaxVersion = VersionWithLongCommands;
+
+    /// <summary>The first version that takes the large frames of <see cref="CallKind.LongCommands"/>.</summary>
+    public const ushort VersionWithLongCommands = 2;
 
     /// <summary>Writes the preamble with its envelope.</summary>
     public byte[] Encode() => PreambleEnvelope.Seal(DiallerMagic, writer =>

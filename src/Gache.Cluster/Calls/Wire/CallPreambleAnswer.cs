@@ -12,11 +12,14 @@ internal sealed record CallPreambleAnswer(ClusterIdentity Acceptor, string? Refu
     /// <summary>The most bytes in the text of a refusal, of a connection or of a request.</summary>
     public const int MaxRefusalBytes = 1024;
 
+    /// <summary>The newest version of the frames that the acceptor understands.</summary>
+    public ushort Version { get; init; } = CallPreamble.MaxVersion;
+
     /// <summary>Writes the answer with its envelope.</summary>
     public byte[] Encode() => PreambleEnvelope.Seal(CallPreamble.AcceptorMagic, writer =>
     {
         writer.WriteUInt16(CallPreamble.MinVersion);
-        writer.WriteUInt16(CallPreamble.MaxVersion);
+        writer.WriteUInt16(Version);
         writer.WriteBoolean(Refusal is null);
         writer.WriteBlob(Words(Refusal ?? ""));
         CallPreamble.WriteIdentity(writer, Acceptor);
@@ -39,7 +42,7 @@ internal sealed record CallPreambleAnswer(ClusterIdentity Acceptor, string? Refu
             return null;
         }
 
-        return new CallPreambleAnswer(acceptor, isAccepted ? null : ReadWords(words));
+        return new CallPreambleAnswer(acceptor, isAccepted ? null : ReadWords(words)) { Version = max };
     }
 
     /// <summary>Returns the text of a refusal as bytes. Cuts a text that is too long.</summary>

@@ -48,7 +48,7 @@ internal readonly record struct FrameHead(FrameType Type, CallKind Kind, ulong R
     /// <summary>Writes the head. Ignores <see cref="Crc"/>, and computes it from the head and the checksum of the body.</summary>
     public void Write(Span<byte> target, uint bodySum)
     {
-        Invariant.Holds((uint)BodyLength <= CallLimits.MaxBodyBytes, $"a body of {BodyLength} bytes; at most {CallLimits.MaxBodyBytes} are allowed");
+        Invariant.Holds((uint)BodyLength <= Kind.MaxBodyBytes(), $"a body of {BodyLength} bytes is too large for {Kind}");
         BinaryPrimitives.WriteInt32LittleEndian(target, BodyLength);
         target[4] = (byte)Type;
         target[5] = (byte)Kind;
@@ -64,7 +64,7 @@ internal readonly record struct FrameHead(FrameType Type, CallKind Kind, ulong R
         uint bodyLength = reader.ReadUInt32();
         byte type = reader.ReadByte();
         head = new FrameHead((FrameType)type, (CallKind)reader.ReadByte(), reader.ReadUInt64(), reader.ReadUInt32(), (int)bodyLength, reader.ReadUInt32());
-        if (bodyLength > CallLimits.MaxBodyBytes) return "a frame claims to be longer than 15 MiB";
+        if (bodyLength > head.Kind.MaxBodyBytes()) return "a frame claims to be longer than 15 MiB, or 1 GiB for a long request";
         if (type is < (byte)FrameType.Request or > (byte)FrameType.Cancel) return "a frame has an unknown type";
         return null;
     }

@@ -12,7 +12,10 @@ internal struct DeliveryBudget(ReplyBuffer reply)
     /// <summary>The most bytes that a reply adds to an entry, and to each of its fields and values.</summary>
     private const int BytesOfEntry = 64, BytesOfField = 12;
 
-    private long bytes = reply.Capacity * 3L / 4;
+    /// <summary>A larger delivery could exceed the work or the memory of a command.</summary>
+    private const int MaxBytes = 12 << 20;
+
+    private long bytes = Math.Min(MaxBytes, reply.Capacity * 3L / 4);
     private int entries = MaxEntries;
 
     /// <summary>Counts an entry in its stored form. Returns false if no further one may follow.</summary>

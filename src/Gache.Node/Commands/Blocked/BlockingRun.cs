@@ -185,6 +185,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <summary>Returns true if the command was woken, false if it cannot wait there, and null if the leader has not answered.</summary>
     private async Task<bool?> WaitAtAsync(ClusterPeer peer, CommandCall call, CancellationToken ended)
     {
+        if (RequestWire.IsLarge(call)) return false;
         ReadOnlyMemory<byte> body = RequestWire.Encode(new ForwardedCalls([call], Term: 0, Receipt: null));
         CallResult result = await router
             .CallAsync(peer, call.Slot, CallKind.AwaitItems, body, isRead: true, ended, LongestWait + Pause).ConfigureAwait(false);

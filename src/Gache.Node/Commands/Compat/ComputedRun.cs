@@ -38,6 +38,9 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     private static readonly string TooLarge =
         $"ERR before gache cluster upgrade a transaction has at most {TxnCommand.MaxOperations} keys and {TxnCommand.MaxBytes} bytes";
 
+    private static readonly string TooManyKeys =
+        $"ERR before gache cluster upgrade a command has at most {ManyLimits.MaxJoinedReads} keys and {ManyLimits.MaxJoinedBytes} bytes";
+
     private readonly BatchRun batch = new(new ManyWork(router, timeout).RunAsync, router, followsLeader: true);
 
     /// <summary>Lets changes of one key take turns, by its hash. Otherwise most of them would fail their comparison.</summary>
@@ -60,10 +63,11 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     /// <returns>The results of these steps.</returns>
     public async Task<StepEnd[]> RunAsync(IShard own, ShardOperation[] steps, StepEndKind why, CancellationToken gone)
     {
+        if (IsTooLarge(steps[0].Call!)) return [StepEnd.Error(TooManyKeys)];
         if (why == StepEndKind.MustCompute) return [await ComputeAsync(own, steps[0], RedisErrors.TooMuchWork, gone).ConfigureAwait(false)];
         CommandCall first = steps[0].Call!;
         if (first.NeedsLeader) return [Error(NeedsUpgrade)];
-        steps = [.. steps.TakeWhile(static step => !step.Call!.NeedsLeader)];
+        steps = [.. steps.TakeWhile(static step => !step.Call!.NeedsLeader && !IsTooLarge(step.Call))];
         if (first is { IsReadOnly: true, IsTransaction: false }) return await ReadAsync(own, steps, gone).ConfigureAwait(false);
         KeyOperation[] writes = [.. steps.Select(PlainWriteOf).TakeWhile(static write => write is not null).OfType<KeyOperation>()];
         if (writes.Length > 0)
@@ -80,6 +84,16 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     }
 
     private static StepEnd Error(string text) => StepEnd.Error(text) with { IsTemporary = CommandErrors.IsTemporary(text) };
+
+    /// <summary>Returns true if the keys of a call do not fit into one call of reads. A transaction has lower limits of its own.</summary>
+    private static bool IsTooLarge(CommandCall call) =>
+        call.Bytes > ManyLimits.MaxJoinedBytes || (!call.IsTransaction && call.Keys().Skip(ManyLimits.MaxJoinedReads).Any());
+
+    /// <summary>Returns the largest reply. Its values and the reply itself must both fit into one budget.</summary>
+    private static int MaxReplyBytesOf(CommandCall call, BudgetShare share) =>
+        (int)Math.Min(Math.Min(call.Options.MaxReplyBytes, ManyLimits.MaxBatchBytes), share.Budget.LimitBytes / 5 * 2);
+
+    private static string ReplyTooLarge(int maxBytes) => RedisErrors.ReplyTooLarge(maxBytes, "run gache cluster upgrade");
 
     private static bool IsRemoval(CommandCall call) =>
         !call.IsTransaction && call.Commands[0].Row is { IsWrite: true, Merge: ReplyMerge.Sum };
@@ -122,9 +136,9 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         }
 
         using var share = new BudgetShare(runner.Replies);
-        int maxBytes = steps[0].Call!.Options.MaxReplyBytes;
+        int maxBytes = MaxReplyBytesOf(steps[0].Call!, share);
         KeyOperation[] all = [.. reads.SelectMany(static one => one)];
-        string? stopped = await RunAsync(own, all, share, (maxBytes, RedisErrors.ReplyTooLarge(maxBytes)), gone).ConfigureAwait(false);
+        string? stopped = await RunAsync(own, all, share, (maxBytes, ReplyTooLarge(maxBytes)), gone).ConfigureAwait(false);
         List<StepEnd> ends = [];
         foreach (KeyOperation[] ofCall in reads)
         {
@@ -213,12 +227,12 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     {
         using var share = new BudgetShare(values.Budget);
         var reply = new ReplyBuffer(share, keys);
-        reply.BeginReply(0, call.Options.MaxReplyBytes);
+        reply.BeginReply(0, MaxReplyBytesOf(call, share));
         keys.Restart();
         bool hasWatchedChanged = call.Execute(new CommandContext(keys, reply));
         string? error = !keys.IsRefused ? null
             : keys.IsExpiryTooFar ? ExpiryTooFar
-            : reply.State == ReplyState.TooLarge ? RedisErrors.ReplyTooLarge(call.Options.MaxReplyBytes)
+            : reply.State == ReplyState.TooLarge ? ReplyTooLarge(MaxReplyBytesOf(call, share))
             : reply.State == ReplyState.NoMemory ? RedisErrors.TooManyValues
             : RedisErrors.TooMuchWork;
         return error is null

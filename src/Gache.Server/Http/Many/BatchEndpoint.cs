@@ -105,7 +105,7 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
     private bool HasRoom(List<BatchLine> lines, BudgetShare share)
     {
         long bytes = BytesOf(lines);
-        if (bytes > settings.MaxReplyBytes) return false;
+        if (bytes > settings.MaxHeldBytes) return false;
         if (bytes <= share.Bytes || share.TryGrow(bytes - share.Bytes)) return true;
         clients.MakeRoom(answers);
         return false;
