@@ -85,7 +85,7 @@ public sealed record ReplicaOptions
     public TimeSpan CheckFilesEvery { get; init; } = TimeSpan.FromDays(1);
 
     /// <summary>How long a long request may wait for its turn, and how long it may take from then on.</summary>
-    internal long LongRequestTicks => InTicks(CommandLimits.TimeoutFor(MaxCommandTime) / 2);
+    internal long LongRequestTicks => Math.Max(InTicks(CommandLimits.TimeoutFor(MaxCommandTime) / 2), InTicks(RequestTimeout));
 
     internal static long InTicks(TimeSpan time) => Math.Max(1, (time.Ticks + Tick.Ticks - 1) / Tick.Ticks);
 }
