@@ -19,6 +19,7 @@ public sealed class GacheEntry(GacheBytes key, GacheBytes value, ulong revision)
     public TimeSpan? ExpiresIn { get; init; }
 
     /// <summary>The type of a collection in a listing or an event: hash, list, set, zset or stream. Null for a plain value.</summary>
+    /// <remarks>It is "string" if the value of a large string could not be sent. The item count then is its length in bytes.</remarks>
     public string? CollectionType { get; init; }
 
     /// <summary>The number of items of that collection.</summary>

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Gache.Commands.Channels;
 using Gache.Commands.Scripts;
+using Gache.Commands.Types;
 using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -37,6 +38,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
 
     /// <summary>The largest value that the command may store, in bytes.</summary>
     public int MaxValueBytes { get; set; } = StoreLimits.MaxValueBytes;
+
+    /// <summary>True if a string that is changed in parts may grow beyond <see cref="MaxValueBytes"/>, from feature level 4 on.</summary>
+    public bool AllowsLongStrings { get; init; }
 
     /// <summary>The keys and channels that the caller may use. The client's node has checked the keys that the command names.</summary>
     public KeyRights Rights { get; set; } = KeyRights.None;
@@ -105,14 +109,32 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     internal bool AreTooManyToPack(int elements) => elements > 2 * MaxSmallElements && stored.TakesLargeCommands;
 
     /// <summary>Returns true if a value of this length may be stored. If not, writes the error.</summary>
-    internal bool Fits(int length) => length <= MaxValueBytes || Fail(CommandErrors.ValueTooLarge(MaxValueBytes));
+    internal bool Fits(int length)
+    {
+        if (length <= MaxValueBytes) return true;
+        bool mayRise = AllowsLongStrings && !stored.TakesLargeCommands && MaxValueBytes < StoreLimits.MaxValueBytes;
+        return Fail(CommandErrors.ValueTooLarge(MaxValueBytes) + (mayRise ? CommandErrors.LargerAfterUpgrade : ""));
+    }
+
+    /// <summary>Returns true if a command may compute a string of this length. If not, writes the error.</summary>
+    /// <param name="length">The length.</param>
+    /// <param name="isAppended">True for <c>APPEND</c>, which has the error of <see cref="Fits"/>.</param>
+    internal bool FitsString(long length, bool isAppended = false)
+    {
+        const string TooLong = "ERR string exceeds maximum allowed size";
+        if (length <= MaxValueBytes) return true;
+        if (AllowsLongStrings && stored.TakesLargeCommands)
+            return length <= StoreLimits.MaxStringBytes || Fail($"{TooLong} (proto-max-bulk-len)");
+
+        string error = isAppended
+            ? CommandErrors.ValueTooLarge(MaxValueBytes)
+            : $"{TooLong}: at most {MaxValueBytes} bytes here (--max-value)";
+        return Fail(stored.TakesLargeCommands ? error : $"{error}; without that option it may have 512 MiB after 'gache cluster upgrade'");
+    }
 
     /// <summary>Finds a key for a command on strings. If it holds another type, writes the error and returns false.</summary>
-    internal bool TryFindString(ReadOnlyMemory<byte> key, out StoredKey found)
-    {
-        found = Keys.Find(key);
-        return KindOf(found) == ValueKind.String || Fail(CommandErrors.WrongType);
-    }
+    internal bool TryFindString(ReadOnlyMemory<byte> key, out StoredString found) =>
+        StoredString.TryFind(this, key, out found) || Fail(CommandErrors.WrongType);
 
     /// <summary>Finds a hash or a list in either form. A missing key has an empty packed one. Returns false for another type.</summary>
     internal bool TryFind(ReadOnlyMemory<byte> key, ValueKind kind, out PackedValue packed, out Collection? items)
@@ -131,7 +153,7 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>Returns the type of a key's value. A missing key counts as a string.</summary>
     internal ValueKind KindOf(StoredKey key) => SizeOf(key).Kind;
 
-    /// <summary>Returns the type of a key's value, and the number of its elements. A string has none.</summary>
+    /// <summary>Returns the type of a key's value, and the number of its elements if it is no string.</summary>
     internal CollectionSize SizeOf(StoredKey key)
     {
         if (key.Head is { } head) return head.Size;

@@ -24,6 +24,9 @@ public static class CommandErrors
     /// <summary>A sum needs more than 64 bits.</summary>
     public const string Overflow = "ERR increment or decrement would overflow";
 
+    /// <summary>Follows the error for a large value if the default of <c>--max-value</c> waits for feature level 4.</summary>
+    public const string LargerAfterUpgrade = "; the default rises with 'gache cluster upgrade', where memory allows";
+
     /// <summary>Stands before an error after which clients would repeat a whole pipeline, if that could do harm.</summary>
     public const string BeforeUnrepeatable = "NOTAPPLIED ";
 

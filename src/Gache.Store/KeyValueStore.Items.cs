@@ -22,13 +22,14 @@ public sealed partial class KeyValueStore
     /// <summary>A counter that rises with the work of <see cref="Pack"/>, by about one for each item. It is not replicated.</summary>
     public long PackingWork { get; private set; }
 
-    /// <summary>Returns a hash or a list as one <see cref="PackedValue"/>; null if it is too large, or of another type.</summary>
+    /// <summary>Returns a string, a hash or a list as one value; null if it is too large, or of another type.</summary>
     /// <param name="slot">The slot of the key.</param>
     /// <param name="head">The key's present head.</param>
     /// <param name="maxBytes">The limit of the result. It also limits the work.</param>
     public byte[]? Pack(int slot, in CollectionHead head, int maxBytes)
     {
-        if (PackedItems.MayFit(head, maxBytes)) PackingWork += head.Items + (Math.Min(head.Bytes, maxBytes) / PackedBytesOfWork);
+        long bytes = head.Size.IsString ? head.Count : head.Bytes;
+        if (PackedItems.MayFit(head, maxBytes)) PackingWork += head.Items + (Math.Min(bytes, maxBytes) / PackedBytesOfWork);
         return PackedItems.Of(table.Blocks, slot, head, maxBytes);
     }
 

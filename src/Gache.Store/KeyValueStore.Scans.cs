@@ -128,6 +128,7 @@ public sealed partial class KeyValueStore
         {
             var head = CollectionHead.Parse(record.Value);
             (value, size) = (details.WithValues ? Pack(slot, head, details.MaxPackedBytes) : null, head.Size);
+            if (head.Size.IsString && (value is not null || !details.WithValues)) size = null;
         }
         else
         {

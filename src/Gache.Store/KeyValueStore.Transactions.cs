@@ -90,7 +90,7 @@ public sealed partial class KeyValueStore
     /// <summary>Checks, before anything changes, whether an operation would fail. If one does, none is carried out.</summary>
     /// <param name="txn">The transaction.</param>
     /// <param name="branch">Its operations.</param>
-    /// <param name="packed">For each operation that reads a large hash or list, its packed bytes. Null if there is none.</param>
+    /// <param name="packed">For each operation that reads the items of a string, hash or list, their packed bytes; or null.</param>
     /// <returns>The failure, with the position of the operation in <see cref="ApplyResult.Number"/>, or null if all operations can be done.</returns>
     private ApplyResult? Foresee(in TxnView txn, TxnOperationAt[] branch, out byte[]?[]? packed)
     {
@@ -150,7 +150,7 @@ public sealed partial class KeyValueStore
             var head = CollectionHead.Parse(present.Value);
             if (!head.Size.HasPackedForm) return CollectionSize.Bytes;
             byte[]? bytes = (packed ??= new byte[branch.Length][])[i] = Pack(branch[i].Slot, head, (int)free);
-            return CollectionSize.Bytes + (bytes?.Length ?? TxnCommand.MaxAnswerBytes);
+            return (head.Size.IsString ? 0 : CollectionSize.Bytes) + (bytes?.Length ?? TxnCommand.MaxAnswerBytes);
         }
 
         return branch[before].Kind switch
@@ -176,7 +176,7 @@ public sealed partial class KeyValueStore
         int slot = one.Slot;
         ReadOnlySpan<byte> key = txn.KeyOf(one);
         bool exists = table.Blocks.TryFind(slot, key, out BlockRecord present);
-        if (one.Kind == TxnOperationKind.Get && exists && present.IsHead)
+        if (one.Kind == TxnOperationKind.Get && exists && present.IsHead && !CollectionHead.Parse(present.Value).Size.IsString)
         {
             TxnAnswer.WriteCollection(answer, present.Revision, packed, CollectionHead.Parse(present.Value).Size);
             return;
@@ -185,7 +185,7 @@ public sealed partial class KeyValueStore
         if (one.Kind == TxnOperationKind.Get)
         {
             TxnAnswer.Write(answer, one.Kind, exists, exists ? present.Revision : 0);
-            if (exists) answer.WriteBlob(present.Value);
+            if (exists) answer.WriteBlob(packed is null ? present.Value : packed);
             return;
         }
 

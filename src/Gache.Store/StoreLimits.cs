@@ -11,4 +11,7 @@ public static class StoreLimits
 
     /// <summary>The largest value, in bytes; <c>--max-value</c> may only lower it.</summary>
     public const int MaxValueBytes = 8 * 1024 * 1024;
+
+    /// <summary>The longest string that has items, in bytes, as in Redis.</summary>
+    public const int MaxStringBytes = 512 * 1024 * 1024;
 }

@@ -27,6 +27,9 @@ internal sealed class TestKeys : IDisposable
     /// <summary>True if commands have the ten budgets of a long command.</summary>
     public bool IsLong { get; set; }
 
+    /// <inheritdoc cref="CommandContext.AllowsLongStrings"/>
+    public bool AllowsLongStrings { get; init; }
+
     /// <summary>False if memory is above its limit.</summary>
     public bool HasSpace { get; set; } = true;
 
@@ -73,7 +76,7 @@ internal sealed class TestKeys : IDisposable
         };
         keys.Begin(Now);
         keys.BeginCommand(call.Slot, outdated: null);
-        call.Execute(new CommandContext(keys, reply) { Random = random });
+        call.Execute(new CommandContext(keys, reply) { Random = random, AllowsLongStrings = AllowsLongStrings });
         CommandEnd end = keys.EndCommand(out bool hasChanged);
         Assert.False(hasChanged && call.IsReadOnly);
         byte[][] effects = keys.End();

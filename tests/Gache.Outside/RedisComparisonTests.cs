@@ -37,6 +37,37 @@ public sealed partial class RedisComparisonTests
     public Task Random_commands_are_answered_as_a_real_server_does(int seed) =>
         RedisComparison.RunAsync(seed, Next, static (_, reply) => Rounded(reply));
 
+    [Fact]
+    public Task Commands_on_strings_with_items_are_answered_as_a_real_server_does() =>
+        RedisComparison.RunAsync(seed: 1, NextOnLongStrings, static (_, reply) => reply);
+
+    /// <summary>Returns a command near the edges of items, around the length from which a string has them.</summary>
+    private static string[] NextOnLongStrings(Random random)
+    {
+        string key = Pick(Bitmaps), text = new("\0x\u007F"[random.Next(3)], random.Next(2) == 0 ? random.Next(4) : random.Next(700));
+        return random.Next(14) switch
+        {
+            0 or 1 => ["SETBIT", key, Bit(), Pick("0", "1")],
+            2 => ["SETRANGE", key, $"{Offset()}", text],
+            3 => ["APPEND", key, text],
+            4 => ["BITFIELD", key, "INCRBY", "i64", Bit(), "-77", "GET", "u9", Bit(), "OVERFLOW", "FAIL", "SET", "u3", Bit(), "9"],
+            5 => ["GETBIT", key, Bit()],
+            6 => ["GETRANGE", key, $"{Offset()}", $"{Offset()}"],
+            7 => ["BITCOUNT", key, Bit(), Pick(Bit(), "-1"), "BIT"],
+            8 => ["BITPOS", key, Pick("0", "1"), Bit(), Bit(), "BIT"],
+            9 => ["BITPOS", key, Pick("0", "1"), $"{Offset()}"],
+            10 => ["BITOP", Pick("AND", "OR", "XOR", "NOT"), key, .. random.GetItems(Bitmaps, random.Next(1, 4))],
+            11 => [Pick("RENAME", "COPY"), key, Pick(Bitmaps)],
+            _ => [Pick("GET", "GETDEL", "STRLEN", "TYPE", "BITCOUNT", "PFCOUNT", "LLEN"), key],
+        };
+
+        string Pick(params string[] from) => from[random.Next(from.Length)];
+
+        int Offset() => (256 * random.Next(61, 70)) + random.Next(-2, 3);
+
+        string Bit() => $"{(8 * Offset()) + random.Next(8)}";
+    }
+
     /// <summary>Rounds large numbers, because the two servers do not ask their clocks at the same moment.</summary>
     private static string Rounded(string reply) => Large().Replace(reply, number => $":{Math.Round(double.Parse(number.Groups[1].Value, CultureInfo.InvariantCulture) / 1_000)}k");
 

@@ -27,7 +27,7 @@ public sealed partial class MemoryPlanTests
     {
         for (long limit = MemoryPlan.LeastLimitBytes; limit < 1L << 42; limit += (limit / 64) + 1)
         {
-            var plan = MemoryPlan.Of(limit, null, MiB, usesTls, programMiB * MiB);
+            var plan = MemoryPlan.Of(limit, null, null, usesTls, programMiB * MiB);
             Assert.Null(plan.Warning);
             Assert.Equal(limit / 4, plan.Replica.MaxStoreBytes);
 
@@ -69,6 +69,15 @@ public sealed partial class MemoryPlanTests
         Assert.InRange(settings.MaxArguments, 1_000_000, int.MaxValue);
         Assert.InRange(settings.MaxReplyBytes, 128 * MiB, settings.MaxCommandBytes);
     }
+
+    [Theory]
+    [InlineData(256, null, 1)]
+    [InlineData(512, null, 4)]
+    [InlineData(1024, null, 8)]
+    [InlineData(1024, 750, 1)]
+    [InlineData(8192, 6144, 8)]
+    public void The_default_of_the_largest_value_follows_the_memory(int limitMiB, int? storeMiB, int valueMiB) => Assert.Equal(
+        valueMiB * MiB, MemoryPlan.Of((long)limitMiB * MiB, (long?)storeMiB * MiB, null, usesTls: false, 20 * MiB).MaxValueBytes);
 
     [Fact]
     public void A_large_machine_gets_the_highest_limits()

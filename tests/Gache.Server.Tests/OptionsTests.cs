@@ -33,7 +33,7 @@ public sealed class OptionsTests
         Assert.Null(options.AdvertisedRaft);
         Assert.Empty(options.RaftJoin);
         Assert.Equal(Path.Combine(Environment.CurrentDirectory, "gache-data", "8000"), options.RaftDir);
-        Assert.Equal(1 << 20, options.MaxValueBytes);
+        Assert.Null(options.MaxValueBytes);
         Assert.Null(options.MaxMemoryBytes);
         Assert.Equal(TimeSpan.FromSeconds(5), options.RequestTimeout);
         Assert.Equal((LogLevel.Information, LogFormat.Auto), (options.LogLevel, options.LogFormat));

@@ -37,7 +37,9 @@ internal static class EntryText
     }
 
     /// <summary>Returns a value as one line. A collection is described by its type and size.</summary>
-    public static string ValueOf(GacheEntry entry) => entry.CollectionType is { } type
+    public static string ValueOf(GacheEntry entry) => entry.CollectionType == "string"
+        ? string.Create(CultureInfo.InvariantCulture, $"(string, {entry.ItemCount} bytes)")
+        : entry.CollectionType is { } type
         ? string.Create(CultureInfo.InvariantCulture, $"({type}, {entry.ItemCount} {(entry.ItemCount == 1 ? "item" : "items")})")
         : Escape(entry.Value.Span);
 

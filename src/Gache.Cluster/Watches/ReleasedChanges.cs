@@ -6,23 +6,25 @@ using Gache.Store.Items;
 
 namespace Gache.Cluster.Watches;
 
-/// <summary>Reads changes for a node of an earlier version, which knows a collection only as a packed value.</summary>
+/// <summary>Reads changes for a node of an earlier version, which knows some keys with a head only as one value.</summary>
 /// <remarks>See DESIGN.md, "Collections".</remarks>
 internal static class ReleasedChanges
 {
     private static readonly ReadTerms Packed = new() { Level = ReadLevel.Stale, MaxPackedBytes = StoreLimits.MaxValueBytes };
 
-    /// <summary>Reads the changes before the next one of a collection, or that one alone.</summary>
+    /// <summary>Reads the changes before the next one of an unknown head, or that one alone.</summary>
     /// <param name="options">Has the replica.</param>
     /// <param name="read">Reads the history, up to a number of bytes but at least one change.</param>
     /// <param name="maxBytes">The bytes that the node asks for.</param>
+    /// <param name="known">The heads that the node knows.</param>
     /// <returns>Null if there is no answer now.</returns>
-    public static async Task<HistoryAnswer?> ReadAsync(WatchesOptions options, Func<int, HistoryAnswer?> read, int maxBytes)
+    public static async Task<HistoryAnswer?> ReadAsync(
+        WatchesOptions options, Func<int, HistoryAnswer?> read, int maxBytes, KnownHeads known)
     {
         HistoryAnswer? answer = read(maxBytes);
-        if (answer is null || BytesBeforeCollection(answer.Changes) is not { } before) return answer;
+        if (answer is null || BytesBeforeUnknown(answer.Changes, known) is not { } before) return answer;
         answer = read(Math.Max(1, before));
-        if (answer is null || BytesBeforeCollection(answer.Changes) is not { } again) return answer;
+        if (answer is null || BytesBeforeUnknown(answer.Changes, known) is not { } again) return answer;
         if (again > 0 || options.Replica() is not { } replica) return null; // the history has changed between the reads
 
         ReadOnlyMemory<byte> key = First(answer).Key.ToArray();
@@ -35,11 +37,11 @@ internal static class ReleasedChanges
         return now.Value.IsEmpty ? Lost(answer) : answer with { Changes = First(answer).EncodeWith(now.Value.Span) };
     }
 
-    private static int? BytesBeforeCollection(ReadOnlyMemory<byte> changes)
+    private static int? BytesBeforeUnknown(ReadOnlyMemory<byte> changes, KnownHeads known)
     {
         ReadOnlyMemory<byte> rest = changes;
         for (int at = 0; WatchedChange.TryTake(ref rest, out WatchedChange change); at = changes.Length - rest.Length)
-            if (change.Collection is not null) return at;
+            if (change.Collection is { } size && (size.IsString || known == KnownHeads.None)) return at;
 
         return null;
     }
@@ -59,4 +61,17 @@ internal static class ReleasedChanges
             ? piece with { Fate = PieceFate.Compacted, EpochAfter = piece.Epoch, RevisionAfter = piece.Revision }
             : piece)],
     };
+}
+
+/// <summary>The heads whose changes a node can read. It would silently drop any other change, and those behind it.</summary>
+internal enum KnownHeads
+{
+    /// <summary>The node knows only values.</summary>
+    None,
+
+    /// <summary>The node knows feature level 3.</summary>
+    OfCollections,
+
+    /// <summary>The node also knows strings that have items.</summary>
+    All,
 }

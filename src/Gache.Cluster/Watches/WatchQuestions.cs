@@ -71,10 +71,11 @@ internal sealed class WatchQuestions(WatchesOptions options, WatchedReplica repl
     private async Task AnswerReadAsync(ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
     {
         HistoryAnswer? read = null;
-        if (WatchWire.TryReadRead(body.Span, out ShardId shard, out WatchFilter filter, out var places, out int bytes, out bool isNew))
+        if (WatchWire.TryReadRead(body.Span, out ShardId shard, out WatchFilter filter, out var places, out int bytes, out var known))
         {
-            read = isNew ? replica.Read(shard, filter, places, bytes)
-                : await ReleasedChanges.ReadAsync(options, most => replica.Read(shard, filter, places, most), bytes).ConfigureAwait(false);
+            read = known == KnownHeads.All ? replica.Read(shard, filter, places, bytes)
+                : await ReleasedChanges.ReadAsync(options, most => replica.Read(shard, filter, places, most), bytes, known)
+                    .ConfigureAwait(false);
         }
 
         answer(read is null ? WatchWire.NotNowAnswer : WatchWire.AnswerRead(read));

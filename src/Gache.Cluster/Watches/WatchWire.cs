@@ -21,6 +21,9 @@ internal static class WatchWire
     /// <summary>In the bytes that a read asks for: the caller knows changes of collections. Earlier versions cut the number down.</summary>
     private const uint KnowsCollectionsFlag = 1u << 31;
 
+    /// <summary>In the same place: the caller also knows changes of strings that have items.</summary>
+    private const uint KnowsStringsFlag = 1u << 30;
+
     public static readonly byte[] NotNowAnswer = [NotNow];
 
     /// <summary>Encodes the question: from which place would a watch that starts now miss nothing of these slots?</summary>
@@ -67,22 +70,24 @@ internal static class WatchWire
         writer.WriteBoolean(filter.IsPrefix);
         writer.WriteUInt16((ushort)filter.Bytes.Length);
         writer.WriteBytes(filter.Bytes.Span);
-        writer.WriteUInt32(maxBytes == 0 ? 0 : (uint)maxBytes | KnowsCollectionsFlag);
+        writer.WriteUInt32(maxBytes == 0 ? 0 : (uint)maxBytes | KnowsCollectionsFlag | KnowsStringsFlag);
         WriteRuns(writer, places);
         return writer.Written.ToArray();
     }
 
     public static bool TryReadRead(
         ReadOnlySpan<byte> body, out ShardId shard, out WatchFilter filter, out List<SlotPlace> places, out int maxBytes,
-        out bool knowsCollections)
+        out KnownHeads known)
     {
         var reader = new ByteReader(body);
         shard = new ShardId(reader.ReadUInt128());
         bool isPrefix = reader.ReadBoolean();
         ReadOnlySpan<byte> key = reader.ReadBytes(reader.ReadUInt16());
         uint asked = reader.ReadUInt32();
-        maxBytes = (int)Math.Min(asked & ~KnowsCollectionsFlag, WatchBounds.MaxInFlightBytes);
-        knowsCollections = (asked & KnowsCollectionsFlag) != 0;
+        maxBytes = (int)Math.Min(asked & ~(KnowsCollectionsFlag | KnowsStringsFlag), WatchBounds.MaxInFlightBytes);
+        known = (asked & KnowsStringsFlag) != 0 ? KnownHeads.All
+            : (asked & KnowsCollectionsFlag) != 0 ? KnownHeads.OfCollections
+            : KnownHeads.None;
         filter = isPrefix ? WatchFilter.OfPrefix(key) : WatchFilter.OfKey(key);
         places = [];
         return reader.IsValid && TryReadRuns(ref reader, places);

@@ -5,7 +5,7 @@ using static Gache.Commands.Types.StringCommands;
 
 namespace Gache.Commands.Types;
 
-/// <summary>Commands on the bits of strings. The log gets the whole value.</summary>
+/// <summary>Commands on the bits of strings.</summary>
 internal static class BitCommands
 {
     private const string Units = "[BYTE \\| BIT]";
@@ -32,33 +32,59 @@ internal static class BitCommands
             return;
         }
 
-        if (!context.TryFindString(args[1], out StoredKey key)) return;
-        long old = (long)Bits.Get(key.Value, offset), length = Bits.BytesFor(offset, width: 1);
-        if (old != bit || length > key.Value.Length)
-        {
-            Span<byte> changed = [length > key.Value.Length ? default : key.Value[(int)length - 1]];
-            Bits.Set(changed, offset % 8, width: 1, (ulong)bit);
-            if (!StringDraft.TryPatch(context, args[1], key.Value, length - 1, changed)) return;
-        }
-
+        if (!context.TryFindString(args[1], out StoredString key)) return;
+        Span<byte> one = stackalloc byte[1];
+        key.CopyTo((int)(offset / 8), one);
+        long old = (long)Bits.Get(one, offset % 8);
+        Bits.Set(one, offset % 8, width: 1, (ulong)bit);
+        if ((old != bit || offset / 8 >= key.Length) && !key.TryWrite(offset / 8, one)) return;
         context.Reply.Number(old);
     }
 
     private static void Get(CommandContext context, in RespArgs args)
     {
-        if (!Bits.TryParseOffset(args.Span(2), unitBits: 1, out long offset)) context.Reply.Error(Bits.WrongOffset);
-        else if (context.TryFindString(args[1], out StoredKey key)) context.Reply.Number((long)Bits.Get(key.Value, offset));
+        bool isOffset = Bits.TryParseOffset(args.Span(2), unitBits: 1, out long offset) || context.Fail(Bits.WrongOffset);
+        if (!isOffset || !context.TryFindString(args[1], out StoredString key)) return;
+        Span<byte> one = stackalloc byte[1];
+        key.CopyTo((int)(offset / 8), one);
+        context.Reply.Number((long)Bits.Get(one, offset % 8));
     }
 
     private static void Count(CommandContext context, in RespArgs args)
     {
-        if (!context.TryFindString(args[1], out StoredKey key)) return;
-        string? error = ParseRange(args, 2, key.Value.Length, out BitRange range);
+        if (!context.TryFindString(args[1], out StoredString key)) return;
+        string? error = ParseRange(args, 2, key.Length, out BitRange range);
         if (args.Count == 3) error = CommandErrors.Syntax;
         if (!key.Exists || range.IsBackwards) context.Reply.Number(0); // as in Redis, also if arguments are wrong
         else if (error is not null) context.Reply.Error(error);
-        else context.Reply.Number(Bits.Count(key.Value, range.Start, range.End));
-        context.Keys.Spend(range.Bytes);
+        else context.Reply.Number(CountIn(key, range));
+    }
+
+    private static long CountIn(StoredString text, BitRange range)
+    {
+        long count = 0;
+        foreach (StringPiece piece in text.Pieces(range.StartByte, range.EndByte))
+        {
+            (int start, int end) = range.Within(piece);
+            count += Bits.Count(piece.Bytes, start, end);
+        }
+
+        return count;
+    }
+
+    /// <summary>Returns the first bit of a range that has a value, or -1.</summary>
+    private static long FindIn(StoredString text, BitRange range, ulong bit)
+    {
+        long next = range.Start;
+        foreach (StringPiece piece in text.Pieces(range.StartByte, range.EndByte))
+        {
+            if (bit == 0 && next < 8L * piece.Start) break;
+            (int start, int end) = range.Within(piece);
+            if (Bits.Find(piece.Bytes, start, end, bit) is >= 0 and var found) return (8L * piece.Start) + found;
+            next = 8L * piece.End;
+        }
+
+        return bit == 0 && next < range.End ? next : -1;
     }
 
     private static void Find(CommandContext context, in RespArgs args)
@@ -70,19 +96,18 @@ internal static class BitCommands
             return;
         }
 
-        if (!context.TryFindString(args[1], out StoredKey key)) return;
+        if (!context.TryFindString(args[1], out StoredString key)) return;
         if (!key.Exists)
         {
             context.Reply.Number(bit == 0 ? 0 : -1);
         }
-        else if (ParseRange(args, 3, key.Value.Length, out BitRange range) is { } error)
+        else if (ParseRange(args, 3, key.Length, out BitRange range) is { } error)
         {
             context.Reply.Error(error);
         }
         else
         {
-            context.Keys.Spend(range.Bytes);
-            int found = Bits.Find(key.Value, range.Start, range.End, (ulong)bit);
+            long found = FindIn(key, range, (ulong)bit);
             bool areZerosBehind = args.Count < 5 && range.End > range.Start; // unless the command names an end
             context.Reply.Number(found < 0 && bit == 0 && areZerosBehind ? range.End : found);
         }
@@ -100,7 +125,7 @@ internal static class BitCommands
         string? wrongUnit = count == 3 && unitBits == 8 && !args.Is(index + 2, "BYTE"u8) ? CommandErrors.Syntax : null;
         if (wrongUnit is not null && args.Is(0, "BITPOS"u8)) return wrongUnit; // Redis's BITCOUNT looks at the unit last
         if (count > 1 && !Numbers.TryParse(args.Span(index + 1), out last)) return CommandErrors.NotANumber;
-        (int start, int end) = RangeCommands.RangeOf(first, last, length * 8 / unitBits);
+        (long start, long end) = RangeCommands.RangeOf(first, last, length * 8L / unitBits);
         range = new BitRange(start * unitBits, end * unitBits, count > 1 && RangeCommands.IsBackwards(first, last));
         return wrongUnit;
     }
@@ -121,29 +146,55 @@ internal static class BitCommands
         int length = 0;
         for (int i = 3; i < args.Count; i++)
         {
-            if (!context.TryFindString(args[i], out StoredKey source)) return;
-            length = Math.Max(length, source.Value.Length);
+            if (!context.TryFindString(args[i], out StoredString source)) return;
+            length = Math.Max(length, source.Length);
         }
 
         if (!StringDraft.TryBegin(context, default, length, out StringDraft draft)) return;
-        int shortest = length;
-        for (int i = 3; i < args.Count; i++)
+        Span<byte> result = draft.Bytes;
+        for (int i = 3; i < args.Count && StoredString.TryFind(context, args[i], out StoredString source); i++)
         {
-            ReadOnlySpan<byte> source = context.Keys.Find(args[i]).Value;
-            context.Keys.Spend(source.Length);
-            Bits.Combine(draft.Bytes[..source.Length], source, i == 3 && how == BitOperator.And ? BitOperator.Or : how);
-            shortest = Math.Min(shortest, source.Length);
+            if (i == 3)
+                foreach (StringPiece piece in source.Pieces(0, source.Length)) piece.Bytes.CopyTo(result[piece.Start..]);
+            else result = CombineWith(context, result, source, how);
         }
 
-        if (how == BitOperator.And) draft.Bytes[shortest..].Clear(); // missing bytes count as zeros
+        if (how == BitOperator.Not) Bits.Combine(result, result, how);
         if (length == 0) context.Keys.Remove(args[2]);
         else if (!draft.TryStore(args[2], Expiry.Never)) return;
         context.Reply.Number(length);
     }
 
-    /// <summary>The bits from a start up to, but without, an end.</summary>
-    private readonly record struct BitRange(int Start, int End, bool IsBackwards)
+    /// <summary>Combines a result with a further source. Returns the part of the result that later sources can still change.</summary>
+    private static Span<byte> CombineWith(CommandContext context, Span<byte> result, scoped StoredString source, BitOperator how)
     {
-        public int Bytes => (End - Start) / 8;
+        int end = 0;
+        foreach (StringPiece piece in source.Pieces(0, Math.Min(source.Length, result.Length)))
+        {
+            if (how == BitOperator.And) // missing bytes count as zeros
+            {
+                context.Keys.Spend(piece.Start - end);
+                result[end..piece.Start].Clear();
+            }
+
+            Bits.Combine(result[piece.Start..piece.End], piece.Bytes, how);
+            end = piece.End;
+        }
+
+        if (how != BitOperator.And) return result;
+        result[end..].Clear();
+        return result[..end];
+    }
+
+    /// <summary>The bits from a start up to, but without, an end.</summary>
+    private readonly record struct BitRange(long Start, long End, bool IsBackwards)
+    {
+        public int StartByte => (int)(Start / 8);
+
+        public int EndByte => (int)((End + 7) / 8);
+
+        /// <summary>Returns the part of the range that is in a piece, counted from the piece's first bit.</summary>
+        public (int Start, int End) Within(StringPiece piece) =>
+            ((int)Math.Max(0, Start - (8L * piece.Start)), (int)(Math.Min(End, 8L * piece.End) - (8L * piece.Start)));
     }
 }

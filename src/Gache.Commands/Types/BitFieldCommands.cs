@@ -52,13 +52,21 @@ internal static class BitFieldCommands
             return;
         }
 
-        if (!context.TryFindString(args[1], out StoredKey key)) return;
-        StringDraft draft = default;
+        if (!context.TryFindString(args[1], out StoredString key)) return;
         long length = writes ? operations.Max(static one => one.Verb == Verb.Get ? 0 : Bits.BytesFor(one.Offset, one.Width)) : 0;
-        if (writes && !StringDraft.TryBegin(context, key.Value, length, out draft)) return;
         var results = new long?[operations.Count];
-        for (int i = 0; i < results.Length; i++) results[i] = writes ? operations[i].Apply(draft.Bytes) : operations[i].Get(key.Value);
-        if (writes && !key.Value.SequenceEqual(draft.Bytes) && !draft.TryStore(args[1], Expiry.Keep)) return;
+        if (writes && !key.TakesItems(length))
+        {
+            if (!StringDraft.TryBegin(context, key.Read(), length, out StringDraft draft)) return;
+            for (int i = 0; i < results.Length; i++) results[i] = operations[i].Apply(draft.Bytes);
+            if (!key.Read().SequenceEqual(draft.Bytes) && !draft.TryStore(args[1], Expiry.Keep)) return;
+        }
+        else
+        {
+            if (length > key.Length && !key.TryWrite(length - 1, [0])) return;
+            for (int i = 0; i < results.Length; i++)
+                if (context.Keys.IsRefused || !operations[i].TryApply(ref key, out results[i])) return;
+        }
 
         context.Reply.Array(results.Length);
         foreach (long? result in results)
@@ -114,6 +122,17 @@ internal static class BitFieldCommands
         {
             long field = (long)Bits.Get(bytes, Offset, Width);
             return IsSigned ? field << (64 - Width) >> (64 - Width) : field;
+        }
+
+        /// <summary>Executes the operation on a copy of its own bytes. Returns false if the change is refused.</summary>
+        public bool TryApply(ref StoredString text, out long? reply)
+        {
+            Span<byte> field = stackalloc byte[(int)Bits.BytesFor(Offset % 8, Width)];
+            text.CopyTo((int)(Offset / 8), field);
+            Operation within = this with { Offset = Offset % 8 };
+            long old = within.Get(field);
+            reply = within.Apply(field);
+            return within.Get(field) == old || text.TryWrite(Offset / 8, field);
         }
 
         /// <summary>Executes the operation. Returns its reply, or null if it fails.</summary>

@@ -9,7 +9,7 @@ internal static class Bits
     /// <summary>The error for an offset that <see cref="TryParseOffset"/> does not take.</summary>
     public const string WrongOffset = "ERR bit offset is not an integer or out of range";
 
-    /// <summary>The last bit of the longest string of Redis. Reads may name it, although no value here is as long.</summary>
+    /// <summary>The last bit of the longest string.</summary>
     private const long MaxOffset = uint.MaxValue;
 
     /// <summary>Reads an offset that counts in units of some bits, and returns it in bits.</summary>

@@ -49,9 +49,10 @@ internal static class CounterCommands
             return;
         }
 
-        if (!context.TryFindString(args[1], out StoredKey key)) return;
+        if (!context.TryFindString(args[1], out StoredString key)) return;
         long number = 0;
-        if (key.Exists && !DecimalText.TryParse(key.Value, out number)) // as the store reads it: another client may have set 007
+        ReadOnlySpan<byte> digits = key.Read(DecimalText.MaxBytes + 1);
+        if (key.Exists && !DecimalText.TryParse(digits, out number)) // as the store reads it: another client may have set 007
         {
             context.Reply.Error(CommandErrors.NotANumber);
         }
@@ -75,8 +76,8 @@ internal static class CounterCommands
 
     private static void AddFloat(CommandContext context, in RespArgs args)
     {
-        if (!context.TryFindString(args[1], out StoredKey key)) return;
-        if (LongDouble.Parse(key.Exists ? key.Value : "0"u8, context.Keys) is not { } number
+        if (!context.TryFindString(args[1], out StoredString key)) return;
+        if (LongDouble.Parse(key.Exists ? key.Read(StoredString.MaxSmallBytes) : "0"u8, context.Keys) is not { } number
             || LongDouble.Parse(args.Span(2), context.Keys) is not { } delta)
         {
             context.Reply.Error("ERR value is not a valid float");

@@ -1,6 +1,3 @@
-using Gache.Store;
-using Gache.Store.Effects;
-
 namespace Gache.Commands.Types;
 
 /// <summary><c>LCS</c>: the longest common subsequence of two strings.</summary>
@@ -23,9 +20,10 @@ internal static class LcsCommand
 
     private static void Run(CommandContext context, in RespArgs args)
     {
-        StoredKey a = context.Keys.Find(args[1]), b = context.Keys.Find(args[2]);
-        long tableBytes = (a.Value.Length + 256L) * WordsOf(b.Value) * sizeof(ulong);
-        bool areStrings = context.KindOf(a) == ValueKind.String && context.KindOf(b) == ValueKind.String;
+        context.Keys.Find(args[2]); // that may store its head, which would move the bytes of the first key
+        bool areStrings = StoredString.TryFind(context, args[1], out StoredString a);
+        areStrings &= StoredString.TryFind(context, args[2], out StoredString b);
+        long tableBytes = (a.Length + 256L) * WordsOf(b.Length) * sizeof(ulong);
         Options options = default;
         string? error = areStrings ? Parse(args, out options) : "ERR The specified keys must contain string values";
         (int maxBytes, string side) = context.Stored.TakesLargeCommands ? (MaxLargeTableBytes, "65,000") : (MaxTableBytes, "8,000");
@@ -36,13 +34,14 @@ internal static class LcsCommand
             return;
         }
 
-        context.Keys.Spend((2 * tableBytes) + ((long)(a.Value.Length + b.Value.Length) * WorkOfStep));
+        ReadOnlySpan<byte> first = b.Length == 0 ? default : a.Read(); // only the table bounds its length
+        context.Keys.Spend((2 * tableBytes) + ((long)(first.Length + b.Length) * WorkOfStep));
         if (!context.Stored.MayAllocate(tableBytes)) return;
-        List<Match> matches = MatchesOf(a.Value, b.Value);
+        List<Match> matches = MatchesOf(first, b.Read());
         int length = matches.Sum(static match => match.Length);
         if (options.WantsLength) context.Reply.Number(length);
         else if (options.WantsPlaces) WritePlaces(context.Reply, matches, length, options);
-        else WriteBytes(context.Reply, matches, length, a.Value);
+        else WriteBytes(context.Reply, matches, length, first);
     }
 
     private static string? Parse(in RespArgs args, out Options options)
@@ -61,14 +60,14 @@ internal static class LcsCommand
         return options.WantsLength && options.WantsPlaces ? "ERR If you want both the length and indexes, please just use IDX." : null;
     }
 
-    private static int WordsOf(ReadOnlySpan<byte> text) => (text.Length + 63) / 64;
+    private static int WordsOf(int length) => (length + 63) / 64;
 
     /// <summary>Returns the parts of the subsequence, the last one first. If several are longest, Redis chooses the same.</summary>
     private static List<Match> MatchesOf(ReadOnlySpan<byte> a, ReadOnlySpan<byte> b)
     {
         ulong[] table = TableOf(a, b);
         List<Match> matches = [];
-        for (int i = a.Length - 1, j = b.Length - 1, words = WordsOf(b); i >= 0 && j >= 0;)
+        for (int i = a.Length - 1, j = b.Length - 1, words = WordsOf(b.Length); i >= 0 && j >= 0;)
         {
             int length = 0;
             for (; i >= 0 && j >= 0 && a[i] == b[j]; i--, j--) length++;
@@ -84,7 +83,7 @@ internal static class LcsCommand
     /// <remarks>This is the bit-parallel form of the usual table (Allison and Dix; Hyyrö). One addition computes 64 cells.</remarks>
     private static ulong[] TableOf(ReadOnlySpan<byte> a, ReadOnlySpan<byte> b)
     {
-        int words = WordsOf(b);
+        int words = WordsOf(b.Length);
         ulong[] placesOfBytes = new ulong[256 * words], table = new ulong[a.Length * words];
         for (int j = 0; j < b.Length; j++) placesOfBytes[(b[j] * words) + (j / 64)] |= 1ul << (j % 64);
         for (int i = 0; i < a.Length; i++)

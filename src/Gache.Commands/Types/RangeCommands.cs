@@ -6,7 +6,7 @@ using static Gache.Commands.Types.StringCommands;
 
 namespace Gache.Commands.Types;
 
-/// <summary>Commands on parts of strings. The log gets the whole value.</summary>
+/// <summary>Commands on parts of strings.</summary>
 internal static class RangeCommands
 {
     /// <summary>The rows of the table.</summary>
@@ -20,12 +20,12 @@ internal static class RangeCommands
     ];
 
     /// <summary>Turns places that may count from the end into the places from <c>Start</c> up to, but without, <c>End</c>.</summary>
-    public static (int Start, int End) RangeOf(long first, long last, int length)
+    public static (long Start, long End) RangeOf(long first, long last, long length)
     {
         if (first < 0) first = Math.Max(0, length + first);
         if (last < 0) last = Math.Max(0, length + last);
         last = Math.Min(last, length - 1);
-        return first > last ? default : ((int)first, (int)last + 1);
+        return first > last ? default : (first, last + 1);
     }
 
     /// <summary>Returns true if both places count from the end, and the first is behind the last.</summary>
@@ -33,13 +33,17 @@ internal static class RangeCommands
 
     private static void Append(CommandContext context, in RespArgs args)
     {
-        if (!context.TryFindString(args[1], out StoredKey key)) return;
-        int length = key.Value.Length + args.Span(2).Length;
-        if (!context.Fits(length)) return;
-        if (!context.Keys.TryPatch(args[1], key.Value.Length, args.Span(2)))
+        if (!context.TryFindString(args[1], out StoredString key)) return;
+        int length = key.Length + args.Span(2).Length;
+        if (!context.FitsString(length, isAppended: true)) return;
+        if (key.TakesItems(length))
+        {
+            if (!key.TryWrite(key.Length, args.Span(2))) return;
+        }
+        else if (!context.Keys.TryPatch(args[1], key.Length, args.Span(2)))
         {
             ByteWriter value = CommandContext.BeginValue();
-            value.WriteBytes(key.Value);
+            value.WriteBytes(key.Read());
             value.WriteBytes(args.Span(2));
             context.Keys.Put(args[1], value.Written, Expiry.Keep);
         }
@@ -49,7 +53,7 @@ internal static class RangeCommands
 
     private static void Length(CommandContext context, in RespArgs args)
     {
-        if (context.TryFindString(args[1], out StoredKey key)) context.Reply.Number(key.Value.Length);
+        if (context.TryFindString(args[1], out StoredString key)) context.Reply.Number(key.Length);
     }
 
     private static void GetRange(CommandContext context, in RespArgs args)
@@ -60,9 +64,9 @@ internal static class RangeCommands
             return;
         }
 
-        if (!context.TryFindString(args[1], out StoredKey key)) return;
-        (int start, int end) = IsBackwards(first, last) ? default : RangeOf(first, last, key.Value.Length);
-        context.Reply.Bulk(key.Value[start..end]);
+        if (!context.TryFindString(args[1], out StoredString key)) return;
+        (long start, long end) = IsBackwards(first, last) ? default : RangeOf(first, last, key.Length);
+        key.Reply((int)start, (int)end);
     }
 
     private static void SetRange(CommandContext context, in RespArgs args)
@@ -74,10 +78,9 @@ internal static class RangeCommands
             return;
         }
 
-        if (!context.TryFindString(args[1], out StoredKey key)) return;
+        if (!context.TryFindString(args[1], out StoredString key)) return;
         ReadOnlySpan<byte> part = args.Span(3);
-        if (part.IsEmpty) context.Reply.Number(key.Value.Length);
-        else if (StringDraft.TryPatch(context, args[1], key.Value, offset, part))
-            context.Reply.Number(Math.Max(key.Value.Length, offset + part.Length));
+        if (part.IsEmpty) context.Reply.Number(key.Length);
+        else if (key.TryWrite(offset, part)) context.Reply.Number(Math.Max(key.Length, offset + part.Length));
     }
 }

@@ -63,15 +63,15 @@ public static class StringCommands
         string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
         new(name, CommandGroup.Strings, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
-    private static void Reply(CommandContext context, StoredKey key)
+    private static void Reply(CommandContext context, StoredString key)
     {
-        if (key.Exists) context.Reply.Bulk(key.Value);
+        if (key.Exists) key.Reply(0, key.Length);
         else context.Reply.Null();
     }
 
     private static void Get(CommandContext context, in RespArgs args)
     {
-        if (context.TryFindString(args[1], out StoredKey key)) Reply(context, key);
+        if (context.TryFindString(args[1], out StoredString key)) Reply(context, key);
     }
 
     private static void GetAll(CommandContext context, in RespArgs args)
@@ -79,8 +79,8 @@ public static class StringCommands
         context.Reply.Array(args.Count - 1);
         for (int i = 1; i < args.Count; i++)
         {
-            StoredKey key = context.Keys.Find(args[i]);
-            Reply(context, context.KindOf(key) == ValueKind.String ? key : default);
+            if (StoredString.TryFind(context, args[i], out StoredString key)) Reply(context, key);
+            else context.Reply.Null();
         }
     }
 
@@ -94,15 +94,16 @@ public static class StringCommands
             return;
         }
 
-        StoredKey key = default;
+        StoredString key = default;
         bool reads = options.Returns || options.OnlyEqual;
         if (!context.Fits(args.Span(2).Length) || (reads && !context.TryFindString(args[1], out key))) return;
-        if (!reads && (options.OnlyNew || options.OnlyPresent)) key = context.Keys.Find(args[1]);
-        bool isSet = key.Exists ? !options.OnlyNew : !options.OnlyPresent;
+        bool exists = !reads && (options.OnlyNew || options.OnlyPresent) ? context.Keys.Find(args[1]).Exists : key.Exists;
+        bool isSet = exists ? !options.OnlyNew : !options.OnlyPresent;
         if (options.OnlyEqual)
         {
-            context.Keys.Spend(args.Span(options.ExpectedAt).Length);
-            isSet = key.Exists && key.Value.SequenceEqual(args.Span(options.ExpectedAt));
+            ReadOnlySpan<byte> expected = args.Span(options.ExpectedAt);
+            context.Keys.Spend(expected.Length);
+            isSet = exists && key.Length == expected.Length && key.Read().SequenceEqual(expected);
         }
 
         if (options.Returns) Reply(context, key);
@@ -170,14 +171,14 @@ public static class StringCommands
 
     private static void GetAndSet(CommandContext context, in RespArgs args)
     {
-        if (!context.Fits(args.Span(2).Length) || !context.TryFindString(args[1], out StoredKey key)) return;
+        if (!context.Fits(args.Span(2).Length) || !context.TryFindString(args[1], out StoredString key)) return;
         Reply(context, key);
         context.Keys.Put(args[1], args.Span(2), Expiry.Never);
     }
 
     private static void GetAndRemove(CommandContext context, in RespArgs args)
     {
-        if (!context.TryFindString(args[1], out StoredKey key)) return;
+        if (!context.TryFindString(args[1], out StoredString key)) return;
         Reply(context, key);
         context.Keys.Remove(args[1]);
     }
@@ -190,7 +191,7 @@ public static class StringCommands
             return;
         }
 
-        if (!context.TryFindString(args[1], out StoredKey key)) return;
+        if (!context.TryFindString(args[1], out StoredString key)) return;
         if (options.ReadExpiry(args, context.Keys.Date, out Expiry expiry) is { } error && key.Exists)
         {
             context.Reply.Error(error);

@@ -23,10 +23,9 @@ internal readonly ref struct StringDraft
     {
         draft = default;
         long length = Math.Max(value.Length, leastBytes);
-        if (length > context.MaxValueBytes)
-            return context.Fail($"ERR string exceeds maximum allowed size: at most {context.MaxValueBytes} bytes here (--max-value)");
-
+        if (!context.FitsString(length)) return false;
         context.Keys.Spend(length);
+        if (length > StoreLimits.MaxValueBytes && !context.Stored.MayAllocate(length)) return false;
         ByteWriter buffer = CommandContext.BeginValue();
         draft = new StringDraft(context, buffer.GetSpan((int)length)[..(int)length]);
         value.CopyTo(draft.Bytes);
@@ -34,21 +33,11 @@ internal readonly ref struct StringDraft
         return true;
     }
 
-    /// <summary>Overwrites a part of a key's value, in place if it can. If the result is refused, writes the error.</summary>
-    public static bool TryPatch(
-        CommandContext context, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, long offset, ReadOnlySpan<byte> part)
-    {
-        long end = Math.Min(offset, int.MaxValue) + part.Length;
-        if (Math.Max(end, value.Length) <= context.MaxValueBytes && context.Keys.TryPatch(key, (int)offset, part)) return true;
-        if (!TryBegin(context, value, end, out StringDraft draft)) return false;
-        part.CopyTo(draft.Bytes[(int)offset..]);
-        return draft.TryStore(key, Expiry.Keep);
-    }
-
     /// <summary>Stores the value. If it has the form of a hash or a list, writes the error and returns false.</summary>
     /// <remarks>The form of a value is its type, and a change of some bytes must not give the key another one.</remarks>
     public bool TryStore(ReadOnlyMemory<byte> key, Expiry expiry)
     {
+        if (Bytes.Length > context.MaxValueBytes) return StoredString.CreateItems(context, key, Bytes, expiry) is not null;
         if (context.Unpack(new StoredKey(default, Bytes, null)).Kind != ValueKind.String)
             return context.Fail("ERR the new value would have the form of a hash or a list; nothing was changed");
 

@@ -249,7 +249,8 @@ internal sealed partial class ChannelHub
             {
                 if (change.Kind != KeyChangeKind.Message)
                 {
-                    if (change.Collection is not null || PackedValue.Is(change.Value)) continue; // no event fits: the command is unknown
+                    // No event fits a collection: the command is unknown.
+                    if (change.Collection is { IsString: false } || PackedValue.Is(change.Value)) continue;
                     foreach (ChannelMessage one in events.Of(change.Kind, change.Key)) queues.Deliver(one, change.Slot, change.Revision);
                 }
                 else if (change.Key[ReservedKeys.Messages.Length..] is var topic && queues.MayHaveReceiver(topic))

@@ -1,8 +1,10 @@
+using Gache.Commands;
 using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Store;
 
 namespace Gache.Node.Clients;
 
@@ -12,8 +14,22 @@ internal sealed record ApiSettings
     /// <summary>The highest <see cref="BufferBytes"/>.</summary>
     public const int LargestBufferBytes = 64 * 1024;
 
-    /// <summary>The largest value in bytes, 1 to 8 MiB.</summary>
-    public int MaxValueBytes { get; init; } = 1024 * 1024;
+    /// <summary>The largest value in bytes, 1 to 8 MiB. It may change while the node runs.</summary>
+    public int MaxValueBytes
+    {
+        get => UpgradedLimit is { Applies: true } limit ? limit.Bytes : field;
+        init;
+    } = 1024 * 1024;
+
+    /// <summary>Replaces <see cref="MaxValueBytes"/> at feature level 4; null if the operator has chosen that limit.</summary>
+    public UpgradedValueLimit? UpgradedLimit { get; init; }
+
+    /// <summary>False if the operator has limited values to less than the store takes. That then limits all strings.</summary>
+    public bool AllowsLongStrings => UpgradedLimit is not null || MaxValueBytes == StoreLimits.MaxValueBytes;
+
+    /// <summary>The text of the problem for a value above <see cref="MaxValueBytes"/>.</summary>
+    public string ValueTooLargeDetail => $"a value has at most {MaxValueBytes} bytes here (--max-value)"
+        + (UpgradedLimit?.Bytes > MaxValueBytes ? CommandErrors.LargerAfterUpgrade : "");
 
     /// <summary>The memory for all bodies, answers and calls of other nodes. The budget of each kind is a part of it (P10).</summary>
     public ByteBudget Memory { get; init; } = new(long.MaxValue);

@@ -24,6 +24,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>The subscribers at all nodes.</summary>
     public SubscriberCounts Subscribers { get; } = new();
 
+    /// <inheritdoc cref="Gache.Commands.CommandContext.AllowsLongStrings"/>
+    public bool AllowsLongStrings { get; init; }
+
     /// <summary>Chooses members for commands such as <c>SPOP</c>.</summary>
     public Random Random { get; init; } = Random.Shared;
 

@@ -101,6 +101,7 @@ internal sealed class ShardRequest : StoreRequest
         var context = new CommandContext(keys, replies)
         {
             Subscribers = Parts.Subscribers, Random = Parts.Random, OnCaughtError = Parts.OnCaughtError,
+            AllowsLongStrings = Parts.AllowsLongStrings,
         };
         Rehearsal? receipts = Receipt is null ? null : keys as Rehearsal;
         receipts?.ReserveReceipt(RequestWire.LeastBytesOfEnds(calls.Count));

@@ -26,7 +26,7 @@ internal sealed record ItemPage(CollectionSize Size, List<ReadOnlyMemory<byte>[]
             ValueKind.SortedSet => [Command("ZCARD", key), Command("ZRANGE", key, first, last, "WITHSCORES")],
             ValueKind.Stream =>
                 [Command("XLEN", key), Command("XRANGE", key, $"{first}-{Text(start.Within)}", "+", "COUNT", Text((ulong)count + 1))],
-            _ => [Command("EXISTS", key), Command("GET", key)],
+            _ => [Command("EXISTS", key), Command("GETRANGE", key, "0", Text(StoreLimits.MaxValueBytes))],
         };
     }
 

@@ -35,6 +35,9 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
     private static readonly Declined OtherType =
         new(ProblemTable.ParameterMalformed, "the cursor is for another type than the key has: begin again without a cursor");
 
+    private static readonly Declined LongString =
+        new(ProblemTable.AnswerTooLarge, "the key holds a string above 8 MiB: read it with a Redis client, by GET or GETRANGE");
+
     private readonly CommandRunner runner = new(router, settings.ForwardTimeout, replies, parts);
 
     /// <summary>Reads a page. It has fewer items than the limit if they take more than about a mebibyte.</summary>
@@ -67,7 +70,12 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
 
             ReadOnlyMemory<byte> rest = step.Result.Value;
             if (TakeKind(ref rest) is not { } kind) return (null, NotFound);
-            if (from?.Kind == kind) return (ItemPage.Of(rest, from.Value, count, query.Limit), null);
+            if (from?.Kind == kind)
+            {
+                var page = ItemPage.Of(rest, from.Value, count, query.Limit);
+                return page.Size.IsString && page.Items[0][0].Length > StoreLimits.MaxValueBytes ? (null, LongString) : (page, null);
+            }
+
             if (query.From is not null) return (null, OtherType);
             from = new ItemCursor(kind);
         }

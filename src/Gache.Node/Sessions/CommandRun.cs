@@ -6,6 +6,7 @@ using Gache.Node.Problems;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
+using Gache.Replication.Reads;
 using Gache.Store;
 
 namespace Gache.Node.Sessions;
@@ -141,7 +142,9 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         }
 
         for (int i = first; i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), plain.Permit, session.Options);
+        ReadLevel? again = plain.LevelForItems;
         plain.End(steps);
+        if (again is { } level) await ArmIfWaiting(host.Runner.TryOwnReplicaAsync(plain.Own, steps, level)).ConfigureAwait(false);
         if (!steps[0].IsDone) await ArmIfWaiting(RunAtLeadersAsync(plain.Own, steps)).ConfigureAwait(false);
         HoldReplies(steps);
         await RunRoundsAsync(began).ConfigureAwait(false);

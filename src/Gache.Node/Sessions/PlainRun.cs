@@ -40,6 +40,9 @@ internal sealed class PlainRun(SessionHost host)
     /// <summary>The permit for all commands.</summary>
     public Permit Permit { get; private set; } = null!;
 
+    /// <summary>The level of the reads if the first has found a string with items, which only its function can read; else null.</summary>
+    public ReadLevel? LevelForItems => reads.Count > 0 && reads[0].Collection is { IsString: true } ? level : null;
+
     /// <summary>Counts a session's commands up to the next one that is not on keys. Returns 0 unless all may take the shortcut.</summary>
     public int CountCandidates(RedisSession session, RedisCommand first)
     {
@@ -205,7 +208,7 @@ internal sealed class PlainRun(SessionHost host)
         for (long held = 0; ended < steps.Count && held <= host.Settings.MaxHeldBytes; held += steps[ended++].Result.Value.Length)
         {
             bool lacksMemory = ended > 0 && reads[ended].Refusal is { } refusal && refusal == reads.NoRoom; // they are read again later
-            if (lacksMemory || !TryEnd(steps[ended], reads[ended])) break;
+            if (lacksMemory || reads[ended].Collection is { IsString: true } || !TryEnd(steps[ended], reads[ended])) break;
         }
 
         for (int i = ended; i < steps.Count; i++) reads[i].Dispose();

@@ -157,7 +157,8 @@ public sealed class KeyReads
         {
             CollectionHead head = value.Head!.Value;
             byte[]? packed = store.Pack(slot, head, SkipsValueAt(index) ? 0 : MaxPackedBytes);
-            return new ReadAnswer(true, value.Revision, packed, null, expiresIn) { Collection = head.Size };
+            bool isOrdinary = head.Size.IsString && (packed is not null || SkipsValueAt(index));
+            return new ReadAnswer(true, value.Revision, packed, null, expiresIn) { Collection = isOrdinary ? null : head.Size };
         }
 
         if (SkipsValueAt(index)) return new ReadAnswer(true, value.Revision, default, null, expiresIn);

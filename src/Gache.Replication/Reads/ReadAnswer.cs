@@ -54,11 +54,11 @@ public readonly struct ReadAnswer : IDisposable, IEquatable<ReadAnswer>
     public ReadOnlyMemory<byte> Value { get; }
 
     /// <summary>
-    /// The size of a collection that has a head; null for any other key. <see cref="Value"/> then is its packed form, or empty.
+    /// The size of a key that has a head, also of a string; else null. <see cref="Value"/> then is its packed form, or empty.
     /// </summary>
     public CollectionSize? Collection
     {
-        get => kind == ValueKind.String ? null : new(kind, count);
+        get => kind == ValueKind.String && count == 0 ? null : new(kind, count);
         init => (kind, count) = value.GetValueOrDefault();
     }
 

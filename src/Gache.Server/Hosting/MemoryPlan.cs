@@ -28,6 +28,9 @@ internal sealed class MemoryPlan
     private const long KiB = 1024;
     private const long MiB = 1024 * KiB;
 
+    /// <summary>The memory beside the store from which values have 8 MiB by default. Half of it gives them 4 MiB.</summary>
+    private const long FreeBytesForLargestValues = 640 * MiB;
+
     /// <summary>The most that key, options and head add to a value.</summary>
     private const long CommandOverheadBytes = 64 * KiB;
 
@@ -49,6 +52,7 @@ internal sealed class MemoryPlan
         long allocatorBytes = storeBytes / 8;
         long heap = limitBytes - programBytes - storeBytes - preimageBytes - allocatorBytes;
         long commandBytes = maxValueBytes + CommandOverheadBytes;
+        MaxValueBytes = maxValueBytes;
 
         bool isLarge = limitBytes >= LargeLimitBytes;
         RequestBytes = Math.Max(heap / 6, Math.Max(LeastRequestBytes, 5 * commandBytes));
@@ -106,6 +110,9 @@ internal sealed class MemoryPlan
     /// <summary>The live heap up to which a large command may go on, in bytes. It uses what the budgets leave free at that time.</summary>
     public long LargeCommandHeapBytes { get; private set; }
 
+    /// <summary>The largest value for which the budgets are made, in bytes.</summary>
+    public int MaxValueBytes { get; }
+
     /// <summary>The most bytes of changes that are on their way to all watchers.</summary>
     public long WatchBytes { get; }
 
@@ -142,10 +149,23 @@ internal sealed class MemoryPlan
     /// <summary>Makes a plan. It keeps the operator's options even if they do not fit, and then has a <see cref="Warning"/>.</summary>
     /// <param name="limitBytes">The memory that the process may have.</param>
     /// <param name="maxMemoryBytes">The limit of the store; null for a quarter of <paramref name="limitBytes"/>.</param>
-    /// <param name="maxValueBytes">The largest value.</param>
+    /// <param name="maxValueBytes">The largest value; null for the default that the memory allows.</param>
     /// <param name="usesTls">True if clients connect over TLS.</param>
     /// <param name="programBytes">See <see cref="ProgramBytes"/>.</param>
-    public static MemoryPlan Of(long limitBytes, long? maxMemoryBytes, int maxValueBytes, bool usesTls, long programBytes)
+    public static MemoryPlan Of(long limitBytes, long? maxMemoryBytes, int? maxValueBytes, bool usesTls, long programBytes)
+    {
+        if (maxValueBytes is { } given) return ForValues(limitBytes, maxMemoryBytes, given, usesTls, programBytes);
+
+        // JSON takes up to six times the bytes of a value. So the default leaves far more memory than the budgets need.
+        MemoryPlan least = ForValues(limitBytes, maxMemoryBytes, OptionTable.LeastDefaultMaxValueBytes, usesTls, programBytes);
+        long freeBytes = limitBytes - least.Replica.MaxStoreBytes;
+        if (freeBytes < FreeBytesForLargestValues / 2) return least;
+        int valueBytes = OptionTable.LargestMaxValueBytes / (freeBytes < FreeBytesForLargestValues ? 2 : 1);
+        MemoryPlan larger = ForValues(limitBytes, maxMemoryBytes, valueBytes, usesTls, programBytes);
+        return larger.Warning is null || least.Warning is not null ? larger : least;
+    }
+
+    private static MemoryPlan ForValues(long limitBytes, long? maxMemoryBytes, int maxValueBytes, bool usesTls, long programBytes)
     {
         long storeBytes = maxMemoryBytes ?? limitBytes / 4;
         MemoryPlan plan = With(limitBytes, Math.Min(storeBytes, limitBytes));
@@ -163,7 +183,7 @@ internal sealed class MemoryPlan
         else
         {
             long least = Boundary(4096, 0, limit => With(limit, Math.Min(maxMemoryBytes ?? limit, limit / 4)).SumBytes <= limit);
-            advice = maxValueBytes > OptionTable.DefaultMaxValueBytes
+            advice = maxValueBytes > OptionTable.LeastDefaultMaxValueBytes
                 ? $"with --max-value {ByteSize.Format(maxValueBytes)} it needs {least}MiB: give it that, or lower --max-value"
                 : $"it needs {ByteSize.Format(LeastLimitBytes)}: give it that";
         }

@@ -110,6 +110,7 @@ internal sealed partial class ServerProcess(
             BufferBytes = memory.BufferBytes,
             LargeCommandMemory = (memory.Replica.MaxStoreBytes, memory.LargeCommandHeapBytes),
             Passwords = passwords,
+            UpgradedLimit = options.MaxValueBytes is null ? new UpgradedValueLimit(memory.MaxValueBytes) : null,
         };
         ApiHost host;
         try
@@ -259,7 +260,7 @@ internal sealed partial class ServerProcess(
 
     private static ApiSettings SettingsOf(ServerOptions options, ClusterKeys? keys, Func<IReadOnlyList<string>> warnings) => new()
     {
-        MaxValueBytes = options.MaxValueBytes,
+        MaxValueBytes = options.MaxValueBytes ?? OptionTable.LeastDefaultMaxValueBytes,
         AdvertisedApi = options.AdvertisedApi.ToString(),
         AllowedHosts = options.AllowedHosts,
         AllowedOrigins = options.AllowedOrigins,

@@ -35,8 +35,8 @@ internal abstract record GivenOptions
     /// <summary>The keyspace notifications for subscribers at this node.</summary>
     public KeyspaceEvents KeyspaceEvents { get; set; } = KeyspaceEvents.Off;
 
-    /// <summary>The largest value in bytes.</summary>
-    public int MaxValueBytes { get; set; } = OptionTable.DefaultMaxValueBytes;
+    /// <summary>The largest value in bytes; null if it follows the memory and the feature level.</summary>
+    public int? MaxValueBytes { get; set; }
 
     /// <summary>The limit of the store's memory in bytes; null for a quarter of the available memory.</summary>
     public long? MaxMemoryBytes { get; set; }

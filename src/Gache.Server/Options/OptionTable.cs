@@ -1,4 +1,3 @@
-using Gache.Primitives;
 using Gache.Store;
 
 namespace Gache.Server.Options;
@@ -10,7 +9,7 @@ internal static class OptionTable
     public const string DefaultSentinelName = "mymaster";
     public const int DefaultPort = 8000;
     public const int DefaultClusterPort = 9000;
-    public const int DefaultMaxValueBytes = 1024 * 1024;
+    public const int LeastDefaultMaxValueBytes = 1024 * 1024;
     public const int MostJoinAddresses = 32;
     public const int LargestMaxValueBytes = StoreLimits.MaxValueBytes;
     public const long SmallestMaxMemoryBytes = 16L * 1024 * 1024;
@@ -117,7 +116,7 @@ internal static class OptionTable
 
     private static OptionRow[] LimitRows() =>
     [
-        new("max-value", "SIZE", ByteSize.Format(DefaultMaxValueBytes), "largest value, at most 8MiB", OptionValues.MaxValue),
+        new("max-value", "SIZE", "8MiB if memory allows", "largest value, at most 8MiB", OptionValues.MaxValue),
         new("max-memory", "SIZE", "a quarter of the machine's or container's memory", "limit of the store's memory; at the limit puts get 507", OptionValues.MaxMemory),
         new("request-timeout", "TIME", "5s", "a request that takes longer is answered 503 or 504; 100ms to 5m, a plain number is seconds", OptionValues.RequestTimeout),
         new("max-command-time", "TIME", "5s",

@@ -134,6 +134,7 @@ function parse(block) {
   }
   if (kind !== 'put' && kind !== 'delete' && kind !== 'expire') return null;
   const { key, value, revision, type, count } = JSON.parse(data);
+  if (type === 'string') return { kind, id: idOf(key), revision, value: null, at: new Date() }; // a large one, without its value
   return { kind, id: idOf(key), revision, type, count, value: typeof value === 'string' && !type ? value.slice(0, 100) : null, at: new Date() };
 }
 

@@ -7,7 +7,7 @@ namespace Gache.Store.Items;
 /// <remarks>Format, little-endian: type (1 byte), id, count, items, bytes (8 each), then the type's own state.</remarks>
 /// <param name="Kind">The type.</param>
 /// <param name="Id">The number with which the keys of its items begin. No other items of the slot have it.</param>
-/// <param name="Count">The number of elements, as clients count them.</param>
+/// <param name="Count">The number of elements, as clients count them; the bytes of a string.</param>
 /// <param name="Items">The number of its records. An element may have several.</param>
 /// <param name="Bytes">The memory of these records.</param>
 public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Count, long Items, long Bytes)
@@ -23,7 +23,7 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
 
     /// <summary>Returns true if a value has the form of a head.</summary>
     internal static bool IsOne(ReadOnlySpan<byte> value) => value.Length is >= FixedBytes and <= FixedBytes + MaxStateBytes
-        && Parse(value) is { Kind: >= ValueKind.Hash and <= ValueKind.Stream, Id: > 0, Count: >= 0, Items: > 0, Bytes: > 0 };
+        && Parse(value) is { Size.IsValid: true, Id: > 0, Items: > 0, Bytes: > 0 };
 
     /// <summary>Returns an item's part of <see cref="Bytes"/>, given the lengths of its key in the tree and of its value.</summary>
     internal static long BytesOfItem(int keyBytes, int valueBytes) => Block.IndexBytes + BlockRecord.HeadBytes + keyBytes + valueBytes;

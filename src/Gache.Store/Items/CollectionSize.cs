@@ -6,14 +6,20 @@ namespace Gache.Store.Items;
 /// <summary>The type and the size of a collection.</summary>
 /// <remarks>Format: type (1 byte), count (8, little-endian). The kept answers of transactions have it (P5).</remarks>
 /// <param name="Kind">The type.</param>
-/// <param name="Count">The number of elements.</param>
+/// <param name="Count">The number of elements; the bytes of a string.</param>
 public readonly record struct CollectionSize(ValueKind Kind, long Count)
 {
     /// <summary>The length of the format.</summary>
     public const int Bytes = 1 + sizeof(long);
 
-    /// <summary>True for the types that have the form of a <see cref="PackedValue"/>.</summary>
-    public bool HasPackedForm => Kind is ValueKind.Hash or ValueKind.List;
+    /// <summary>True for the types that can be one value: a string, and those with the form of a <see cref="PackedValue"/>.</summary>
+    public bool HasPackedForm => Kind is ValueKind.String or ValueKind.Hash or ValueKind.List;
+
+    /// <summary>True for a string that has items (<see cref="StringItem"/>). Clients see an ordinary value, if it fits one.</summary>
+    public bool IsString => Kind == ValueKind.String;
+
+    /// <summary>True if a head can have this size.</summary>
+    internal bool IsValid => IsString ? Count is > 0 and <= StoreLimits.MaxStringBytes : Kind <= ValueKind.Stream && Count >= 0;
 
     /// <summary>Returns the size of a packed hash or list; null for a string.</summary>
     public static CollectionSize? Of(in PackedValue value) =>
@@ -23,7 +29,7 @@ public readonly record struct CollectionSize(ValueKind Kind, long Count)
     public static CollectionSize? Read(ref ByteReader reader)
     {
         var size = new CollectionSize((ValueKind)reader.ReadByte(), (long)reader.ReadUInt64());
-        return reader.IsValid && size is { Kind: >= ValueKind.Hash and <= ValueKind.Stream, Count: >= 0 } ? size : null;
+        return reader.IsValid && size.IsValid ? size : null;
     }
 
     /// <summary>Writes the format into a buffer of <see cref="Bytes"/>, and returns the buffer.</summary>

@@ -5,7 +5,7 @@ using Gache.Store.Slots;
 
 namespace Gache.Store.Items;
 
-/// <summary>Gives a large hash or list the bytes of a <see cref="PackedValue"/>. HTTP clients read it in this form.</summary>
+/// <summary>Joins the items of a string, or makes a <see cref="PackedValue"/> of those of a hash or list, for HTTP clients.</summary>
 /// <remarks>A transaction reads at apply, so the result is a format (P5). The items of a list are its values, in their order.</remarks>
 internal static class PackedItems
 {
@@ -14,12 +14,13 @@ internal static class PackedItems
 
     /// <summary>Returns false if the head alone shows that <see cref="Of"/> has no result.</summary>
     public static bool MayFit(in CollectionHead head, int maxBytes) =>
-        head.Size.HasPackedForm && head.Items <= Math.Min(MaxItems, maxBytes / sizeof(int));
+        head.Size.IsString ? head.Count <= maxBytes : head.Size.HasPackedForm && head.Items <= Math.Min(MaxItems, maxBytes / sizeof(int));
 
     /// <summary>Returns null if the result would exceed the limit, or if the collection has another type.</summary>
     public static byte[]? Of(BlockForest blocks, int slot, in CollectionHead head, int maxBytes)
     {
         if (!MayFit(head, maxBytes)) return null;
+        if (head.Size.IsString) return OfString(blocks, slot, head);
         var packed = new ByteWriter();
         PackedValue.WriteHead(packed, head.Kind);
         List<ulong> numbers = [];
@@ -51,6 +52,21 @@ internal static class PackedItems
         {
             packed.Written[field].CopyTo(bytes.AsSpan(at));
             at += field.End.Value - field.Start.Value;
+        }
+
+        return bytes;
+    }
+
+    private static byte[] OfString(BlockForest blocks, int slot, in CollectionHead head)
+    {
+        byte[] bytes = new byte[head.Count];
+        Span<byte> prefix = ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
+        var cursor = default(BlockCursor);
+        for (cursor.SeekFrom(blocks, Trees.ItemsOf(slot), prefix); cursor.IsAtPrefix(prefix); cursor.MoveNext())
+        {
+            int offset = StringItem.OffsetOf(cursor.Record.Key[prefix.Length..]);
+            if (offset >= bytes.Length) break;
+            cursor.Record.Value[..Math.Min(StringItem.Bytes, bytes.Length - offset)].CopyTo(bytes.AsSpan(offset));
         }
 
         return bytes;

@@ -21,8 +21,8 @@ internal sealed class LargeRequests(Random random)
         "local t = {} while true do t[#t + 1] = redis.pcall(unpack(ARGV)) end",
         "local t = {} for i = 1, 40 do t[i] = redis.pcall(unpack(ARGV)) end return t",
         "local r = redis.pcall(unpack(ARGV)) return #cjson.encode({r, r, r, r}) + #cmsgpack.pack(r, r, r, r)",
-        "for i = 1, 4 do redis.call('SETRANGE', '@o' .. i, 1000000, 'x') end",
-        "for i = 1, 8 do redis.call('SETRANGE', '@o' .. i, 1000000, 'x') end",
+        "for i = 1, 4 do redis.call('SETRANGE', '@o' .. i, 0, string.rep('x', 1000000)) end",
+        "for i = 1, 8 do redis.call('SETRANGE', '@o' .. i, 0, string.rep('x', 1000000)) end",
         "return #string.rep('x', 20000000)",
     ];
 

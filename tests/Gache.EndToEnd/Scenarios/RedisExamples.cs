@@ -15,7 +15,7 @@ internal static class RedisExamples
     {
         ["@s"] = ["SET @s 10"],
         ["@e"] = ["SET @e 10 EXAT 3155760000"],
-        ["@b"] = ["SETRANGE @b 100000 x"],
+        ["@b"] = ["SETRANGE @b 100000 x", "BITOP OR @b @b"], // one large value, without items
         ["@h"] = ["HSET @h f 1 g 2"],
         ["@l"] = ["RPUSH @l a b c"],
         ["@t"] = ["SADD @t a"],

@@ -81,6 +81,43 @@ public sealed class CollectionsOverHttpTests
             cluster.Client.SendAsync(HttpMethod.Post, node.Url + target, Encoding.UTF8.GetBytes(body));
     }
 
+    [ThoroughFact]
+    public async Task Watchers_of_both_versions_see_a_string_with_items_as_a_value()
+    {
+        await using ShardedCluster cluster = ShardedCluster.NotStarted(replicas: 1, "--routing", "proxy");
+        (Node owner, Node present, Node released) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        foreach (Node node in cluster.Nodes) await ReleasedProgram.Named(ReleasedProgram.Third).StartAsync(node);
+        await cluster.ReadyAsync();
+        foreach (Node node in new[] { owner, present })
+        {
+            Assert.Equal(0, await node.StopAsync());
+            await node.StartReadyAsync();
+        }
+
+        await Wait.UntilAsync("the shard is upgraded", async () =>
+            (await cluster.Client.SendAsync(HttpMethod.Post, owner.Url + "/cluster/upgrade", "{}"u8.ToArray())).Status == 200);
+        await cluster.ReadyAsync();
+        using RespClient redis = await RespClient.OpenAsync(released.Port), events = await RespClient.OpenAsync(owner.Port);
+        await events.AskLinesAsync("CONFIG SET notify-keyspace-events EA", "SUBSCRIBE __keyevent@0__:set");
+        await using Watching there = new([present], $"prefix={Tag}"), old = new([released], $"prefix={Tag}");
+        await Task.WhenAll(there.StandsAsync(), old.StandsAsync());
+
+        Assert.Equal(":0", await redis.AskLineAsync("SETBIT {b}bits 160000 1"));
+        await Wait.UntilAsync("the change is told", () => Task.FromResult(there.Changes.Any() && old.Changes.Any()));
+        Answer listing = await cluster.Client.SendAsync(HttpMethod.Get, $"{released.Url}/keys?prefix={Tag}&values=true");
+        foreach (JsonElement key in new[] { there.Changes.First().Data, old.Changes.First().Data, listing.Json.GetProperty("keys")[0] })
+        {
+            Assert.Equal("  value", Describe(key));
+            Assert.Equal([.. new byte[20_000], 0x80], BytesOf(key));
+        }
+
+        Assert.Equal("[\"message\" \"__keyevent@0__:set\" \"{b}bits\"]", await events.ReadAsync());
+        Assert.Equal(":0", await redis.AskLineAsync("SETBIT {b}bits 79999999 1"));
+        await Wait.UntilAsync("the long string is told", () => Task.FromResult(there.Changes.Count() == 2));
+        Assert.Equal("string 10000000", Describe(there.Changes.Last().Data));
+        await Wait.UntilAsync("the old node ends its watch", () => Task.FromResult(old.Events.Any(static one => one.Name == "close")));
+    }
+
     private static byte[] BytesOf(JsonElement key) => key.GetProperty("value").GetProperty("base64").GetBytesFromBase64();
 
     private static string Describe(JsonElement key) =>

@@ -51,7 +51,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
     private static readonly string[] Growths =
     [
         "EVAL grow-hash 1 h", "EVAL grow-list 1 l", "SADD t f0 f1 f2 n n n n n n n n", "ZADD z n f0 n f1 n f2 n n n n n n",
-        "EVAL grow-stream 1 x",
+        "EVAL grow-stream 1 x", "SETRANGE w 3070 v", "SETBIT w 160000 1",
     ];
 
     private readonly Stack<string> deck = []; // so that even a short world meets every command
@@ -65,7 +65,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
         return Fill(deck.Pop(), keys);
     }
 
-    /// <summary>Draws a command that takes a collection beyond the packed form. It may fill most of an entry.</summary>
+    /// <summary>Draws a command that gives a collection or a string items. It may fill most of an entry.</summary>
     public string Growth(string[] keys) => Fill(random.Pick(Growths), keys);
 
     private string Fill(string sample, string[] keys) => string.Join(' ', sample.Split(' ').Select(part => part switch

@@ -1,6 +1,7 @@
 using Gache.Commands;
 using Gache.Primitives;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Time;
 
@@ -15,7 +16,11 @@ internal sealed class LoneStore : IDisposable
     private readonly Rehearsal keys;
 
     /// <summary>Creates an empty store.</summary>
-    public LoneStore() => keys = new Rehearsal(store, maxEntryBytes: 1 << 20);
+    public LoneStore()
+    {
+        store.Apply(1, FeatureLevels.Encode(FeatureLevels.Latest));
+        keys = new Rehearsal(store, maxEntryBytes: 1 << 20);
+    }
 
     /// <summary>Executes a command, and returns its reply.</summary>
     public RedisReply Execute(Invocation command)
@@ -27,7 +32,7 @@ internal sealed class LoneStore : IDisposable
         var bytes = ReplyBuffer.Unbudgeted(keys, RedisPart.Options.MaxReplyBytes);
         keys.Begin(Now);
         keys.BeginCommand(call.Slot, outdated: null);
-        call.Execute(new CommandContext(keys, bytes));
+        call.Execute(new CommandContext(keys, bytes) { AllowsLongStrings = true });
         Invariant.Holds(keys.EndCommand(out _) == CommandEnd.Done, "the model refuses a command that a node has executed");
         foreach (byte[] entry in keys.End()) store.Apply(store.AppliedIndex + 1, entry);
 #if DEBUG

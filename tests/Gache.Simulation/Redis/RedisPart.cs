@@ -71,7 +71,8 @@ internal sealed class RedisPart : SessionHost, ICallHandler
         var faults = new FaultLog(world);
         var settings = new ApiSettings { AdvertisedApi = "", MaxValueBytes = Options.MaxValueBytes, Memory = new(64 << 20) };
         var router = new Router(node.Time, node.Run, RequestTimeout) { LeaderTimeout = Router.LeaderTimeoutFor(RequestTimeout) };
-        return new RedisPart(node, settings, router, new CommandParts(lasting, faults) { Random = random }, lasting, faults);
+        var parts = new CommandParts(lasting, faults) { Random = random, AllowsLongStrings = true };
+        return new RedisPart(node, settings, router, parts, lasting, faults);
     }
 
     /// <summary>Begins to serve, after the node has started.</summary>

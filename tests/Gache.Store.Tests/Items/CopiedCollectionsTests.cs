@@ -30,7 +30,7 @@ public sealed class CopiedCollectionsTests : IDisposable
         ["a short head"] = (true, Key(1), Head()[..^1], 1, 0),
         ["a long head"] = (true, Key(1), [.. Head(), .. new byte[CollectionHead.MaxStateBytes + 1]], 1, 0),
         ["a large head"] = (true, Key(1), [.. Head(), .. new byte[3_000]], 1, 0),
-        ["a head of a string"] = (true, Key(1), Head(kind: ValueKind.String), 1, 0),
+        ["a head of too long a string"] = (true, Key(1), Head(ValueKind.String, items: StoreLimits.MaxStringBytes + 1), 1, 0),
         ["a head of an unknown type"] = (true, Key(1), Head(kind: ValueKind.Stream + 1), 1, 0),
         ["a head without an id"] = (true, Key(1), Head(id: 0), 1, 0),
         ["a head without items"] = (true, Key(1), Head(items: 0), 1, 0),

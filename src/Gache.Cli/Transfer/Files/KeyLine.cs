@@ -44,8 +44,8 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
             Field(line, "more")?.ValueKind switch
             {
                 null or JsonValueKind.False => false,
-                JsonValueKind.True when type != KeyType.String => true,
-                _ => throw Wrong("more", "true or false, and a string has only one line"),
+                JsonValueKind.True => true,
+                _ => throw Wrong("more", "true or false"),
             });
     }
 

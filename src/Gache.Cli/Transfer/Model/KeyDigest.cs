@@ -17,12 +17,13 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
     /// <exception cref="BadKeyException">The key cannot be read.</exception>
     public static KeyDigest Of(SourceKey key)
     {
+        if (key.Type == KeyType.String) return OfString(key);
         (long count, UInt128 sum, UInt128 lastId) = (0, 0, 0);
         foreach (KeyItem item in key.Items)
         {
             count++;
             if (item.Kind is KeyItemKind.Entry or KeyItemKind.Counters) lastId = EntryId.Parse(item.Values[0]);
-            if (item.Kind != KeyItemKind.Counters) sum += HashOf(item, key.Type, key.Type == KeyType.List ? count : (long)item.Kind);
+            if (item.Kind != KeyItemKind.Counters) sum += HashOf(item, key.Type == KeyType.List ? count : (long)item.Kind);
         }
 
         return new KeyDigest(key with { Items = [] }, count, sum + lastId);
@@ -41,22 +42,36 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
         _ => null,
     };
 
-    private static UInt128 HashOf(KeyItem item, KeyType type, long seed)
+    /// <summary>The pieces of a string count as one item.</summary>
+    private static KeyDigest OfString(SourceKey key)
+    {
+        var hash = new XxHash128();
+        long count = 0;
+        foreach (KeyItem piece in key.Items)
+        {
+            ReadOnlySpan<byte> bytes = piece.Values[0];
+            if (count == 0 && bytes.Length >= HyperLogLogHeadBytes && bytes.StartsWith("HYLL"u8))
+            {
+                // The second half of its head is a cached count, which even PFCOUNT changes.
+                hash.Append(bytes[..(HyperLogLogHeadBytes / 2)]);
+                bytes = bytes[HyperLogLogHeadBytes..];
+            }
+
+            hash.Append(bytes);
+            count = 1;
+        }
+
+        return new KeyDigest(key with { Items = [] }, count, count == 0 ? 0 : hash.GetCurrentHashAsUInt128());
+    }
+
+    private static UInt128 HashOf(KeyItem item, long seed)
     {
         UInt128 hash = (ulong)seed;
         for (int i = 0; i < item.Values.Length; i++)
         {
             // Servers estimate a group's count of read entries, and a delivery's date may come from an idle time.
             if ((item.Kind, i) is (KeyItemKind.Group, 2) or (KeyItemKind.Pending, 3)) continue;
-            ReadOnlySpan<byte> bytes = item.Values[i];
-            if (type == KeyType.String && bytes.Length >= HyperLogLogHeadBytes && bytes.StartsWith("HYLL"u8))
-            {
-                // The second half of its head is a cached count, which even PFCOUNT changes.
-                hash = XxHash128.HashToUInt128(bytes[..(HyperLogLogHeadBytes / 2)], (long)(ulong)hash);
-                bytes = bytes[HyperLogLogHeadBytes..];
-            }
-
-            hash = XxHash128.HashToUInt128(bytes, (long)(ulong)hash);
+            hash = XxHash128.HashToUInt128(item.Values[i], (long)(ulong)hash);
         }
 
         return hash;

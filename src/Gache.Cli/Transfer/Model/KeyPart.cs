@@ -1,9 +1,11 @@
+using Gache.Store;
+
 namespace Gache.Cli.Transfer.Model;
 
 /// <summary>As many items of a key as one line of a file or one command holds. Most keys have one part.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Index">The number of parts before this one.</param>
-/// <param name="Items">The items; at least one.</param>
+/// <param name="Items">The items; at least one. A string has one in each part.</param>
 /// <param name="IsLast">True if no part follows. A key whose last part never comes must not be written.</param>
 internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bool IsLast)
 {
@@ -24,7 +26,8 @@ internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bo
     /// <param name="onBad">Gets the reason if the key cannot be read to its end. No part follows then.</param>
     public static IEnumerable<KeyPart> Split(SourceKey key, Action<SourceKey, string> onBad)
     {
-        using IEnumerator<KeyItem> source = key.Items.GetEnumerator();
+        bool isString = key.Type == KeyType.String;
+        using IEnumerator<KeyItem> source = (isString ? PiecesOf(key.Items) : key.Items).GetEnumerator();
         List<KeyItem> items = [];
         (int index, long bytes) = (0, 0);
         while (true)
@@ -40,7 +43,7 @@ internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bo
             }
 
             long more = source.Current.Bytes;
-            if (items.Count == MaxItems || (items.Count > 0 && bytes + more > MaxBytes))
+            if (items.Count == (isString ? 1 : MaxItems) || (items.Count > 0 && bytes + more > MaxBytes))
             {
                 yield return new KeyPart(key, index++, items, IsLast: false) { Bytes = bytes + key.Name.Length };
                 (items, bytes) = ([], 0);
@@ -51,5 +54,16 @@ internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bo
         }
 
         if (items.Count > 0) yield return new KeyPart(key, index, items, IsLast: true) { Bytes = bytes + key.Name.Length };
+    }
+
+    /// <summary>Cuts a string that no <c>SET</c> can carry.</summary>
+    private static IEnumerable<KeyItem> PiecesOf(IEnumerable<KeyItem> items)
+    {
+        foreach (KeyItem item in items)
+        {
+            if (item.Values[0].Length <= StoreLimits.MaxValueBytes) yield return item;
+            else
+                foreach (byte[] piece in item.Values[0].Chunk(MaxBytes)) yield return new KeyItem(KeyItemKind.Plain, piece);
+        }
     }
 }

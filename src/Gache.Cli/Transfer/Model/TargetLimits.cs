@@ -25,19 +25,26 @@ internal sealed class TargetLimits(long maxValueBytes)
     private IEnumerable<KeyItem> CheckedItems(SourceKey key)
     {
         if (FaultOfName(key) is { } fault) throw new BadKeyException(fault);
+        bool isString = key.Type == KeyType.String;
+        long maxBytes = isString && maxValueBytes == StoreLimits.MaxValueBytes ? StoreLimits.MaxStringBytes : maxValueBytes;
+        long stringBytes = 0;
         foreach (KeyItem item in key.Items)
         {
             if (item.Values.Length / 2 > MaxEntryFields) throw new BadKeyException($"an entry has more than {MaxEntryFields} fields");
             long bytes = 0;
             if (item.Kind == KeyItemKind.Entry) bytes = item.Values.Skip(1).Sum(static value => (long)value.Length);
             else foreach (byte[] value in item.Values) bytes = Math.Max(bytes, value.Length);
-            if (bytes > maxValueBytes)
+            bool isFirst = stringBytes == 0;
+            if (isString) bytes = stringBytes += bytes;
+            if (bytes > maxBytes)
             {
-                string advice = bytes > StoreLimits.MaxValueBytes ? "split it" : "start the nodes with a larger --max-value";
-                throw new BadKeyException($"a value has {bytes} bytes, and the cluster takes at most {maxValueBytes}: {advice}");
+                bool fitsNoNode = bytes > (isString ? StoreLimits.MaxStringBytes : StoreLimits.MaxValueBytes);
+                string advice = fitsNoNode ? "split it" : "start the nodes with a larger --max-value";
+                throw new BadKeyException(
+                    $"a value has {bytes} bytes{(isFirst ? "" : " or more")}, and the cluster takes at most {maxBytes}: {advice}");
             }
 
-            if (key.Type == KeyType.String && PackedValue.Is(item.Values[0]))
+            if (isString && isFirst && PackedValue.Is(item.Values[0]))
                 throw new BadKeyException("the string has the form in which gache packs a hash or a list");
             yield return item;
         }

@@ -15,15 +15,19 @@ internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKe
     /// <summary>Returns the items of the key. The enumeration may throw a <see cref="BadKeyException"/>.</summary>
     public IEnumerable<KeyItem> ReadItems()
     {
-        bool isPaged = key.Type is not (KeyType.String or KeyType.Stream); // the ids of a stream keep its pages together
+        if (key.Type == KeyType.String && ReadWholeString() is { } whole)
+        {
+            foreach (KeyItem item in KeyReplies.ItemsOf(key.Type, whole)) yield return item;
+            yield break;
+        }
+
+        bool isPaged = key.Type != KeyType.Stream; // the ids of a stream keep its pages together
         if (isPaged) session.Run([OnConnection("UNWATCH"), OnConnection("WATCH", key.Name)]);
         long length = session.Run(KeyReplies.ReadLength(key)).OrBadKey().Number ?? 0;
-        if (key.Type == KeyType.String && length > RespLink.MaxReplyBytes)
-            throw new BadKeyException($"{RespValue.TooLarge}: {length} bytes");
         pageItems = Math.Clamp(length * KeyPart.MaxBytes / estimatedBytes, 1, KeyPart.MaxItems);
         IEnumerable<KeyItem> items = key.Type switch
         {
-            KeyType.String => KeyReplies.ItemsOf(key.Type, session.Run(KeyReplies.ReadWhole(key)).OrBadKey()),
+            KeyType.String => ReadPieces(length),
             KeyType.Hash => Scan("HSCAN"),
             KeyType.Set => Scan("SSCAN"),
             KeyType.SortedSet => Scan("ZSCAN"),
@@ -72,6 +76,24 @@ internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKe
             cursor = next.Bytes;
         }
         while (cursor is not [(byte)'0']);
+    }
+
+    /// <summary>Reads a string at one moment, so that clients may go on changing it. Returns null if no reply can hold it.</summary>
+    private RespValue? ReadWholeString()
+    {
+        long length = session.Run(KeyReplies.ReadLength(key)).OrBadKey().Number ?? 0;
+        if (length > RespLink.MaxReplyBytes) return null;
+        RespValue reply = session.Run(KeyReplies.ReadWhole(key));
+        return reply.Error is not null && length > KeyPart.MaxBytes ? null : reply.OrBadKey();
+    }
+
+    private IEnumerable<KeyItem> ReadPieces(long length)
+    {
+        for (long first = 0; first < length; first += KeyPart.MaxBytes)
+        {
+            var read = RespCommand.On(key.Database, "GETRANGE", key.Name, first, first + KeyPart.MaxBytes - 1);
+            yield return new KeyItem(KeyItemKind.Plain, session.Run(read).OrBadKey().Bytes);
+        }
     }
 
     private IEnumerable<KeyItem> ReadList()

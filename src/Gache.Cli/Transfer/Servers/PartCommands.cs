@@ -119,7 +119,7 @@ internal static class PartCommands
 
         arguments.Add(type switch
         {
-            KeyType.String => "SET",
+            KeyType.String => part.Index == 0 ? "SET" : "APPEND",
             KeyType.Hash => "HSET",
             KeyType.List => "RPUSH",
             KeyType.Set => "SADD",

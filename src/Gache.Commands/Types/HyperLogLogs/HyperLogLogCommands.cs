@@ -13,6 +13,9 @@ internal static class HyperLogLogCommands
 
     private const int WorkOfElement = 64;
 
+    /// <summary>No valid value is this long. So these bytes of a longer string give the same error as all of them.</summary>
+    private const int MaxReadBytes = 4 * HyperLogLog.Registers;
+
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
@@ -82,9 +85,9 @@ internal static class HyperLogLogCommands
     /// <summary>Finds the value of a key; a missing key has an empty one. For another value, writes the error and returns false.</summary>
     private static bool TryFind(CommandContext context, ReadOnlyMemory<byte> key, out HyperLogLogValue value, out bool exists)
     {
-        bool isString = context.TryFindString(key, out StoredKey found);
+        bool isString = context.TryFindString(key, out StoredString found);
         exists = found.Exists;
-        value = exists ? new HyperLogLogValue(found.Value) : HyperLogLogValue.Empty;
+        value = exists ? new HyperLogLogValue(found.Read(MaxReadBytes)) : HyperLogLogValue.Empty;
         return isString && (value.IsValid || context.Fail("WRONGTYPE Key is not a valid HyperLogLog string value."));
     }
 

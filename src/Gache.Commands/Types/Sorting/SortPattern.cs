@@ -1,6 +1,5 @@
 using Gache.Commands.Types.Hashes;
 using Gache.Store;
-using Gache.Store.Effects;
 
 namespace Gache.Commands.Types.Sorting;
 
@@ -40,8 +39,8 @@ internal sealed class SortPattern
             return context.Refuse($"{CommandErrors.NoRight("key", KeyAccess.Read, key)}. Nothing was done.");
 
         if (!field.IsEmpty) return Hash.TryFind(context, key, out Hash hash) && hash.TryGet(field.Span, out value);
-        StoredKey found = context.Keys.Find(key);
-        value = found.Value;
-        return found.Exists && context.KindOf(found) == ValueKind.String;
+        bool isString = StoredString.TryFind(context, key, out StoredString found);
+        value = found.Read();
+        return isString && found.Exists;
     }
 }

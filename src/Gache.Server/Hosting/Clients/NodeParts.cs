@@ -11,6 +11,7 @@ namespace Gache.Server.Hosting.Clients;
 /// <summary>The parts of a node with which every protocol serves its clients.</summary>
 internal sealed class NodeParts
 {
+    private readonly UpgradedValueLimit? valueLimit;
     private volatile IShard? shard;
     private volatile Func<NodeWatches>? watches;
 
@@ -20,10 +21,10 @@ internal sealed class NodeParts
     /// <param name="log">Takes the lines about requests and rights.</param>
     public NodeParts(ApiSettings settings, RequestTimer timer, ILogger log)
     {
-        (Timer, Log) = (timer, log);
+        (Timer, Log, valueLimit) = (timer, log, settings.UpgradedLimit);
         Router = new Router(TimeProvider.System, Router.ToThreadPool, settings.ForwardTimeout)
         {
-            LeaderTimeout = settings.LeaderTimeout, MaxPackedBytes = settings.MaxValueBytes,
+            LeaderTimeout = settings.LeaderTimeout, MaxValueBytes = () => settings.MaxValueBytes,
         };
         Clients = new SlowClients(TimeProvider.System, settings.BufferBytes);
         Commands = new CommandParts(settings.Memory, log)
@@ -33,6 +34,7 @@ internal sealed class NodeParts
                 StoreBytes = settings.LargeCommandMemory.StoreBytes,
                 HasFreeMemory = new FreeHeap(settings.LargeCommandMemory.HeapBytes).Has,
             },
+            AllowsLongStrings = settings.AllowsLongStrings,
         };
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log)
         {
@@ -48,7 +50,11 @@ internal sealed class NodeParts
     public IShard? Shard
     {
         get => shard;
-        set => shard = value;
+        set
+        {
+            valueLimit?.Shard = value;
+            shard = value;
+        }
     }
 
     /// <summary>Finds and calls the leaders of slots.</summary>

@@ -7,15 +7,15 @@ internal static class CollectionFields
 {
     private const string Bytes = "string|object";
 
-    private static readonly string[] Types = ["hash", "list", "set", "zset", "stream"];
+    private static readonly string[] Types = ["hash", "list", "set", "zset", "stream", "string"];
     private static readonly Field Name = new("field", Bytes, "hash: the field");
     private static readonly Field Value = new("value", Bytes, "hash, list, string: the value");
 
     /// <summary>The fields that a key with a collection has in addition.</summary>
     public static IReadOnlyList<Field> Size { get; } =
     [
-        new("type", "string", "the type of a collection") { Choices = Types },
-        new("count", "integer", "the number of a collection's items"),
+        new("type", "string", "the type of a collection; \"string\" only if a large string lacks its value") { Choices = Types },
+        new("count", "integer", "the number of a collection's items, or of that string's bytes"),
     ];
 
     /// <summary>The answer to <c>format=json</c>.</summary>
@@ -23,7 +23,7 @@ internal static class CollectionFields
         Headers.Json.ToString(),
         "with format=json: a page of items; bytes that are not UTF-8 are {\"base64\":\"…\"}",
         new("key", Bytes, "the key") { IsRequired = true },
-        new("type", "string", "its type; a string has one item") { IsRequired = true, Choices = [.. Types, "string"] },
+        new("type", "string", "its type; a string has one item") { IsRequired = true, Choices = Types },
         new("count", "integer", "the number of all its items") { IsRequired = true },
         new("items", "array", "the items of this page")
         {

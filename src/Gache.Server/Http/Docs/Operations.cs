@@ -212,7 +212,7 @@ internal static class Operations
             Parameters = [Key, .. QueryParameters.OfKey("POST"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
             Body = new Content("*/*", "the value, whatever Content-Type says; none with add or touch") { IsRequired = false, Examples = ["some value"] },
             Answers = [new(200, "it is on the disks of a majority; with add the sum is the body", new Content(Bytes, "empty, the sum, or the value of the touched key"), Tag, Revision), Elsewhere],
-            Problems = [.. OfPuts, KeyNotFound, NotANumber, OutOfRange, KeyIsCollection],
+            Problems = [.. OfPuts, KeyNotFound, NotANumber, OutOfRange, KeyIsCollection, AnswerTooLarge],
             Curl = "-L -d 'some value' ADDRESS/key/greeting",
         },
         new("PUT", "/key/{key}", Rights.Write, Keys, "Set a key, and learn whether it is new")

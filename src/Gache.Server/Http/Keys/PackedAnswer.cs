@@ -12,7 +12,7 @@ using Gache.Store.Items;
 
 namespace Gache.Server.Http.Keys;
 
-/// <summary>Answers a read that has found the head of a collection: with the packed bytes of a hash or list, or with 409.</summary>
+/// <summary>Answers a read that has found a head: with a string, with the packed bytes of a hash or list, or with 409.</summary>
 /// <remarks>The first read packs nothing. So a plain value needs no reserved memory, and a failed condition costs O(1).</remarks>
 /// <param name="settings">Has the largest value.</param>
 /// <param name="answers">The budget of the packed bytes, until they are sent.</param>
@@ -21,12 +21,14 @@ internal sealed class PackedAnswer(ApiSettings settings, ByteBudget answers, Slo
 {
     private static readonly Refusal NoRoom = new(RefusalCode.Overloaded, "this node is sending too many collections at once");
 
-    private readonly ReadTerms terms = new() { Level = ReadLevel.Stale, MaxPackedBytes = settings.MaxValueBytes };
+    /// <summary>Returns the problem for a key whose items cannot be sent as one value.</summary>
+    public static Problem ProblemOf(CollectionSize size) => size.IsString ? ProblemTable.AnswerTooLarge : ProblemTable.KeyIsCollection;
 
-    /// <summary>Returns the text of the problem for a collection whose packed bytes cannot be sent.</summary>
-    public static string WordsOf(CollectionSize size) =>
-        $"the key holds a {Encoding.ASCII.GetString(size.Kind.Name())}{(size.HasPackedForm ? " that is too large for one value" : "")}: "
-        + "read it page by page with GET /key/{key}?format=json";
+    /// <summary>Returns the text of that problem.</summary>
+    public static string WordsOf(CollectionSize size) => size.IsString
+        ? $"the key holds a string of {size.Count} bytes, which is above --max-value: read it with a Redis client, by GET or GETRANGE"
+        : $"the key holds a {Encoding.ASCII.GetString(size.Kind.Name())}{(size.HasPackedForm ? " that is too large for one value" : "")}: "
+            + "read it page by page with GET /key/{key}?format=json";
 
     /// <summary>Returns an empty share of the budget. Dispose it when the answer is sent.</summary>
     public BudgetShare NewShare() => new(answers);
@@ -36,7 +38,8 @@ internal sealed class PackedAnswer(ApiSettings settings, ByteBudget answers, Slo
     public async Task<ReadAnswer> ReadAsync(
         Permit permit, IShard shard, ReadOnlyMemory<byte> key, BudgetShare share, CancellationToken gone)
     {
-        if (!await clients.WaitForRoomAsync(share, settings.MaxValueBytes, gone).ConfigureAwait(false)) return new ReadAnswer(NoRoom);
+        var terms = new ReadTerms { Level = ReadLevel.Stale, MaxPackedBytes = settings.MaxValueBytes };
+        if (!await clients.WaitForRoomAsync(share, terms.MaxPackedBytes, gone).ConfigureAwait(false)) return new ReadAnswer(NoRoom);
         ReadAnswer answer = await shard.ReadAsync(permit, key, terms, gone).ConfigureAwait(false);
         share.Become(answer.Value.Length);
         return answer;
@@ -57,8 +60,8 @@ internal sealed class PackedAnswer(ApiSettings settings, ByteBudget answers, Slo
             return hasBody ? clients.SendAsync(context, packed, answers) : Task.CompletedTask;
         }
 
-        Problem problem = isAfterTouch ? ProblemTable.KeyIsCollection with { Outcome = Outcomes.Unknown } : ProblemTable.KeyIsCollection;
+        Problem problem = isAfterTouch ? ProblemOf(size) with { Outcome = Outcomes.Unknown } : ProblemOf(size);
         string detail = isAfterTouch ? $"the time to live was set, but {WordsOf(size)}" : WordsOf(size);
-        return ProblemAnswer.SendAsync(context, problem, detail, collection: size);
+        return ProblemAnswer.SendAsync(context, problem, detail, collection: size.IsString ? null : size);
     }
 }

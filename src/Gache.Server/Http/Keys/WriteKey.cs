@@ -211,7 +211,7 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, "a request with add or touch must have no body: use only the query");
 
     private Task RefuseTooLarge(HttpContext context) => ProblemAnswer.SendAsync(
-        context, ProblemTable.ValueTooLarge, $"a value has at most {settings.MaxValueBytes} bytes here (--max-value)");
+        context, ProblemTable.ValueTooLarge, settings.ValueTooLargeDetail);
 
     private Task RefuseOverBudget(HttpContext context)
     {

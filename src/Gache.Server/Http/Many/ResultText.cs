@@ -22,7 +22,7 @@ internal static class ResultText
         json.WriteStartObject();
         json.WriteNumber("status"u8, result.Kind switch
         {
-            _ when unpacked is not null => ProblemTable.KeyIsCollection.Status,
+            _ when unpacked is not null => PackedAnswer.ProblemOf(unpacked.Value).Status,
             TxnOperationKind.Set => result.Existed ? StatusCodes.Status200OK : StatusCodes.Status201Created,
             TxnOperationKind.Delete => StatusCodes.Status204NoContent,
             TxnOperationKind.Get or TxnOperationKind.Touch when !result.Existed => StatusCodes.Status404NotFound,
@@ -30,11 +30,11 @@ internal static class ResultText
         });
         if (result.Kind != TxnOperationKind.Delete && result.Revision != 0) json.WriteNumber("revision"u8, result.Revision);
         if (result.Kind == TxnOperationKind.Add) json.WriteString("value"u8, result.Number.ToString(CultureInfo.InvariantCulture));
-        JsonSize.Write(json, result.Collection, result.Value.Span);
+        if (result.Collection is not { IsString: true }) JsonSize.Write(json, result.Collection, result.Value.Span);
         if (unpacked is { } size)
         {
             json.WritePropertyName("error"u8);
-            ProblemAnswer.Write(json, ProblemTable.KeyIsCollection, PackedAnswer.WordsOf(size));
+            ProblemAnswer.Write(json, PackedAnswer.ProblemOf(size), PackedAnswer.WordsOf(size));
         }
         else if (result.Kind == TxnOperationKind.Get && result.Existed)
         {

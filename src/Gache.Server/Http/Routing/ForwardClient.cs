@@ -250,7 +250,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         {
             await ProblemAnswer.SendAsync(
                 context, ProblemTable.ValueTooLarge,
-                $"a value has at most {settings.MaxValueBytes} bytes here (--max-value)").ConfigureAwait(false);
+                settings.ValueTooLargeDetail).ConfigureAwait(false);
             return null;
         }
 
@@ -271,7 +271,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         context.Response.Headers.Connection = "close"; // do not wait for the rest
         await (end == ValueBody.End.TooLarge
             ? ProblemAnswer.SendAsync(
-                context, ProblemTable.ValueTooLarge, $"a value has at most {settings.MaxValueBytes} bytes here (--max-value)")
+                context, ProblemTable.ValueTooLarge, settings.ValueTooLargeDetail)
             : ProblemAnswer.SendAsync(
                 context, ProblemTable.Overloaded, "this node is receiving too many large values at once")).ConfigureAwait(false);
         return null;

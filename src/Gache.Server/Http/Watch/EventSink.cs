@@ -85,7 +85,7 @@ internal sealed class EventSink(
         }
 
         AppendBeginning(json, cursor, change.Kind, change.Key);
-        JsonSize.Write(json, change.Collection, change.Value);
+        if (change.Collection is not { IsString: true }) JsonSize.Write(json, change.Collection, change.Value);
         if (WithValues && change is { Kind: KeyChangeKind.Put, Collection: null })
         {
             json.WritePropertyName(ValueName);
@@ -102,7 +102,7 @@ internal sealed class EventSink(
         return true;
     }
 
-    /// <summary>Writes the change of a large hash or list. If its value cannot be read now, the watch ends before this change.</summary>
+    /// <summary>Writes the change of a key with a head. If its value cannot be read now, the watch ends before this change.</summary>
     private async ValueTask<bool> ReadAndAppendAsync(WatchBatch batch, Utf8JsonWriter json, UnreadChange change)
     {
         using WatchedValues.Content? content = await read(change.Key, change.Revision).ConfigureAwait(false);
@@ -115,8 +115,9 @@ internal sealed class EventSink(
         }
 
         AppendBeginning(json, change.Cursor, KeyChangeKind.Put, change.Key);
-        JsonSize.Write(json, change.Size);
-        if (content.ValueOf(change.Size.Kind) is { IsEmpty: false } value)
+        ReadOnlyMemory<byte> value = content.ValueOf(change.Size.Kind);
+        if (!change.Size.IsString || value.IsEmpty) JsonSize.Write(json, change.Size);
+        if (!value.IsEmpty)
         {
             json.WritePropertyName(ValueName);
             return await AppendPiecesAsync(batch, json, value, (change.Revision, change.Slot)).ConfigureAwait(false);
