@@ -81,9 +81,9 @@ internal sealed record RefusalKind(string Label, string Remedy, params string[] 
         }
 
         if (Begins("ERR unknown subcommand") && (Has("'MAINT_NOTIFICATIONS'") || Has(" Try "))) return null; // Redis 7 lacks them, too
+        if (Begins("TRYAGAIN ") && (Has("too many") || Has("in time;") || Has("timeout passed") || Has("all the time"))) return Overloaded;
         if (All.FirstOrDefault(kind => Array.Exists(kind.Beginnings, Begins)) is { } known) return known; // a limit may name the upgrade
         if (Has("cluster upgrade") || Has("feature level") || Has("runs a version") || Has("upgrade this node")) return FeatureLevel;
-        if (Begins("TRYAGAIN ") && (Has("too many") || Has("in time;") || Has("timeout passed") || Has("all the time"))) return Overloaded;
         if (Has("nonexistent global variable 'coroutine'")) return Unsupported;
         if (Begins("ERR wrong number of arguments for 'memory'")) return Unsupported; // gache has only MEMORY USAGE
         return error.EndsWith("can be no part of a transaction here", StringComparison.Ordinal) ? Unsupported : null;
