@@ -96,6 +96,9 @@ public sealed class CommandCall
     /// <summary>The number of leaders that were lost while they had this call as a long request.</summary>
     public int LostLeaders { get; set; }
 
+    /// <summary>The address of the client of a long request, for the log; null if it is not known.</summary>
+    public string? Client { get; set; }
+
     /// <summary>True if the call may be split if its keys belong to several shards.</summary>
     public bool CanBeSplit => !IsTransaction && !IsOnOneSlot && Commands[0].Row.Merge != ReplyMerge.None;
 

@@ -30,7 +30,7 @@ public static class CommandTable
     ];
 
     private static readonly CommandIndex<CommandRow> Index =
-        new([.. All, WatchCommand.Row, ReadCommands.PinRow, .. StoredScripts.All]); // after All
+        new([.. All, WatchCommand.Row, ReadCommands.PinRow, ShardFlushCommand.Row, .. StoredScripts.All]); // after All
 
     /// <summary>Finds a command by its name, in upper or lower case.</summary>
     public static CommandRow? Find(ReadOnlySpan<byte> name) => Index.Find(name);

@@ -134,6 +134,9 @@ public sealed record ReplicaStatus
     /// <summary>True if this follower or learner would answer a read at <see cref="Reads.ReadLevel.LinearizableAtAnyMember"/>.</summary>
     public bool AnswersReadsAsFollower { get; init; }
 
+    /// <summary>True while this replica runs, receives or applies a large command, and its shard has a leader.</summary>
+    public bool IsStopped { get; init; }
+
     /// <summary>True while a snapshot from the leader is replacing the store.</summary>
     public required bool IsLoading { get; init; }
 

@@ -81,6 +81,7 @@ internal sealed class StatusSource(
             ShardCommitIndexSecondAgo = reads.Freshness.ShardCommitSecondAgo,
             HasCaughtUp = reads.HasCaughtUp(),
             AnswersReadsAsFollower = followerReads.CanServe,
+            IsStopped = state.IsBusyWithLargeCommand && core.IsLeaderHeard,
             IsLoading = state.IsLoading,
             SnapshotIndex = core.SnapshotIndex,
             Revision = figures.Revision,

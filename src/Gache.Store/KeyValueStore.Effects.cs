@@ -3,6 +3,7 @@ using Gache.Store.Changes;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Items;
+using Gache.Store.Scans;
 using Gache.Store.Slots;
 
 namespace Gache.Store;
@@ -35,10 +36,25 @@ public sealed partial class KeyValueStore
             Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} changes slot {slot}, which this shard does not serve");
             if (effect.IsOfKey) ApplyToKey(slot, effect);
             else if (effect.Kind == EffectKind.Publish) Publish(slot, effect.Key, effect.Value);
+            else if (effect.Kind == EffectKind.Flush) Flush(DatabaseFlush.Parse(effect.Value)!);
             else ApplyToItems(slot, effect);
         }
 
         return new ApplyResult(ApplyStatus.Done, Revision, false);
+    }
+
+    private void Flush(DatabaseFlush flush)
+    {
+        foreach ((int first, int last) in flush.Slots.Ranges)
+        {
+            for (int database = flush.First; database <= flush.Last; database++)
+            {
+                if (database > 0 && table.Reserved.KeysOf(database) == 0) continue;
+                byte[] prefix = Databases.PrefixOf(database).ToArray();
+                ScanEnd end = DeleteRange(new(prefix, new ScanPosition(first, default), last, int.MaxValue, Slot.Count)).End;
+                Invariant.Holds(end == ScanEnd.Complete, $"entry {AppliedIndex} flushes a slot that this shard does not serve");
+            }
+        }
     }
 
     private void Publish(int slot, ReadOnlySpan<byte> topic, ReadOnlySpan<byte> message)

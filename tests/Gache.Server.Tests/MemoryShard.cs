@@ -65,6 +65,9 @@ internal sealed class MemoryShard : IShard, IDisposable
     /// <summary>If set, writes wait for this task.</summary>
     public Task? WriteGate { get; set; }
 
+    /// <summary>If set, a long request waits for this task, which may refuse it.</summary>
+    public Func<ShardRequest, Task<Refusal?>>? LongGate { get; set; }
+
     /// <summary>If true, requests take up to 2 ms. As at a replica, writes keep their order, and reads may overtake them.</summary>
     public bool IsSlow { get; init; }
 
@@ -187,6 +190,7 @@ internal sealed class MemoryShard : IShard, IDisposable
         if (request.IsReadOnly) return await AdmitAsync(first, request.Level);
         if (Gate is { } wait) await PassAsync(wait);
         if (WriteGate is { } disk) await PassAsync(disk);
+        if (request.IsLong && LongGate is { } stop && await stop(request) is { } refusal) return refusal;
         if (request.Abandoned.IsCancellationRequested) return new Refusal(RefusalCode.DeadlineInQueue, "the client has gone");
         return Refusal ?? RefusalOf?.Invoke(System.Text.Encoding.UTF8.GetString(first.Span));
     }

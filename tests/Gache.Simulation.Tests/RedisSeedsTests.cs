@@ -91,7 +91,7 @@ public class RedisSeedsTests
             plot == RedisPlot.LargeCommands ? [RedisCounts.Groups, RedisCounts.Tallies] :
         [
             RedisCounts.Tallies, RedisCounts.Conflicts, RedisCounts.SumsAcrossSlots, RedisCounts.Orders, RedisCounts.Expiries,
-            RedisCounts.Scripts, RedisCounts.Jobs, RedisCounts.Wakings,
+            RedisCounts.Scripts, RedisCounts.Flushes, RedisCounts.Jobs, RedisCounts.Wakings,
         ];
         Assert.All(checks, name => Assert.True(counts[name] >= 2 * worlds, $"few {name}"));
         return worlds == 0 ? null : counts;

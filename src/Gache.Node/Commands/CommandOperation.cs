@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Commands.Types;
 using Gache.Node.Access;
 using Gache.Node.Problems;
+using Gache.Node.Sessions;
 using Gache.Node.Steps;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -21,6 +22,12 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
 
     /// <summary>The options of the client's connection and node.</summary>
     public CallOptions Options { get; private set; }
+
+    /// <summary>The deadline of its session; null if it has no session.</summary>
+    public CommandDeadline? Deadline { get; set; }
+
+    /// <summary>True if this node's replica has found the call too long for its step. The next try is a long request.</summary>
+    public bool MustRunLong { get; set; }
 
     /// <inheritdoc/>
     public override bool KeepsOrderInShard => true;
@@ -127,12 +134,13 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     {
         Release();
         base.Reopen();
+        MustRunLong = false;
     }
 
     /// <summary>Forgets the command and its result, so that the object keeps no memory.</summary>
     public void Forget()
     {
         Reopen();
-        (Permit, Command, Call, Key) = (null!, default, null, default);
+        (Permit, Command, Call, Key, Deadline) = (null!, default, null, default, null);
     }
 }

@@ -39,6 +39,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>Stops the long script that runs at this node.</summary>
     public ScriptKill LongScript { get; } = new();
 
+    /// <summary>The stops of the shard while this node leads it.</summary>
+    public ShardStops Stops { get; } = new(log);
+
     /// <summary>Logs a fault in a command's function.</summary>
     public void Failed(Exception fault) => CommandFailed(log, fault);
 

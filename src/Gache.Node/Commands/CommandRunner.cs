@@ -9,6 +9,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
+using Gache.Store.Effects;
 
 namespace Gache.Node.Commands;
 
@@ -39,6 +40,9 @@ internal sealed class CommandRunner
 
     /// <summary>Limits the memory of replies while they are made.</summary>
     public ByteBudget Replies { get; }
+
+    /// <summary>How much longer than others a long request may take. It also limits the wait for a shard that such a one stops.</summary>
+    public TimeSpan LongTimeout => parts.Limits?.LongTimeout ?? CommandLimits.TimeoutFor(TimeSpan.Zero);
 
     /// <summary>Runs commands that wait for items.</summary>
     public BlockingRun Blocking { get; }
@@ -74,6 +78,9 @@ internal sealed class CommandRunner
         StepEnd[] ends = await RunHereAsync(own, steps[0].Permit, calls, level, isLong: false, default).ConfigureAwait(false);
         for (int i = 0; i < ends.Length; i++)
         {
+            ends[i] = steps[i].Deadline?.RenewIfBusy(ends[i]) ?? ends[i];
+            steps[i].MustRunLong = ends[i].Kind == StepEndKind.MustRunLong;
+
             // A request goes on after a call only if that call has ended for good. So the first one that has not is the last to look at.
             bool needsRunner = ends[i].IsHandedBack || ends[i].NeedsCompat;
             if (needsRunner || (ends[i].MayGoElsewhere && !ends.Skip(i).Any(static end => end.IsUnknown))) return;
@@ -96,6 +103,7 @@ internal sealed class CommandRunner
         IShard own, ClusterPeer? peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone)
     {
         var ends = new StepEnd[steps.Count];
+        var head = (CommandOperation)steps[0]; // all are of one session
         if (SplitCall.ByLeader(router, own, steps[0].Call!) is { } split)
         {
             ends[0] = await SplitCall.RunAsync(this, own, steps[0], split, gone).ConfigureAwait(false);
@@ -112,16 +120,20 @@ internal sealed class CommandRunner
         }
 
         bool isKnownOld = computed.IsQuicker(own, peer, calls);
-        StepEnd[] first = RequestWire.IsLarge(calls[0]) ? [new StepEnd(StepEndKind.MustRunLong)]
+        StepEnd[] first = head.MustRunLong || RequestWire.IsLarge(calls[0]) ? [new StepEnd(StepEndKind.MustRunLong)]
             : isKnownOld ? [TooOld]
             : await AskAsync(calls, isLong: false).ConfigureAwait(false);
+        head.MustRunLong = false; // another leader may be quicker
+        for (int i = 0; i < first.Length && head.Deadline is { } deadline; i++) first[i] = deadline.RenewIfBusy(first[i]);
         int at = Array.FindIndex(first, static end => end.IsHandedBack || end.NeedsCompat);
         Array.Copy(first, ends, at < 0 ? first.Length : at + 1);
         if (at < 0) return ends;
 
         // All ways from here may take long. A task that ended before it was awaited has left this method on the socket's thread.
         if (!isKnownOld) await router.Yield();
-        if (ends[at].Kind == StepEndKind.MustRunLong) ends[at] = (await AskAsync([calls[at]], isLong: true).ConfigureAwait(false))[0];
+        if (ends[at].Kind == StepEndKind.MustRunLong)
+            ends[at] = await (head.Deadline?.RunLongAsync(AskLongAsync) ?? AskLongAsync()).ConfigureAwait(false);
+
         if (ends[at].MayGoElsewhere && calls[at].LostLeaders > 1) ends[at] = StepEnd.Error(RedisErrors.EndedLeader); // it may be why
         if (ends[at].Kind == StepEndKind.MustSplit)
             ends[at] = await SplitCall.RunAsync(this, own, steps[at], SplitCall.BySlot(calls[at]), gone).ConfigureAwait(false);
@@ -130,12 +142,19 @@ internal sealed class CommandRunner
 
         return ends;
 
+        async Task<StepEnd> AskLongAsync()
+        {
+            calls[at].Client = head.Deadline?.Client;
+            return (await AskAsync([calls[at]], isLong: true).ConfigureAwait(false))[0];
+        }
+
         async Task<StepEnd[]> AskAsync(List<CommandCall> asked, bool isLong)
         {
             // The reply to a write cannot be refused when it has arrived, so it may exceed the budget. Then no further call is sent (P10).
             if (peer is not null && Replies.Taken > Replies.LimitBytes) return [.. asked.Select(static _ => NoMemory)];
+            TimeSpan limit = isLong ? LongTimeout + timeout : timeout;
             if (peer is not null)
-                return await RequestHandler.CallAsync(router, own, peer, asked, isLong, timeout, gone).ConfigureAwait(false);
+                return await RequestHandler.CallAsync(router, own, peer, asked, isLong, limit, gone).ConfigureAwait(false);
 
             StepEnd[] here = await RunHereAsync(own, steps[0].Permit, asked, ReadLevel.Linearizable, isLong, gone).ConfigureAwait(false);
             await router.Yield(); // this thread has run the replica's step, and has other requests to answer

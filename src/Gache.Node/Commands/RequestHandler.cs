@@ -54,13 +54,14 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
 
         async Task<StepEnd[]> SendAsync(ReceiptWait? wait, CancellationToken until)
         {
-            ReadOnlyMemory<byte> body = RequestWire.Encode(new ForwardedCalls(calls, wait?.Term ?? 0, wait?.Id) { IsLong = isLong }, texts);
+            var request = new ForwardedCalls(calls, wait?.Term ?? 0, wait?.Id) { IsLong = isLong };
+            ReadOnlyMemory<byte> body = RequestWire.Encode(request, texts, isLong ? calls[0].Client : null);
             CallResult result = await CallAsAsync(isLong ? CallKind.LongCommands : CallKind.Commands, body, until).ConfigureAwait(false);
             if (isLong && result.IsOfUnknownKind)
             {
                 bool fits = body.Length <= CallLimits.MaxBodyBytes && RequestWire.HasShortCounts(calls[0]);
                 if (!fits) return [StepEnd.Error(RedisErrors.LeaderTooOld)];
-                result = await CallAsAsync(CallKind.Commands, body, until).ConfigureAwait(false);
+                result = await CallAsAsync(CallKind.Commands, RequestWire.Encode(request, texts), until).ConfigureAwait(false);
             }
 
             if (result.IsTooLarge && calls.Count == 1) return [StepEnd.Error(RedisErrors.TooLargeForLeader(result.Detail))];

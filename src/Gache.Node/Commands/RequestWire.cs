@@ -69,9 +69,11 @@ internal static class RequestWire
     /// <summary>Encodes a request.</summary>
     /// <param name="request">The request.</param>
     /// <param name="texts">The scripts whose texts go along; null for none.</param>
-    public static ReadOnlyMemory<byte> Encode(ForwardedCalls request, IReadOnlyCollection<Script>? texts = null)
+    /// <param name="client">The client's address, as a blob at the end; null for none. Released versions cannot read it.</param>
+    public static ReadOnlyMemory<byte> Encode(ForwardedCalls request, IReadOnlyCollection<Script>? texts = null, string? client = null)
     {
         int textBytes = texts?.Sum(static script => sizeof(uint) + script.Text.Length) ?? 0;
+        if (client is not null) textBytes += sizeof(uint) + (3 * client.Length);
         var writer = new ByteWriter(32 + textBytes + request.Calls.Sum(static call => 40 + (5 * call.Commands.Count) + call.Bytes));
         writer.WriteUInt64(request.Term);
         writer.WriteUInt64(request.Receipt?.Process ?? 0);
@@ -111,6 +113,7 @@ internal static class RequestWire
             }
         }
 
+        if (client is not null) writer.WriteText(client);
         return writer.WrittenMemory;
     }
 
@@ -134,7 +137,9 @@ internal static class RequestWire
             calls[i] = call;
         }
 
-        return reader.Remaining == 0 ? new ForwardedCalls(calls, term, receipt.Number == 0 ? null : receipt) { IsLong = isLong } : null;
+        if (isLong && reader.Remaining > 0) calls[0].Client = reader.ReadText();
+        if (!reader.IsValid || reader.Remaining > 0) return null;
+        return new ForwardedCalls(calls, term, receipt.Number == 0 ? null : receipt) { IsLong = isLong };
     }
 
     /// <summary>Returns the size of a receipt that has no replies.</summary>

@@ -8,6 +8,7 @@ using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
 using Gache.Replication.Waiting;
+using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
 
@@ -71,6 +72,9 @@ internal sealed class ShardRequest : StoreRequest
     /// <inheritdoc/>
     public override int Bytes { get; }
 
+    /// <inheritdoc/>
+    public override bool MayStopShard(KeyValueStore store) => Parts.Limits is not { } limits || Parts.Stops.MayBegin(store, limits.Time);
+
     /// <summary>Runs the request at this node's replica.</summary>
     /// <returns>A task that completes on a thread that must not block. Call <see cref="End"/> then.</returns>
     public ValueTask RunAsync(IShard own, Permit permit)
@@ -83,6 +87,7 @@ internal sealed class ShardRequest : StoreRequest
     public StepEnd[] End()
     {
         if (calls[0].Options.Arrival != 0) waits?.EndTurn(calls[0].Options.Arrival);
+        if (IsLong) Parts.Stops.Ended(calls[0], StoppedFor, EffectBytes, ends[0].Value.Length);
         if (Refusal is not { } refusal) return ends;
         if (IsFatal) return [.. ends.Select(static _ => StepEnd.Error(RedisErrors.EndedLeader))];
 

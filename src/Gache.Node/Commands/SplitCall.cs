@@ -1,5 +1,6 @@
 using Gache.Commands;
 using Gache.Node.Requests;
+using Gache.Node.Sessions;
 using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
@@ -40,8 +41,9 @@ internal static class SplitCall
     {
         CommandCall call = whole.Call!;
         ILookup<ReadOnlyMemory<byte>, WatchedKey> watched = call.Watched.ToLookup(static one => one.Key, ByteKeys.Instance);
-        CommandOperation[] steps =
-            [.. parts.Select(part => new CommandOperation { IsPart = true }.Begin(whole.Permit, PartOf(call, part, watched)))];
+        CommandDeadline? deadline = ((CommandOperation)whole).Deadline;
+        CommandOperation[] steps = [.. parts.Select(part =>
+            new CommandOperation { IsPart = true, Deadline = deadline }.Begin(whole.Permit, PartOf(call, part, watched)))];
         using var share = new BudgetShare(runner.Replies);
         string? stopped = null;
         await runner.RunAsync(own, steps, () => (stopped = Reserve(steps, share, call.Options, gone)) is null, gone).ConfigureAwait(false);

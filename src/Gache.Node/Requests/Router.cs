@@ -223,7 +223,13 @@ internal sealed class Router
         if (!Array.Exists(ends, static end => end.IsUnknown)) return (ends, default);
 
         var left = TimeSpan.FromTicks(Math.Max(0, (timeout - Time.GetElapsedTime(began)).Ticks));
-        await ((Task)wait.Outcome.WaitAsync(left, Time, gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        do
+        {
+            await ((Task)wait.Outcome.WaitAsync(left, Time, gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            left = LeaderTimeout;
+        }
+        while (!wait.Outcome.IsCompleted && !gone.IsCancellationRequested && own.Status.IsStopped); // the outcome follows a large command
+
         await Yield(); // this thread may have run the replica's step
         return (ends, wait.Outcome.IsCompleted ? await wait.Outcome.ConfigureAwait(false) : default);
     }

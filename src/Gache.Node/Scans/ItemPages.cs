@@ -45,8 +45,6 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
     public async Task<(ItemPage? Page, Declined? Why)> ReadAsync(
         Permit permit, IShard own, byte[] key, ItemQuery query, CancellationToken gone)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(gone);
-        ending.CancelAfter(settings.RedisTimeout);
         (ItemCursor? from, int count) = (query.From, query.Limit);
         for (int tries = 0; tries < MaxTries; tries++)
         {
@@ -57,7 +55,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
                 IsTransaction = true, Options = new CallOptions(IsVersion3: false, settings.MaxValueBytes, maxBytes),
             };
             CommandOperation step = new CommandOperation().Begin(permit, call);
-            await RunAsync(own, step, query.Level, ending.Token).ConfigureAwait(false);
+            await RunAsync(own, step, query.Level, gone).ConfigureAwait(false);
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return (null, Refused.OfEnded(permit));
             if (!step.IsDone) return (null, step.WaitsBecause ?? new(ProblemTable.NoLeader, "no leader of the key's shard has answered"));
             if (step.Failure is { } failure) return (null, failure);
@@ -104,8 +102,9 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         var words => new(ProblemTable.AnswerTooLarge, words[^1]),
     };
 
-    private async Task RunAsync(IShard own, CommandOperation step, ReadLevel level, CancellationToken ended)
+    private async Task RunAsync(IShard own, CommandOperation step, ReadLevel level, CancellationToken gone)
     {
+        long began = router.Time.GetTimestamp();
         List<CommandOperation> steps = [step];
         if (level == ReadLevel.Linearizable && router.ReadsAsFollower(own)) level = ReadLevel.LinearizableAtAnyMember;
         if (level != ReadLevel.Linearizable)
@@ -114,6 +113,9 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
             await router.Yield(); // this thread has run the replica's step
         }
 
-        if (!step.IsDone) await runner.RunAsync(own, steps, () => !ended.IsCancellationRequested, ended).ConfigureAwait(false);
+        if (!step.IsDone) await runner.RunAsync(own, steps, MayGoOn, gone).ConfigureAwait(false);
+
+        // A running call has its own timeout, which is longer for a long request.
+        bool MayGoOn() => !gone.IsCancellationRequested && router.Time.GetElapsedTime(began) < settings.RedisTimeout;
     }
 }

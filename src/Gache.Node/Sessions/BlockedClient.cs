@@ -23,6 +23,7 @@ internal sealed class BlockedClient : IDisposable
         if (session.Reply.Unflushed > 0) await connection.FlushAsync().ConfigureAwait(false);
         if (connection.IsGone) session.IsEnding = true; // nobody would get the item
         if (session.IsEnding) return;
+        session.Deadline.Start(); // it is not armed, but limits the wait for a stopped shard
         using var client = new BlockedClient();
         CancellationToken gone = connection.RequestAborted;
         using CancellationTokenRegistration stopping = connection.Stopping.Register(() => client.TryUnblock(withError: false));

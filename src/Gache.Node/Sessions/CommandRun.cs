@@ -122,6 +122,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     {
         if (steps.Count == keptSteps.Count) keptSteps.Add(new CommandOperation());
         CommandOperation step = keptSteps[steps.Count].Begin(permit, command, options, session.Watch.MissingKeysOf(command));
+        step.Deadline = session.Deadline;
         steps.Add(step);
         commands.Add(new PlannedCommand((RedisCommand)command.Row, step, null));
         hasWrites |= command.Row.IsWrite;

@@ -183,7 +183,7 @@ internal sealed class PlainRun(SessionHost host)
     private static bool TryEnd(CommandOperation step, in ReadAnswer read)
     {
         if (read.Refusal is not { } refusal) step.End(read);
-        else if (StepEnd.Refused(refusal) is { MayGoElsewhere: false } end) step.End(end);
+        else if (step.Deadline!.RenewIfBusy(StepEnd.Refused(refusal)) is { MayGoElsewhere: false } end) step.End(end);
         return step.IsDone;
     }
 
@@ -220,7 +220,7 @@ internal sealed class PlainRun(SessionHost host)
         for (int i = 0; i < ends.Length; i++)
         {
             steps[i].MakeCall(); // a step without one counts as a read
-            ends[i] = StepEnd.Of(writes[i].Answer);
+            ends[i] = steps[i].Deadline!.RenewIfBusy(StepEnd.Of(writes[i].Answer));
         }
 
         BatchRun.Settle(steps, ends, mayGoElsewhere: true);

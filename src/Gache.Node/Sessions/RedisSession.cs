@@ -162,7 +162,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <summary>Executes a call of the running command at its leader, within that command's deadline.</summary>
     public async Task<CommandOperation> CallAsync(Permit permit, CommandCall call)
     {
-        CommandOperation step = new CommandOperation().Begin(permit, call);
+        CommandOperation step = new CommandOperation { Deadline = Deadline }.Begin(permit, call);
         using CancellationTokenSource calls = Deadline.LimitCalls();
         if (host.Shard is not { } own) step.End(StepEnd.Error(RedisErrors.Starting));
         else if (Deadline.MayStart()) await host.Runner.RunAsync(own, [step], Deadline.MayStart, calls.Token).ConfigureAwait(false);

@@ -141,6 +141,9 @@ internal abstract class SessionHost : IDisposable
 /// <summary>The connection of a session to its client.</summary>
 internal interface IClientConnection
 {
+    /// <summary>The address of the client.</summary>
+    string Address { get; }
+
     /// <summary>How often the connection has waited for the client to read replies.</summary>
     int Waits { get; }
 

@@ -66,14 +66,18 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
             open.RemoveAll(line => line.IsDone);
             if (open.Count == 0) return new(false);
             var groups = Group(own, open, waitsForLeaders, out inRound, out why);
-            var running = new List<Task<Declined?>>(groups.Count);
+            var running = new List<Task<(Declined?, bool)>>(groups.Count);
             foreach ((NodeId _, var group) in groups) running.Add(RunAsync(own, group.Peer, group.Lines, gone));
-            foreach (Task<Declined?> one in running)
-                if (await one.ConfigureAwait(false) is { } refused) why ??= refused;
+            bool hasNewTimeout = false;
+            foreach (Task<(Declined?, bool)> one in running)
+            {
+                (Declined? refused, bool isRenewed) = await one.ConfigureAwait(false);
+                (why, hasNewTimeout) = (why ?? refused, hasNewTimeout || isRenewed);
+            }
 
             await ShardOperation.AuthorizeAsync(all).ConfigureAwait(false); // also what was read in earlier rounds
             why = open.RemoveAll(line => line.IsDone) > 0 ? null : why ?? NoLeader;
-            return new(true, WantsRetry: why is not null && waitsForLeaders);
+            return new(true, WantsRetry: why is not null && waitsForLeaders, MadeProgress: hasNewTimeout);
         }
     }
 
@@ -114,12 +118,13 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
     }
 
     /// <summary>Sends one leader its lines.</summary>
-    /// <returns>The reason why some lines are still open; null if none is, or if they only wait for their turn.</returns>
-    private async Task<Declined?> RunAsync(IShard own, ClusterPeer? peer, List<ShardOperation> lines, CancellationToken gone)
+    /// <returns>The result of <see cref="Settle"/>, and whether the wait for a leader starts again.</returns>
+    private async Task<(Declined?, bool)> RunAsync(IShard own, ClusterPeer? peer, List<ShardOperation> lines, CancellationToken gone)
     {
         lines.ForEach(static line => line.BeginTry());
         StepEnd[] ends = await runAtLeader(own, peer, lines, gone).ConfigureAwait(false);
-        return Settle(lines, ends, mayGoElsewhere: followsLeader || peer is not null || router.Cluster is not null);
+        bool mayGoElsewhere = followsLeader || peer is not null || router.Cluster is not null;
+        return (Settle(lines, ends, mayGoElsewhere), Array.Exists(ends, static end => end.HasNewTimeout));
     }
 
     /// <summary>Ends lines with their results. Those that another node may carry out, or that wait for their turn, stay open.</summary>

@@ -169,6 +169,9 @@ internal readonly record struct StepEnd(
     /// <summary>True if the reply is an error after which a retry may succeed. Only code for earlier versions gives such replies.</summary>
     public bool IsTemporary { get; init; }
 
+    /// <summary>True if a large command has used up the time of a refused operation, and its next try gets the whole time.</summary>
+    public bool HasNewTimeout { get; init; }
+
     /// <summary>True if a call has changed keys.</summary>
     public bool HasChanged { get; init; }
 
@@ -205,7 +208,7 @@ internal readonly record struct StepEnd(
         };
 
     /// <summary>True if the operation was surely not executed, and may succeed at another node or in a moment.</summary>
-    public bool MayGoElsewhere => Kind == StepEndKind.Deferred
+    public bool MayGoElsewhere => Kind == StepEndKind.Deferred || HasNewTimeout
         || Answer.Refusal is { Code: RefusalCode.NotLeader or RefusalCode.NotServed or RefusalCode.NotServing or RefusalCode.ShuttingDown }
         || Answer.Refusal is { Code: RefusalCode.Superseded or RefusalCode.NoLeader };
 }

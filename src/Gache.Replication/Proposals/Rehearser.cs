@@ -44,7 +44,8 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     public bool IsWaiting => waiting.Count > 0;
 
     /// <summary>True if a long request comes next. Nothing else may be proposed then.</summary>
-    public bool IsLongDue => waitingLong.Count > 0 && state.NowTick >= restsUntilTick && waitingLong.Peek().Request.MayStopShard;
+    public bool IsLongDue =>
+        waitingLong.Count > 0 && state.NowTick >= restsUntilTick && waitingLong.Peek().Request.MayStopShard(state.Store);
 
     /// <summary>True while the entries of this leader's long request are not applied. A write behind them could time out.</summary>
     public bool IsLongPending => pendingLong is not null && pendingLong.Value.Term == core.Term && state.IsLeader;
@@ -137,7 +138,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     /// <returns>True if the store is lent.</returns>
     public bool TryLend()
     {
-        if (!IsLongDue || !state.IsLeader || !IsLogApplied || !core.TakesProposals) return false;
+        if (!state.IsLeader || !IsLongDue || !IsLogApplied || !core.TakesProposals) return false;
         RequestOperation next = waitingLong.Dequeue();
         if (RefusalOf(next.Request) is { } refusal)
         {

@@ -1,5 +1,6 @@
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
+using Gache.Store.Commands;
 
 namespace Gache.Replication.Requests;
 
@@ -13,29 +14,39 @@ internal sealed class StoppedRequests(
     private readonly long earlyTicks = ReplicaOptions.InTicks(state.Options.RequestTimeout * 2 / 5);
     private readonly List<Operation> afterLoan = [];
 
+    /// <summary>Below level 4 a request may come from a released version, which would take an unknown code for a fault.</summary>
+    private Refusal Busy => state.Store.FeatureLevel >= FeatureLevels.Fourth ? Refusals.Busy : Refusals.DeadlineInQueue;
+
     /// <summary>Refuses the requests that have waited for three fifths of their time.</summary>
     /// <param name="isLent">True if the store is lent.</param>
     public void RefuseLate(bool isLent)
     {
         long tick = state.NowTick + earlyTicks;
-        while ((writes.TakeExpired(tick) ?? (Operation?)rehearser.TakeExpired(tick) ?? reads.TakeExpired(tick)) is { } late)
+
+        // Commands that write get it after one fifth. Their session sends them again, but a failover may have used up most of its time.
+        long ofCommands = Busy.Code == RefusalCode.Busy ? tick + earlyTicks : tick;
+        while ((writes.TakeExpired(tick) ?? (Operation?)rehearser.TakeExpired(ofCommands) ?? reads.TakeExpired(tick)) is { } late)
         {
             // The waits for conditions look at the store, and apply calls them.
             if (isLent && late.Waiting is not null) afterLoan.Add(late);
-            else answers.Refuse(late, Refusals.Busy);
+            else answers.Refuse(late, Busy);
         }
 
-        if (isLent) incoming.Remove(IsLate, late => answers.Refuse(late, Refusals.Busy));
+        if (isLent) incoming.Remove(IsLate, late => answers.Refuse(late, Busy));
 
-        bool IsLate(Operation one) =>
-            one.Waiting is null && one.DeadlineTick <= (one is RequestOperation { Request.IsLong: true } ? state.NowTick : tick);
+        bool IsLate(Operation one) => one.Waiting is null && one.DeadlineTick <= one switch
+        {
+            RequestOperation { Request.IsLong: true } => state.NowTick,
+            RequestOperation { IsWrite: true } => ofCommands,
+            _ => tick,
+        };
     }
 
     /// <summary>Gives the refusals that had to wait for the store.</summary>
     public void EndLoan()
     {
         if (afterLoan.Count == 0) return;
-        foreach (Operation late in afterLoan) answers.Refuse(late, Refusals.Busy);
+        foreach (Operation late in afterLoan) answers.Refuse(late, Busy);
         afterLoan.Clear();
     }
 }

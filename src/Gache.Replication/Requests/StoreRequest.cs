@@ -1,4 +1,5 @@
 using Gache.Replication.Reads;
+using Gache.Store;
 using Gache.Store.Effects;
 
 namespace Gache.Replication.Requests;
@@ -15,9 +16,6 @@ public abstract class StoreRequest
 
     /// <summary>True if the request takes too long for the step. It is rehearsed alone, on another thread, even if it only reads.</summary>
     public bool IsLong { get; protected set; }
-
-    /// <summary>False while a long request must not begin yet. The step asks again and again.</summary>
-    public virtual bool MayStopShard => true;
 
     /// <summary>How long a long request has stopped its shard.</summary>
     public TimeSpan StoppedFor { get; internal set; }
@@ -48,6 +46,9 @@ public abstract class StoreRequest
 
     /// <summary>The request on its way through the replica.</summary>
     internal RequestOperation Operation { get; }
+
+    /// <summary>Returns false while a long request must not begin yet. The step asks again and again.</summary>
+    public virtual bool MayStopShard(KeyValueStore store) => true;
 
     /// <summary>Runs the commands in their order, as many as fit. Called again if the results were dropped.</summary>
     /// <param name="keys">The keys: a <see cref="Rehearsal"/>, unless the request only reads.</param>

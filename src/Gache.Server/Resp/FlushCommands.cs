@@ -2,10 +2,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
-using Gache.Node.Requests;
-using Gache.Node.Scans;
 using Gache.Node.Sessions;
-using Gache.Replication;
 using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Slots;
@@ -13,14 +10,12 @@ using static Gache.Node.Sessions.CommandOutcome;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Commands that empty databases. They delete in slices and answer at the end, so they are not atomic.</summary>
+/// <summary>Commands that empty databases. They check rights and options, and start a <see cref="FlushRun"/>.</summary>
 /// <remarks>A flush goes on if its client leaves, as in Redis. <see cref="ServerSession.FindKeys"/> says which shards it covers.</remarks>
 internal static class FlushCommands
 {
     private const string NotAllowed = "ERR refused: database 0 also holds the keys of HTTP clients. Start the node with --redis-flush "
         + "to allow this, or use FLUSHDB in another database";
-
-    private static readonly RequestFailure TooLate = new(new Declined(ProblemTable.QueueTimeout, "the shard did not answer in time"));
 
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
@@ -62,51 +57,19 @@ internal static class FlushCommands
             ? new Inspected<SlotSet>(SlotSet.All, null)
             : await own.InspectOwnAsync(permit, static (store, _) => store.ServedSlots()).ConfigureAwait(false);
         if (slots.Refusal is { } refusal) return OfError(RedisErrors.Of(Declined.Of(refusal)));
-        if (!session.Deadline.MayStart()) return OfError(ErrorOf(TooLate, hasDeleted: false)); // the client may have written new keys
+        if (!session.Deadline.MayStart()) return OfError(RedisErrors.Late); // the client may have written new keys
         if (!await server.Flushes.WaitAsync(session.Deadline.LeftToStart).ConfigureAwait(false))
             return OfError("TRYAGAIN too many flushes are running at this node; nothing was changed");
 
         try
         {
-            session.Deadline.Start(); // the time of the first slice begins here
+            session.Deadline.Start(); // the time of the first shard begins here
             await server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
-            IEnumerable<PrefixDeletion> deletions =
-                from database in Enumerable.Range(first, last - first + 1)
-                from range in slots.Seen!.Ranges
-                let prefix = Databases.PrefixOf(database).ToArray()
-                select new PrefixDeletion(
-                    permit, server.Work, server.Router, own, prefix, new(range.First, default), range.Last, hidesFailovers: true);
-            return await RunAsync(session, deletions).ConfigureAwait(false);
+            return await new FlushRun(session, permit, server.Work, own).RunAsync(new(first, last, slots.Seen!)).ConfigureAwait(false);
         }
         finally
         {
             server.Flushes.Release();
         }
     }
-
-    private static async Task<CommandOutcome> RunAsync(RedisSession session, IEnumerable<PrefixDeletion> deletions)
-    {
-        bool hasDeleted = false;
-        foreach (PrefixDeletion deletion in deletions)
-        {
-            while (!deletion.IsComplete)
-            {
-                // Soon after this time the client gets an error, and may write new keys. No slice may begin then.
-                using CancellationTokenSource late = session.Deadline.LimitCalls();
-                RequestFailure? stop = await deletion.ContinueAsync(late.Token).ConfigureAwait(false);
-                hasDeleted |= deletion.Deleted > 0 || deletion.HasLostSlice;
-                if (late.IsCancellationRequested && !deletion.IsComplete) stop ??= TooLate;
-                if (stop is not null) return OfError(ErrorOf(stop, hasDeleted), hasDeleted || stop.Declined.IsUnknown);
-                session.Deadline.Start();
-            }
-        }
-
-        return new CommandOutcome(CommandOutcomeKind.Done);
-    }
-
-    /// <summary>Returns the error of a flush that stopped. Other errors than "outcome unknown" promise that nothing was changed.</summary>
-    private static string ErrorOf(RequestFailure stop, bool hasDeleted) =>
-        hasDeleted ? $"{RedisErrors.Unknown} (only some keys are removed, because {stop.Declined.Detail})"
-        : stop.Refusal is { Code: RefusalCode.MemberTooOld } tooOld ? $"ERR {tooOld.Detail}" // a repeat would not help
-        : RedisErrors.Of(stop.Declined);
 }

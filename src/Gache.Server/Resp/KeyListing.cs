@@ -112,8 +112,9 @@ internal sealed class KeyListing
                 return new((new Page(page.Keys, isLast ? ScanPosition.End : page.Next, leader.Peer is not null), null));
             }
 
-            bool wantsRetry = (refusal is null || StepEnd.Refused(refusal).MayGoElsewhere) && session.Deadline.MayStart();
-            return new((empty, RedisErrors.Of(leader.Nowhere ?? Declined.Of(refusal!))), wantsRetry);
+            StepEnd end = refusal is null ? default : session.Deadline.RenewIfBusy(StepEnd.Refused(refusal));
+            bool wantsRetry = end.MayGoElsewhere && session.Deadline.MayStart();
+            return new((empty, RedisErrors.Of(leader.Nowhere ?? Declined.Of(refusal!))), wantsRetry, MadeProgress: end.HasNewTimeout);
         }, CancellationToken.None).ConfigureAwait(false);
     }
 

@@ -92,6 +92,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     public ClientDetails Details { get; }
 
     /// <inheritdoc/>
+    public string Address => Details.Address;
+
+    /// <inheritdoc/>
     public bool DropsReplies => dropped is not null;
 
     /// <summary>The bytes of the command that is arriving, and the free bytes of its buffer.</summary>

@@ -32,6 +32,9 @@ internal sealed class RedisServer : SessionHost
         meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
         node.Commands.OnCaughtError = error => Refusals.Count(CommandOutcome.OfError(error), "a script's command");
         meter.CreateObservableCounter("gache.redis.refusals", Refusals.Read, null, "errors that Redis would not give, by kind");
+        ShardStops stops = node.Commands.Stops;
+        meter.CreateObservableCounter("gache.redis.stops", () => stops.Count, null, "commands that stopped the shard for over a second");
+        meter.CreateObservableCounter("gache.redis.stopped", () => stops.Time.TotalSeconds, "s", "the time of these stops");
         meter.CreateObservableGauge("gache.redis.connections", () => Sessions.Count, null, "open connections that speak the Redis protocol");
         meter.CreateObservableGauge("gache.redis.blocked_clients", () => BlockedClients, null, "connections whose command waits for items");
     }

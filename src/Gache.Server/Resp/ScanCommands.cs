@@ -7,6 +7,7 @@ using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Node.Sessions;
 using Gache.Primitives;
+using Gache.Replication;
 using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
@@ -166,8 +167,11 @@ internal static class ScanCommands
         }
         else
         {
-            (long keys, RequestFailure? stop) =
-                await KeyCount.OfAllShardsAsync(permit, server.Work, server.Router, own, database).ConfigureAwait(false);
+            long keys;
+            RequestFailure? stop;
+            do (keys, stop) = await KeyCount.OfAllShardsAsync(permit, server.Work, server.Router, own, database).ConfigureAwait(false);
+            while (stop?.Refusal is { Code: RefusalCode.Busy } && session.Deadline.TryRenew());
+
             if (stop is null) reply.Number(keys);
             else reply.Error(RedisErrors.Of(stop.Declined));
         }

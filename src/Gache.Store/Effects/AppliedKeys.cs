@@ -217,7 +217,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private void RefuseFor(int slot) =>
         Refuse(store.PhaseOf(slot) is SlotPhase.Handed or SlotPhase.Importing ? CommandEnd.Moving : CommandEnd.OtherShard);
 
-    private bool IsServed(int slot) => store.IsServed(slot) && without?.Contains(slot) is not true;
+    private protected bool IsServed(int slot) => store.IsServed(slot) && without?.Contains(slot) is not true;
 }
 
 /// <summary>How a command ended.</summary>

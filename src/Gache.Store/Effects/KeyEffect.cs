@@ -29,6 +29,9 @@ internal enum EffectKind : byte
 
     /// <summary>Lets all items of a collection be deleted in slices. The key is their prefix.</summary>
     DropItems = 8,
+
+    /// <summary>Removes all keys of databases, from level 4 on. It has no key, and its value is a <see cref="DatabaseFlush"/>.</summary>
+    Flush = 9,
 }
 
 /// <summary>One physical change.</summary>
@@ -59,9 +62,12 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
 
     private bool HasDue => IsOfKey && Kind != EffectKind.Remove;
 
-    private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.Publish or EffectKind.PutItem;
+    private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.Publish or EffectKind.PutItem or EffectKind.Flush;
 
-    private bool IsValid => Key.Length > 0 && Slot < Slots.Slot.Count && Value.Length <= StoreLimits.MaxValueBytes && Kind switch
+    private bool IsValid => Key.IsEmpty == (Kind == EffectKind.Flush) && Slot < Slots.Slot.Count
+        && Value.Length <= StoreLimits.MaxValueBytes && FitsItsKind;
+
+    private bool FitsItsKind => Kind switch
     {
         EffectKind.Put or EffectKind.Remove or EffectKind.SetDue => Key.Length <= StoreLimits.MaxKeyBytes,
         EffectKind.PutHead => Key.Length <= StoreLimits.MaxKeyBytes && CollectionHead.IsOne(Value),
@@ -69,6 +75,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         EffectKind.PutItem => ItemKeys.IsOfItem(Key),
         EffectKind.RemoveItems => ItemKeys.IsOfItem(Key) && Count > 0,
         EffectKind.DropItems => ItemKeys.IsPrefix(Key),
+        EffectKind.Flush => DatabaseFlush.Parse(Value) is not null,
         _ => false,
     };
 

@@ -21,7 +21,7 @@ public sealed partial class Rehearsal
     public static int? CostToFollow(ReadOnlySpan<byte> command, ulong date)
     {
         if (EffectsEntry.TryOpen(command, out EffectsEntry entry))
-            return entry.Date <= date ? 1 + entry.Changes + (command.Length / BytesOfOneChange) : null;
+            return entry.Date <= date && !entry.IsFlush ? 1 + entry.Changes + (command.Length / BytesOfOneChange) : null;
 
         var kind = (CommandKind)command[0];
         return kind == CommandKind.Time || kind.IsOfKey() ? 1 : null;

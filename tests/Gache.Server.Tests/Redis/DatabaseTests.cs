@@ -95,6 +95,7 @@ public sealed class DatabaseTests
     [InlineData("-ERR syntax error", "FLUSHDB now")]
     [InlineData("-ERR syntax error", "FLUSHALL SYNC ASYNC")]
     [InlineData("-ERR syntax error", "SCAN 0 TYPE")]
+    [InlineData("-ERR unknown command", "FLUSH.SHARD x")]
     [InlineData("-ERR FLUSHDB can be no part of a transaction", "MULTI", "FLUSHDB")]
     [InlineData("-ERR unknown command 'SWAPDB': a database is a part of its keys", "SWAPDB 0 1")]
     public async Task A_bad_command_is_refused_and_changes_nothing(string error, params string[] lines)
@@ -118,15 +119,35 @@ public sealed class DatabaseTests
         Assert.Equal(outcome, (await client.AskLinesAsync("MULTI", "SET b 1", "EXEC"))[^1]);
     }
 
-    [Fact]
-    public async Task A_flush_that_stops_says_that_nothing_was_changed_only_if_that_is_true()
+    [Theory]
+    [InlineData(FeatureLevels.Third)]
+    [InlineData(FeatureLevels.Fourth)]
+    public async Task A_flush_that_stops_says_that_nothing_was_changed_only_if_that_is_true(uint level)
     {
         await using RedisNode node = await StartInMemoryAsync(Way.TwoShards, WithFlush);
+        foreach (MemoryShard shard in (MemoryShard[])[node.First, node.Second]) shard.Apply(FeatureLevels.Encode(level));
         using RespClient client = await node.ConnectAsync();
         await client.AskLinesAsync("SET a 1", "SET b 1");
-        node.Second.RefusalOf = _ => new Refusal(RefusalCode.NoQuorum, "the reason");
+        node.Second.RefusalOf = key => // a slice has no key
+            key.Length == 0 || level == FeatureLevels.Fourth ? new Refusal(RefusalCode.NoQuorum, "the reason") : null;
         Assert.Matches("^-ERR outcome unknown.*only some keys", await client.AskLineAsync("FLUSHDB"));
         Assert.Equal("-TRYAGAIN the reason", await client.AskLineAsync("FLUSHDB"));
+    }
+
+    /// <summary>A millisecond is the time for a thousand keys.</summary>
+    [Theory]
+    [InlineData(60_000, true)]
+    [InlineData(100, false)]
+    public async Task A_flush_is_one_entry_unless_that_would_take_too_long(int maxMilliseconds, bool isOneEntry)
+    {
+        await using RedisNode node = await StartInMemoryAsync(
+            Way.Leader, all => WithFlush(all) with { MaxCommandTime = TimeSpan.FromMilliseconds(maxMilliseconds) });
+        node.First.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
+        node.First.Fill(Enumerable.Range(0, isOneEntry ? 3_000 : 100_001).Select(static i => $"{(i % 2 == 0 ? "" : "\0gache/7/")}{i}"));
+        using RespClient client = await node.ConnectAsync();
+        int writes = node.First.Writes;
+        Assert.Equal(["OK", "OK", ":0", "OK", ":0"], await client.AskLinesAsync("FLUSHALL", "FLUSHALL", "DBSIZE", "SELECT 7", "DBSIZE"));
+        Assert.Equal(isOneEntry, node.First.Writes == writes + 1);
     }
 
     /// <summary>The flush takes twice the time after which other commands get "outcome unknown".</summary>

@@ -163,7 +163,7 @@ public sealed partial class RefusalTests
     [GeneratedRegex("""gache_redis_refusals_total\{[^}]*kind="([a-z-]+)"[^}]*\} ([0-9]+)""")]
     private static partial Regex CounterLine();
 
-    private sealed class Warnings : ILoggerFactory, ILogger
+    internal sealed class Warnings(int id = 430) : ILoggerFactory, ILogger
     {
         private readonly ConcurrentQueue<string> lines = new();
 
@@ -184,7 +184,7 @@ public sealed partial class RefusalTests
         public void Log<TState>(
             LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            if (eventId.Id == 430) lines.Enqueue(formatter(state, exception));
+            if (eventId.Id == id) lines.Enqueue(formatter(state, exception));
         }
 
         public void Dispose()

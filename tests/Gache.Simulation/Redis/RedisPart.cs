@@ -1,5 +1,6 @@
 using Gache.Cluster.Calls;
 using Gache.Commands;
+using Gache.Node.Access;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
@@ -11,6 +12,7 @@ using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Simulation.Clock;
 using Gache.Simulation.Nodes;
+using Gache.Store.Slots;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Simulation.Redis;
@@ -24,8 +26,11 @@ internal sealed class RedisPart : SessionHost, ICallHandler
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5); // the default of a server
 
+    private static readonly RedisCommand FlushRow =
+        new("FLUSHDB", CommandGroup.Keys, "", 1, "") { Access = KeyAccess.Write, Later = FlushAsync };
+
     private static readonly CommandIndex<RedisCommand> AllRows =
-        new([.. CommandTable.All.Select(static row => new RedisCommand(row)), .. TransactionCommands.All]);
+        new([.. CommandTable.All.Select(static row => new RedisCommand(row)), .. TransactionCommands.All, FlushRow]);
 
     private readonly SimulatedNode node;
     private readonly RemoteSubscribers reports;
@@ -105,6 +110,15 @@ internal sealed class RedisPart : SessionHost, ICallHandler
     /// <inheritdoc/>
     public override void FreeReplyMemory()
     {
+    }
+
+    private static async Task FlushAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        CommandOutcome outcome = session.Host.Shard is not { } own ? CommandOutcome.OfError(RedisErrors.Starting)
+            : await new FlushRun(session, Grant.Open.Present, new ManyWork(session.Host.Router, RequestTimeout), own)
+                .RunAsync(new(session.Database, session.Database, SlotSet.All)).ConfigureAwait(false);
+        if (outcome.Error is null) reply.Ok();
+        else reply.Error(outcome.Error, outcome.Kind == CommandOutcomeKind.Unknown);
     }
 
     /// <summary>Ends the world if a command's function throws. A node only logs that.</summary>

@@ -47,6 +47,9 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     public async Task<bool> WatchAsync(params string[] keys) =>
         (await SendAsync($"WATCH {string.Join(' ', keys)}").ConfigureAwait(false))[0].IsExecuted;
 
+    /// <summary>Chooses the database of the next commands.</summary>
+    public void Select(int database) => session.Select(database);
+
     /// <summary>Forgets the watched keys.</summary>
     public void Unwatch() => session.Unwatch();
 

@@ -47,7 +47,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
             plot == RedisPlot.LargeCommands ? [new LargeTransactions(this, random.Fork()), tallies] :
         [
             tallies, tallies, tallies, new Transfers(this, random.Fork()), new OrderedPairs(this, random.Fork()), modelled, modelled,
-            new ExpiringKeys(this, random.Fork(), losses), new Publications(this, random.Fork()), queues,
+            new ExpiringKeys(this, random.Fork(), losses), new Publications(this, random.Fork()), queues, new Flushes(this),
         ];
     }
 

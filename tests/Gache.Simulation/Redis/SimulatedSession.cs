@@ -19,6 +19,8 @@ internal sealed class SimulatedSession : IClientConnection
     /// <summary>How the commands of the running pipeline have ended.</summary>
     public List<CommandOutcomeKind> Outcomes { get; } = [];
 
+    string IClientConnection.Address => "simulated";
+
     int IClientConnection.Waits => 0;
 
     bool IClientConnection.IsGone => false;
@@ -49,6 +51,9 @@ internal sealed class SimulatedSession : IClientConnection
         written.Clear();
         return [.. replies];
     }
+
+    /// <summary>Chooses the database of the next commands.</summary>
+    public void Select(int database) => session.Database = database;
 
     /// <summary>Forgets the watched keys.</summary>
     public void Unwatch() => session.Watch.Clear();

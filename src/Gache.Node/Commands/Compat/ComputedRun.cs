@@ -29,7 +29,8 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     private const string CrossSlot = "CROSSSLOT Keys in request don't hash to the same slot: give them the same {tag}, "
         + "or allow all keys of a shard with gache cluster upgrade";
 
-    private const string NeedsUpgrade = "ERR scripts, channels and the databases 1 to 15 need feature level 3. "
+    /// <summary>The error of a call that only a leader can execute, if that leader does not know it.</summary>
+    public const string NeedsUpgrade = "ERR scripts, channels and the databases 1 to 15 need feature level 3. "
         + "When all nodes run this version, run gache cluster upgrade";
 
     private const string ExpiryTooFar = "ERR invalid expire time: 10 years are the longest before gache cluster upgrade, "
