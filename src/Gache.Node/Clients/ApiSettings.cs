@@ -1,7 +1,7 @@
 using Gache.Commands;
 using Gache.Log.Files;
 using Gache.Node.Access;
-using Gache.Node.Steps;
+using Gache.Node.Batches;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Store;

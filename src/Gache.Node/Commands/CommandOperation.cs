@@ -1,9 +1,9 @@
 using Gache.Commands;
 using Gache.Commands.Types;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Problems;
 using Gache.Node.Sessions;
-using Gache.Node.Steps;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
@@ -32,9 +32,9 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     /// <inheritdoc/>
     public override bool KeepsOrderInShard => true;
 
-    /// <summary>The error with which the step ended; null if it has another reply, or if a shortcut has yet to write it.</summary>
+    /// <summary>The error with which the operation ended; null if it has another reply, or if a shortcut has yet to write it.</summary>
     public string? Error => Failure is { } failure ? RedisErrors.Of(failure)
-        : Result.Kind == StepEndKind.Replied ? Replies.ErrorOf(Result.Value.Span)
+        : Result.Kind == ShardResultKind.Replied ? Replies.ErrorOf(Result.Value.Span)
         : null;
 
     /// <summary>True if the operation surely had no effect, and may succeed in a moment.</summary>
@@ -55,14 +55,14 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
         }
     }
 
-    /// <summary>Makes this the step of a single command.</summary>
+    /// <summary>Makes this the operation of a single command.</summary>
     /// <param name="permit">The permit for the command.</param>
     /// <param name="command">The command.</param>
     /// <param name="options">The options of its connection.</param>
     /// <param name="watched">The watched keys among the command's keys; null for none.</param>
     public CommandOperation Begin(Permit permit, in Invocation command, in CallOptions options, WatchedKey[]? watched = null)
     {
-        // Such a step has no key for which its permit could be renewed. So it ends if any of the rights that it carries does (P13).
+        // Such an operation has no key for which its permit could be renewed. So it ends if any of the rights that it carries does (P13).
         KeyIndexes keys = command.Row.Keys.In(command.Args);
         if (command.Row.ReachOf is not null || keys.Count == 0)
             return Begin(permit, new CommandCall([command], watched) { Options = options });
@@ -75,7 +75,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
         return this;
     }
 
-    /// <summary>Makes this the step of a call.</summary>
+    /// <summary>Makes this the operation of a call.</summary>
     public CommandOperation Begin(Permit permit, CommandCall call)
     {
         (Permit, Key) = (permit, default);
@@ -83,7 +83,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
         return this;
     }
 
-    /// <summary>Gives an open step its call, unless it has one. It then takes no shortcut.</summary>
+    /// <summary>Gives an open operation its call, unless it has one. It then takes no shortcut.</summary>
     /// <param name="watched">The watched keys among the command's keys; null for none.</param>
     public void MakeCall(WatchedKey[]? watched = null) => Call ??= new CommandCall([Command], watched) { Options = Options };
 
@@ -98,15 +98,15 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     public void End(in ReadAnswer read)
     {
         if (read.MustDispose) held = read;
-        End(new StepEnd(StepEndKind.Read, new WriteAnswer(null, read.Revision, read.IsFound), read.Value) { Collection = read.Collection });
+        End(new ShardResult(ShardResultKind.Read, new(null, read.Revision, read.IsFound), read.Value) { Collection = read.Collection });
     }
 
-    /// <summary>Writes the reply of a step that has no <see cref="Error"/>.</summary>
+    /// <summary>Writes the reply of an operation that has no <see cref="Error"/>.</summary>
     public void WriteReply(RespWriter reply)
     {
-        if (Result.Kind == StepEndKind.Replied) reply.Raw(Result.Value.Span);
+        if (Result.Kind == ShardResultKind.Replied) reply.Raw(Result.Value.Span);
         else if (Result.Collection is not null) reply.Error(CommandErrors.WrongType);
-        else if (Result.Kind == StepEndKind.Read) StringCommands.ReplyToGet(reply, Result.Answer.Existed, Result.Value.Span);
+        else if (Result.Kind == ShardResultKind.Read) StringCommands.ReplyToGet(reply, Result.Answer.Existed, Result.Value.Span);
         else ReplyToWrite(Command.Row, Result.Answer, reply);
     }
 
@@ -114,7 +114,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     public static void ReplyToWrite(CommandRow command, in WriteAnswer answer, RespWriter reply) =>
         command.Plain!.Reply(reply, new ApplyResult(answer.Status, answer.Revision, answer.Existed, answer.Number));
 
-    /// <summary>Refuses an open step whose time is over.</summary>
+    /// <summary>Refuses an open operation whose time is over.</summary>
     public void FailAsLate() => Fail(WaitsBecause ?? new(ProblemTable.QueueTimeout, RedisErrors.LateDetail));
 
     /// <summary>Releases the value or the reply, because it was sent to the client.</summary>

@@ -1,10 +1,10 @@
 using Gache.Cluster.Routing;
 using Gache.Cluster.Slots;
 using Gache.Commands;
+using Gache.Node.Batches;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Commands.Compat;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -16,8 +16,8 @@ namespace Gache.Node.Commands;
 /// <summary>Takes the commands of a Redis connection to the leaders of their shards, also through a failover.</summary>
 internal sealed class CommandRunner
 {
-    private static readonly StepEnd TooOld = StepEnd.Refused(new Refusal(RefusalCode.MemberTooOld, "the shard is below feature level 3"));
-    private static readonly StepEnd NoMemory = StepEnd.Refused(new Refusal(RefusalCode.Overloaded, RedisErrors.NoMemoryDetail));
+    private static readonly ShardResult TooOld = ShardResult.Refused(new(RefusalCode.MemberTooOld, "the shard is below feature level 3"));
+    private static readonly ShardResult NoMemory = ShardResult.Refused(new Refusal(RefusalCode.Overloaded, RedisErrors.NoMemoryDetail));
 
     private readonly Router router;
     private readonly TimeSpan timeout;
@@ -47,49 +47,49 @@ internal sealed class CommandRunner
     /// <summary>Runs commands that wait for items.</summary>
     public BlockingRun Blocking { get; }
 
-    /// <summary>Executes the open steps of one connection in their order (P14).</summary>
+    /// <summary>Executes the open operations of one connection in their order (P14).</summary>
     /// <param name="own">This node's shard.</param>
-    /// <param name="steps">The steps.</param>
-    /// <param name="mayGoOn">Returns false if no further step may begin. Steps that have not begun then stay open.</param>
-    /// <param name="gone">Cancelled when the client no longer waits. Running steps then end, perhaps with an unknown outcome.</param>
-    public Task RunAsync(IShard own, IReadOnlyList<CommandOperation> steps, Func<bool>? mayGoOn, CancellationToken gone)
+    /// <param name="operations">The operations.</param>
+    /// <param name="mayGoOn">Returns false if no further operation may begin. Operations that have not begun then stay open.</param>
+    /// <param name="gone">Cancelled when the client no longer waits. Running operations then end, perhaps with an unknown outcome.</param>
+    public Task RunAsync(IShard own, IReadOnlyList<CommandOperation> operations, Func<bool>? mayGoOn, CancellationToken gone)
     {
-        foreach (CommandOperation step in steps)
-            if (!step.IsDone) step.MakeCall();
+        foreach (CommandOperation operation in operations)
+            if (!operation.IsDone) operation.MakeCall();
 
-        return batch.RunAsync(own, steps, mayGoOn, waitsForLeaders: true, gone);
+        return batch.RunAsync(own, operations, mayGoOn, waitsForLeaders: true, gone);
     }
 
-    /// <summary>Gives open steps straight to this node's replica, if its shard has all their slots. It uses no other thread.</summary>
-    /// <remarks>If a step stays open, all later ones do (P14). They need <see cref="RunAsync"/>.</remarks>
+    /// <summary>Gives open operations straight to this node's replica, if its shard has all their slots. It uses no other thread.</summary>
+    /// <remarks>If an operation stays open, all later ones do (P14). They need <see cref="RunAsync"/>.</remarks>
     /// <returns>A task that completes on a thread that must not block.</returns>
-    public async ValueTask TryOwnReplicaAsync(IShard own, List<CommandOperation> steps, ReadLevel level)
+    public async ValueTask TryOwnReplicaAsync(IShard own, List<CommandOperation> operations, ReadLevel level)
     {
-        var calls = new CommandCall[steps.Count];
+        var calls = new CommandCall[operations.Count];
         for (int i = 0; i < calls.Length; i++)
         {
-            if (router.RouteOf(steps[i].Slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return;
-            if (level == ReadLevel.LinearizableAtAnyMember && steps[i].Command.Row is { UsesLeadersState: true }) return;
-            steps[i].MakeCall();
-            calls[i] = steps[i].Call!;
+            if (router.RouteOf(operations[i].Slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return;
+            if (level == ReadLevel.LinearizableAtAnyMember && operations[i].Command.Row is { UsesLeadersState: true }) return;
+            operations[i].MakeCall();
+            calls[i] = operations[i].Call!;
             if (RequestWire.IsLarge(calls[i])) return;
         }
 
-        StepEnd[] ends = await RunHereAsync(own, steps[0].Permit, calls, level, isLong: false, default).ConfigureAwait(false);
+        ShardResult[] ends = await RunHereAsync(own, operations[0].Permit, calls, level, isLong: false, default).ConfigureAwait(false);
         for (int i = 0; i < ends.Length; i++)
         {
-            ends[i] = steps[i].Deadline?.RenewIfBusy(ends[i]) ?? ends[i];
-            steps[i].MustRunLong = ends[i].Kind == StepEndKind.MustRunLong;
+            ends[i] = operations[i].Deadline?.RenewIfBusy(ends[i]) ?? ends[i];
+            operations[i].MustRunLong = ends[i].Kind == ShardResultKind.MustRunLong;
 
             // A request goes on after a call only if that call has ended for good. So the first one that has not is the last to look at.
             bool needsRunner = ends[i].IsHandedBack || ends[i].NeedsCompat;
             if (needsRunner || (ends[i].MayGoElsewhere && !ends.Skip(i).Any(static end => end.IsUnknown))) return;
-            steps[i].End(ends[i]);
+            operations[i].End(ends[i]);
         }
     }
 
     /// <summary>Runs calls at this node's replica. The task completes on a thread that must not block.</summary>
-    public async ValueTask<StepEnd[]> RunHereAsync(
+    public async ValueTask<ShardResult[]> RunHereAsync(
         IShard own, Permit permit, IReadOnlyList<CommandCall> calls, ReadLevel level, bool isLong, CancellationToken gone)
     {
         using var share = new BudgetShare(Replies);
@@ -98,29 +98,29 @@ internal sealed class CommandRunner
         return request.End();
     }
 
-    /// <summary>Runs the first steps, as many as make one request. The others are deferred.</summary>
-    private async Task<StepEnd[]> RunAtLeaderAsync(
-        IShard own, ClusterPeer? peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone)
+    /// <summary>Runs the first operations, as many as make one request. The others are deferred.</summary>
+    private async Task<ShardResult[]> RunAtLeaderAsync(
+        IShard own, ClusterPeer? peer, IReadOnlyList<ShardOperation> operations, CancellationToken gone)
     {
-        var ends = new StepEnd[steps.Count];
-        var head = (CommandOperation)steps[0]; // all are of one session
-        if (SplitCall.ByLeader(router, own, steps[0].Call!) is { } split)
+        var ends = new ShardResult[operations.Count];
+        var head = (CommandOperation)operations[0]; // all are of one session
+        if (SplitCall.ByLeader(router, own, operations[0].Call!) is { } split)
         {
-            ends[0] = await SplitCall.RunAsync(this, own, steps[0], split, gone).ConfigureAwait(false);
+            ends[0] = await SplitCall.RunAsync(this, own, operations[0], split, gone).ConfigureAwait(false);
             return ends;
         }
 
-        List<CommandCall> calls = [steps[0].Call!];
-        for (long bytes = calls[0].Bytes; calls.Count < Math.Min(steps.Count, ManyLimits.LinesAtOnce);)
+        List<CommandCall> calls = [operations[0].Call!];
+        for (long bytes = calls[0].Bytes; calls.Count < Math.Min(operations.Count, ManyLimits.LinesAtOnce);)
         {
-            CommandCall next = steps[calls.Count].Call!;
+            CommandCall next = operations[calls.Count].Call!;
             if ((bytes += next.Bytes) > ManyLimits.BytesAtOnce || SplitCall.ByLeader(router, own, next) is not null) break;
             if (RequestWire.IsLarge(next)) break;
             calls.Add(next);
         }
 
         bool isKnownOld = computed.IsQuicker(own, peer, calls);
-        StepEnd[] first = head.MustRunLong || RequestWire.IsLarge(calls[0]) ? [new StepEnd(StepEndKind.MustRunLong)]
+        ShardResult[] first = head.MustRunLong || RequestWire.IsLarge(calls[0]) ? [new ShardResult(ShardResultKind.MustRunLong)]
             : isKnownOld ? [TooOld]
             : await AskAsync(calls, isLong: false).ConfigureAwait(false);
         head.MustRunLong = false; // another leader may be quicker
@@ -131,24 +131,25 @@ internal sealed class CommandRunner
 
         // All ways from here may take long. A task that ended before it was awaited has left this method on the socket's thread.
         if (!isKnownOld) await router.Yield();
-        if (ends[at].Kind == StepEndKind.MustRunLong)
+        if (ends[at].Kind == ShardResultKind.MustRunLong)
             ends[at] = await (head.Deadline?.RunLongAsync(AskLongAsync) ?? AskLongAsync()).ConfigureAwait(false);
 
-        if (ends[at].MayGoElsewhere && calls[at].LostLeaders > 1) ends[at] = StepEnd.Error(RedisErrors.EndedLeader); // it may be why
-        if (ends[at].Kind == StepEndKind.MustSplit)
-            ends[at] = await SplitCall.RunAsync(this, own, steps[at], SplitCall.BySlot(calls[at]), gone).ConfigureAwait(false);
+        if (ends[at].MayGoElsewhere && calls[at].LostLeaders > 1) ends[at] = ShardResult.Error(RedisErrors.EndedLeader); // it may be why
+        if (ends[at].Kind == ShardResultKind.MustSplit)
+            ends[at] = await SplitCall.RunAsync(this, own, operations[at], SplitCall.BySlot(calls[at]), gone).ConfigureAwait(false);
         else if (ends[at].NeedsCompat)
-            (await computed.RunAsync(own, [.. steps.Take(at..calls.Count)], ends[at].Kind, gone).ConfigureAwait(false)).CopyTo(ends, at);
+            (await computed.RunAsync(own, [.. operations.Take(at..calls.Count)], ends[at].Kind, gone).ConfigureAwait(false))
+                .CopyTo(ends, at);
 
         return ends;
 
-        async Task<StepEnd> AskLongAsync()
+        async Task<ShardResult> AskLongAsync()
         {
             calls[at].Client = head.Deadline?.Client;
             return (await AskAsync([calls[at]], isLong: true).ConfigureAwait(false))[0];
         }
 
-        async Task<StepEnd[]> AskAsync(List<CommandCall> asked, bool isLong)
+        async Task<ShardResult[]> AskAsync(List<CommandCall> asked, bool isLong)
         {
             // The reply to a write cannot be refused when it has arrived, so it may exceed the budget. Then no further call is sent (P10).
             if (peer is not null && Replies.Taken > Replies.LimitBytes) return [.. asked.Select(static _ => NoMemory)];
@@ -156,7 +157,7 @@ internal sealed class CommandRunner
             if (peer is not null)
                 return await RequestHandler.CallAsync(router, own, peer, asked, isLong, limit, gone).ConfigureAwait(false);
 
-            StepEnd[] here = await RunHereAsync(own, steps[0].Permit, asked, ReadLevel.Linearizable, isLong, gone).ConfigureAwait(false);
+            ShardResult[] here = await RunHereAsync(own, head.Permit, asked, ReadLevel.Linearizable, isLong, gone).ConfigureAwait(false);
             await router.Yield(); // this thread has run the replica's step, and has other requests to answer
             return here;
         }

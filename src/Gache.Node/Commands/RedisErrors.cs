@@ -1,6 +1,6 @@
 using Gache.Commands;
+using Gache.Node.Batches;
 using Gache.Node.Problems;
-using Gache.Node.Steps;
 using Gache.Replication;
 using Gache.Store.Scans;
 

@@ -3,8 +3,8 @@ using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -35,13 +35,13 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
 
     /// <summary>Sends calls to a leader. If its answer does not come, a member of the same shard finds their outcome in its log.</summary>
     /// <remarks>Scripts go as their hashes. If the leader lacks one, the calls go again with the texts.</remarks>
-    public static async Task<StepEnd[]> CallAsync(
+    public static async Task<ShardResult[]> CallAsync(
         Router router, IShard own, ClusterPeer peer, List<CommandCall> calls, bool isLong, TimeSpan timeout, CancellationToken gone)
     {
         HashSet<Script> texts = [];
         bool isRead = calls.TrueForAll(static call => call.IsReadOnly);
         if (isRead) return await SendAsync(null, gone).ConfigureAwait(false);
-        (StepEnd[] ends, Receipt logged) = await router.WriteInTermAsync(own, peer, SendAsync, timeout, gone).ConfigureAwait(false);
+        (ShardResult[] ends, Receipt logged) = await router.WriteInTermAsync(own, peer, SendAsync, timeout, gone).ConfigureAwait(false);
         return logged.Kind switch
         {
             ReceiptKind.Executed => RequestWire.ReadEnds(logged.Content, calls) ?? ends,
@@ -52,7 +52,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         Task<CallResult> CallAsAsync(CallKind kind, ReadOnlyMemory<byte> body, CancellationToken until) =>
             router.CallAsync(peer, calls[0].Slot, kind, body, isRead, until, timeout);
 
-        async Task<StepEnd[]> SendAsync(ReceiptWait? wait, CancellationToken until)
+        async Task<ShardResult[]> SendAsync(ReceiptWait? wait, CancellationToken until)
         {
             var request = new ForwardedCalls(calls, wait?.Term ?? 0, wait?.Id) { IsLong = isLong };
             ReadOnlyMemory<byte> body = RequestWire.Encode(request, texts, isLong ? calls[0].Client : null);
@@ -60,22 +60,22 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
             if (isLong && result.IsOfUnknownKind)
             {
                 bool fits = body.Length <= CallLimits.MaxBodyBytes && RequestWire.HasShortCounts(calls[0]);
-                if (!fits) return [StepEnd.Error(RedisErrors.LeaderTooOld)];
+                if (!fits) return [ShardResult.Error(RedisErrors.LeaderTooOld)];
                 result = await CallAsAsync(CallKind.Commands, RequestWire.Encode(request, texts), until).ConfigureAwait(false);
             }
 
-            if (result.IsTooLarge && calls.Count == 1) return [StepEnd.Error(RedisErrors.TooLargeForLeader(result.Detail))];
+            if (result.IsTooLarge && calls.Count == 1) return [ShardResult.Error(RedisErrors.TooLargeForLeader(result.Detail))];
             if (isLong && result.Outcome == CallOutcome.Unknown) calls[0].LostLeaders++;
             if (result.Outcome == CallOutcome.Answered && result.Body.Span.SequenceEqual(RequestWire.ScriptsWanted.Span))
             {
-                if (texts.Count > 0) return [StepEnd.Error(ScriptCache.Busy)];
+                if (texts.Count > 0) return [ShardResult.Error(ScriptCache.Busy)];
                 calls = TakeWithTexts(calls, texts, isLong ? MaxLongBytes : RequestWire.MaxCallBytes);
                 if (calls.Count > 0) return await SendAsync(wait, until).ConfigureAwait(false);
-                return [isLong ? StepEnd.Error(ScriptsTooLarge) : new StepEnd(StepEndKind.MustRunLong)];
+                return [isLong ? ShardResult.Error(ScriptsTooLarge) : new ShardResult(ShardResultKind.MustRunLong)];
             }
 
             return (result.Outcome == CallOutcome.Answered ? RequestWire.ReadEnds(result.Body, calls) : null)
-                ?? [.. calls.Select(call => StepEnd.Refused(Router.RefusalOf(peer, result, call.IsReadOnly)))];
+                ?? [.. calls.Select(call => ShardResult.Refused(Router.RefusalOf(peer, result, call.IsReadOnly)))];
         }
     }
 
@@ -135,7 +135,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
             Outdated = router.Cluster?.Outdated, Receipt = forwarded.Receipt, NoMemory = ShardWork.NoRoom, Parts = parts,
         };
         await request.RunAsync(own, Grant.Forwarded).ConfigureAwait(false);
-        StepEnd[] ends = request.End();
+        ShardResult[] ends = request.End();
         if (share.Bytes > 0) await router.Yield();
         answer(RequestWire.Encode(ends));
     }

@@ -1,7 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Commands;
 using Gache.Commands.Scripts;
-using Gache.Node.Steps;
+using Gache.Node.Batches;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store;
@@ -48,14 +48,14 @@ internal static class RequestWire
     private const int BytesOfEnd = 2 + sizeof(uint);
 
     /// <summary>The result of a call that surely had no effect, although a leader may have seen it.</summary>
-    public static readonly StepEnd NoEffect = StepEnd.Refused(
+    public static readonly ShardResult NoEffect = ShardResult.Refused(
         new Refusal(RefusalCode.Superseded, "leadership changed, and the command had no effect. Try again"));
 
-    private static readonly StepEnd ReplyLost = StepEnd.Refused(
+    private static readonly ShardResult ReplyLost = ShardResult.Refused(
         new Refusal(RefusalCode.LeadershipLost, "the command was carried out, but its long reply was lost with the leader"));
 
-    /// <summary>Stands for <see cref="StepEndKind.MustQueue"/> between nodes. Released versions send and expect this reply.</summary>
-    private static readonly StepEnd Queued = new(StepEndKind.Replied, Value: "+INLINE\r\n"u8.ToArray());
+    /// <summary>Stands for <see cref="ShardResultKind.MustQueue"/> between nodes. Released versions send and expect this reply.</summary>
+    private static readonly ShardResult Queued = new(ShardResultKind.Replied, Value: "+INLINE\r\n"u8.ToArray());
 
     /// <summary>The answer of a leader that lacks a script. It has executed nothing.</summary>
     public static ReadOnlyMemory<byte> ScriptsWanted { get; } = new[] { byte.MaxValue };
@@ -146,34 +146,34 @@ internal static class RequestWire
     public static int LeastBytesOfEnds(int count) => count * BytesOfEnd;
 
     /// <summary>Encodes the results of calls as an answer.</summary>
-    public static ReadOnlyMemory<byte> Encode(StepEnd[] ends) => Encode(ends, int.MaxValue, int.MaxValue);
+    public static ReadOnlyMemory<byte> Encode(ShardResult[] ends) => Encode(ends, int.MaxValue, int.MaxValue);
 
     /// <summary>Encodes the results of calls for the log. Replies that do not fit are left out, and so are long ones of reads.</summary>
     /// <remarks>A call that runs again must not pass a later one (P14). So the reads behind a missing one are left out, too.</remarks>
     /// <param name="ends">The results.</param>
     /// <param name="capacity">The most bytes; at least <see cref="LeastBytesOfEnds"/>.</param>
-    public static ReadOnlyMemory<byte> EncodeReceipt(StepEnd[] ends, int capacity) => Encode(ends, capacity, MaxReceiptBytesOfReads);
+    public static ReadOnlyMemory<byte> EncodeReceipt(ShardResult[] ends, int capacity) => Encode(ends, capacity, MaxReceiptBytesOfReads);
 
-    private static ReadOnlyMemory<byte> Encode(StepEnd[] ends, int capacity, int capacityOfReads)
+    private static ReadOnlyMemory<byte> Encode(ShardResult[] ends, int capacity, int capacityOfReads)
     {
         var writer = new ByteWriter(Math.Min(ends.Sum(SizeOf), capacityOfReads));
         int free = capacity - LeastBytesOfEnds(ends.Length);
         int lastChange = Array.FindLastIndex(ends, static end => end.HasChanged);
         for (int i = 0; i < ends.Length; i++)
         {
-            StepEnd whole = ends[i].Kind == StepEndKind.MustQueue ? Queued : ends[i];
+            ShardResult whole = ends[i].Kind == ShardResultKind.MustQueue ? Queued : ends[i];
             int bytes = SizeOf(whole) - BytesOfEnd;
             bool fits = bytes <= free && (i <= lastChange || bytes <= capacityOfReads);
             if (fits) free -= bytes;
             if (!whole.HasChanged) capacityOfReads = fits ? capacityOfReads - bytes : -1;
-            StepEnd end = fits || whole.Kind != StepEndKind.Replied ? whole : whole.HasChanged ? ReplyLost : NoEffect;
+            ShardResult end = fits || whole.Kind != ShardResultKind.Replied ? whole : whole.HasChanged ? ReplyLost : NoEffect;
             writer.WriteByte((byte)end.Kind);
             if (end.Answer.Refusal is { } refusal)
             {
                 writer.WriteByte((byte)refusal.Code);
                 writer.WriteText(fits ? refusal.Detail : "");
             }
-            else if (end.Kind == StepEndKind.Replied)
+            else if (end.Kind == ShardResultKind.Replied)
             {
                 writer.WriteByte(Flags(end.HasChanged, end.HasWatchedChanged));
                 writer.WriteBlob(end.Value.Span);
@@ -182,39 +182,39 @@ internal static class RequestWire
 
         return writer.WrittenMemory;
 
-        static int SizeOf(StepEnd end) =>
+        static int SizeOf(ShardResult end) =>
             BytesOfEnd + end.Value.Length + System.Text.Encoding.UTF8.GetByteCount(end.Answer.Refusal?.Detail ?? "");
     }
 
     /// <summary>Encodes the refusal of a whole request, whose calls are not known.</summary>
-    public static ReadOnlyMemory<byte> Encode(Refusal refusal) => Encode([StepEnd.Refused(refusal)]);
+    public static ReadOnlyMemory<byte> Encode(Refusal refusal) => Encode([ShardResult.Refused(refusal)]);
 
     /// <summary>Reads the results of calls. Returns null if they are malformed.</summary>
-    public static StepEnd[]? ReadEnds(ReadOnlyMemory<byte> bytes, IReadOnlyList<CommandCall> calls)
+    public static ShardResult[]? ReadEnds(ReadOnlyMemory<byte> bytes, IReadOnlyList<CommandCall> calls)
     {
         var reader = new ByteReader(bytes.Span);
-        var ends = new StepEnd[calls.Count];
+        var ends = new ShardResult[calls.Count];
         for (int i = 0; i < ends.Length; i++)
         {
-            var kind = (StepEndKind)reader.ReadByte();
-            byte second = kind is StepEndKind.Refused or StepEndKind.Replied ? reader.ReadByte() : default;
-            if (kind == StepEndKind.Refused)
+            var kind = (ShardResultKind)reader.ReadByte();
+            byte second = kind is ShardResultKind.Refused or ShardResultKind.Replied ? reader.ReadByte() : default;
+            if (kind == ShardResultKind.Refused)
             {
                 string detail = reader.ReadText();
                 if (detail.Length == 0) detail = "the reply was lost with the leader";
-                ends[i] = StepEnd.Refused(new Refusal((RefusalCode)second, detail));
+                ends[i] = ShardResult.Refused(new Refusal((RefusalCode)second, detail));
                 if (i > 0 || reader.Remaining > 0) continue;
                 Array.Fill(ends, ends[0]); // the whole request was refused
                 break;
             }
 
-            if (kind is not (StepEndKind.Replied or StepEndKind.Deferred) && !new StepEnd(kind).IsHandedBack) return null;
-            ends[i] = new StepEnd(kind, Value: kind == StepEndKind.Replied ? ReadPart(ref reader, bytes) : default)
+            if (kind is not (ShardResultKind.Replied or ShardResultKind.Deferred) && !new ShardResult(kind).IsHandedBack) return null;
+            ends[i] = new ShardResult(kind, Value: kind == ShardResultKind.Replied ? ReadPart(ref reader, bytes) : default)
             {
                 HasChanged = (second & FirstFlag) != 0, HasWatchedChanged = (second & SecondFlag) != 0,
             };
             if (ends[i].Value.Span.SequenceEqual(Queued.Value.Span) && calls[i].Commands is [{ Row.Blocking: not null }])
-                ends[i] = new StepEnd(StepEndKind.MustQueue); // a script may give any reply, but a blocking command cannot
+                ends[i] = new ShardResult(ShardResultKind.MustQueue); // a script may give any reply, but a blocking command cannot
         }
 
         return reader.IsValid && reader.Remaining == 0 ? ends : null;

@@ -1,7 +1,7 @@
 using Gache.Commands;
 using Gache.Commands.Scripts;
+using Gache.Node.Batches;
 using Gache.Node.Commands.Blocked;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -33,7 +33,7 @@ internal sealed class ShardRequest : StoreRequest
 
     private readonly IReadOnlyList<CommandCall> calls;
     private readonly BudgetShare share;
-    private readonly StepEnd[] ends;
+    private readonly ShardResult[] ends;
     private ItemWaits? waits;
 
     /// <summary>Creates the request.</summary>
@@ -46,7 +46,7 @@ internal sealed class ShardRequest : StoreRequest
     public ShardRequest(
         IReadOnlyList<CommandCall> calls, BudgetShare share, ReadLevel level, ulong term, bool isLong, CancellationToken abandoned)
     {
-        (this.calls, this.share, ends) = (calls, share, new StepEnd[calls.Count]);
+        (this.calls, this.share, ends) = (calls, share, new ShardResult[calls.Count]);
         (IsReadOnly, IsLong, Level, Term, Abandoned) = (!isLong, isLong, level, term, abandoned);
         for (int i = 0; i < calls.Count; i++) (IsReadOnly, Bytes) = (IsReadOnly && calls[i].IsReadOnly, Bytes + calls[i].Bytes);
     }
@@ -84,15 +84,15 @@ internal sealed class ShardRequest : StoreRequest
     }
 
     /// <summary>Ends the request that has run, and returns a result for each call.</summary>
-    public StepEnd[] End()
+    public ShardResult[] End()
     {
         if (calls[0].Options.Arrival != 0) waits?.EndTurn(calls[0].Options.Arrival);
         if (IsLong) Parts.Stops.Ended(calls[0], StoppedFor, EffectBytes, ends[0].Value.Length);
         if (Refusal is not { } refusal) return ends;
-        if (IsFatal) return [.. ends.Select(static _ => StepEnd.Error(RedisErrors.EndedLeader))];
+        if (IsFatal) return [.. ends.Select(static _ => ShardResult.Error(RedisErrors.EndedLeader))];
 
         // If the outcome is unknown, that concerns only the calls that have changed keys.
-        StepEnd refused = StepEnd.Refused(refusal);
+        ShardResult refused = ShardResult.Refused(refusal);
         for (int i = 0; i < ends.Length; i++) ends[i] = !refused.IsUnknown || ends[i].HasChanged ? refused : RequestWire.NoEffect;
         return ends;
     }
@@ -125,7 +125,7 @@ internal sealed class ShardRequest : StoreRequest
         // The buffer may have moved. An old one must not stay in memory.
         for (int i = 0; i < count; i++)
         {
-            if (ends[i] is { Kind: StepEndKind.Replied } end)
+            if (ends[i] is { Kind: ShardResultKind.Replied } end)
                 ends[i] = end with { Value = replies.Written.Slice((int)end.Answer.Number, end.Value.Length) };
         }
 
@@ -133,11 +133,11 @@ internal sealed class ShardRequest : StoreRequest
         if (receipts is not null && Array.Exists(ends, static end => end.HasChanged))
             receipts.AddReceipt(Receipt!.Value, RequestWire.EncodeReceipt(ends, receipts.ReceiptCapacity).Span);
 
-        return ends[0].Kind != StepEndKind.Deferred;
+        return ends[0].Kind != ShardResultKind.Deferred;
     }
 
     /// <summary>Executes a call. The number in the answer of a reply is its position in the buffer.</summary>
-    private StepEnd Execute(CommandCall call, AppliedKeys keys, CommandContext context, ReplyBuffer replies, Refusal? noSpace)
+    private ShardResult Execute(CommandCall call, AppliedKeys keys, CommandContext context, ReplyBuffer replies, Refusal? noSpace)
     {
         int from = replies.Length, maxBytes = MaxReplyBytesOf(call);
         bool hasWatchedChanged = false, mustQueue = false;
@@ -164,10 +164,10 @@ internal sealed class ShardRequest : StoreRequest
         }
 
         CommandEnd end = keys.EndCommand(out bool hasChanged);
-        if (end == CommandEnd.Done && mustQueue) return new StepEnd(StepEndKind.MustQueue);
+        if (end == CommandEnd.Done && mustQueue) return new ShardResult(ShardResultKind.MustQueue);
         if (end != CommandEnd.Done)
         {
-            (StepEnd refused, string? error) = RefusalOf(call, keys, context.Refusal, replies.State, from, noSpace);
+            (ShardResult refused, string? error) = RefusalOf(call, keys, context.Refusal, replies.State, from, noSpace);
             replies.BeginReply(from, maxBytes);
             if (error is null) return refused;
             context.Reply.Error(error);
@@ -176,7 +176,7 @@ internal sealed class ShardRequest : StoreRequest
         }
 
         keys.CountReply(replies.Length - from);
-        return new StepEnd(StepEndKind.Replied, new(null, Number: from), replies.Written[from..])
+        return new ShardResult(ShardResultKind.Replied, new(null, Number: from), replies.Written[from..])
         {
             HasChanged = hasChanged, HasWatchedChanged = hasWatchedChanged,
         };
@@ -194,22 +194,22 @@ internal sealed class ShardRequest : StoreRequest
         && waits.MustStandInLine(wait, keys);
 
     /// <summary>Ends a call whose reply finds no memory. If earlier replies hold some, the call waits until they are sent.</summary>
-    private StepEnd WithoutMemory(int earlierBytes) => earlierBytes > 0 ? default : StepEnd.Refused(NoMemory);
+    private ShardResult WithoutMemory(int earlierBytes) => earlierBytes > 0 ? default : ShardResult.Refused(NoMemory);
 
-    private (StepEnd End, string? Error) RefusalOf(
+    private (ShardResult End, string? Error) RefusalOf(
         CommandCall call, AppliedKeys keys, string? own, ReplyState reply, int from, Refusal? noSpace) =>
         keys.Verdict switch
         {
-            CommandEnd.Moving or CommandEnd.OtherShard when call.CanBeSplit => (new StepEnd(StepEndKind.MustSplit), null),
-            CommandEnd.NotServed or CommandEnd.Moving => (StepEnd.Refused(NotServed), null),
+            CommandEnd.Moving or CommandEnd.OtherShard when call.CanBeSplit => (new ShardResult(ShardResultKind.MustSplit), null),
+            CommandEnd.NotServed or CommandEnd.Moving => (ShardResult.Refused(NotServed), null),
             CommandEnd.OtherShard => (default, RedisErrors.CrossSlot),
-            CommandEnd.TooMuchWork when !IsLong => (new StepEnd(StepEndKind.MustRunLong), null),
+            CommandEnd.TooMuchWork when !IsLong => (new ShardResult(ShardResultKind.MustRunLong), null),
             CommandEnd.TooLarge or CommandEnd.TooMuchMemory when !IsLong && keys.TakesLargeCommands =>
-                (new StepEnd(StepEndKind.MustRunLong), null),
+                (new ShardResult(ShardResultKind.MustRunLong), null),
             CommandEnd.NoMemory when !IsLong && keys.TakesLargeCommands && call.Bytes > BudgetShare.SmallBytes =>
-                (new StepEnd(StepEndKind.MustRunLong), null), // its own arguments may hold the budget, at each retry
+                (new ShardResult(ShardResultKind.MustRunLong), null), // its own arguments may hold the budget, at each retry
             _ when reply == ReplyState.TooLarge && MaxReplyBytesOf(call) < call.Options.MaxReplyBytes =>
-                (new StepEnd(StepEndKind.MustRunLong), null),
+                (new ShardResult(ShardResultKind.MustRunLong), null),
             _ when own is not null => (default, own),
             CommandEnd.TooMuchWork when keys.IsLarge => (default, RedisErrors.TooMuchTime),
             CommandEnd.TooMuchMemory when keys.IsLarge => (default, RedisErrors.NoFreeMemory),
@@ -220,7 +220,7 @@ internal sealed class ShardRequest : StoreRequest
             CommandEnd.NoMemory => (WithoutMemory(from), null),
             CommandEnd.TooLarge => (default, RedisErrors.TooManyChanges(((Rehearsal)keys).MaxEntryBytes)),
             CommandEnd.EntryFull => (default, null),
-            CommandEnd.NoSpace => (StepEnd.Refused(noSpace ?? WouldFillMemory), null),
+            CommandEnd.NoSpace => (ShardResult.Refused(noSpace ?? WouldFillMemory), null),
             _ when reply == ReplyState.TooLarge => (default, RedisErrors.ReplyTooLarge(call.Options.MaxReplyBytes)),
             _ when reply == ReplyState.NoMemory => (WithoutMemory(from), null),
             _ => (default, "ERR the command met a fault in gache, and has changed nothing. The log of the shard's leader tells more"),

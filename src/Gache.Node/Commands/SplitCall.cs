@@ -1,7 +1,7 @@
 using Gache.Commands;
+using Gache.Node.Batches;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Store.Slots;
@@ -36,37 +36,38 @@ internal static class SplitCall
 
     /// <summary>Executes the parts of a call.</summary>
     /// <returns>The result of the whole call.</returns>
-    public static async Task<StepEnd> RunAsync(
+    public static async Task<ShardResult> RunAsync(
         CommandRunner runner, IShard own, ShardOperation whole, List<int>[] parts, CancellationToken gone)
     {
         CommandCall call = whole.Call!;
         ILookup<ReadOnlyMemory<byte>, WatchedKey> watched = call.Watched.ToLookup(static one => one.Key, ByteKeys.Instance);
         CommandDeadline? deadline = ((CommandOperation)whole).Deadline;
-        CommandOperation[] steps = [.. parts.Select(part =>
+        CommandOperation[] operations = [.. parts.Select(part =>
             new CommandOperation { IsPart = true, Deadline = deadline }.Begin(whole.Permit, PartOf(call, part, watched)))];
         using var share = new BudgetShare(runner.Replies);
         string? stopped = null;
-        await runner.RunAsync(own, steps, () => (stopped = Reserve(steps, share, call.Options, gone)) is null, gone).ConfigureAwait(false);
+        await runner.RunAsync(own, operations, () => (stopped = Reserve(operations, share, call.Options, gone)) is null, gone)
+            .ConfigureAwait(false);
 
         // If there are several errors, the client must get the one that says that the command may have had an effect.
-        string? error = steps.Select(step => step.IsDone ? step.Error : stopped ?? RedisErrors.Late).OfType<string>().FirstOrDefault()
+        string? error = operations.Select(one => one.IsDone ? one.Error : stopped ?? RedisErrors.Late).OfType<string>().FirstOrDefault()
             ?? (call.IsReadOnly ? stopped : null);
-        bool hasChanged = Array.Exists(steps, static step => step.Result.HasChanged);
-        StepEnd end = error is null ? new StepEnd(StepEndKind.Replied, Value: Merge(call, parts, steps))
-            : Array.Find(steps, static step => step.IsUnknown) is { } unknown ? StepEnd.Unknown(unknown.Failure!.Detail)
-            : hasChanged ? StepEnd.Unknown($"it was carried out for some of the keys; for others: {error}")
-            : StepEnd.Error(error);
+        bool hasChanged = Array.Exists(operations, static one => one.Result.HasChanged);
+        ShardResult end = error is null ? new ShardResult(ShardResultKind.Replied, Value: Merge(call, parts, operations))
+            : Array.Find(operations, static one => one.IsUnknown) is { } unknown ? ShardResult.Unknown(unknown.Failure!.Detail)
+            : hasChanged ? ShardResult.Unknown($"it was carried out for some of the keys; for others: {error}")
+            : ShardResult.Error(error);
         return end with
         {
             HasChanged = hasChanged,
-            HasWatchedChanged = Array.Exists(steps, static step => step.Result.HasWatchedChanged),
+            HasWatchedChanged = Array.Exists(operations, static one => one.Result.HasWatchedChanged),
         };
     }
 
     /// <summary>Reserves memory for the replies so far (P10). Returns the error, or null.</summary>
-    private static string? Reserve(CommandOperation[] steps, BudgetShare share, CallOptions options, CancellationToken gone)
+    private static string? Reserve(CommandOperation[] operations, BudgetShare share, CallOptions options, CancellationToken gone)
     {
-        long bytes = steps.Sum(static step => (long)step.Result.Value.Length);
+        long bytes = operations.Sum(static operation => (long)operation.Result.Value.Length);
         return bytes > options.MaxReplyBytes ? RedisErrors.ReplyTooLarge(options.MaxReplyBytes)
             : bytes > BudgetShare.SmallBytes && !share.TryGrow(bytes - share.Bytes) ? RedisErrors.TooManyValues
             : gone.IsCancellationRequested ? RedisErrors.Late
@@ -90,14 +91,14 @@ internal static class SplitCall
         return new CommandCall([whole with { Args = whole.Args.Only(part) }], watched) { Options = call.Options };
     }
 
-    private static ReadOnlyMemory<byte> Merge(CommandCall call, List<int>[] parts, CommandOperation[] steps)
+    private static ReadOnlyMemory<byte> Merge(CommandCall call, List<int>[] parts, CommandOperation[] operations)
     {
         (CommandRow row, RespArgs args) = call.Commands[0];
         var elements = new ReadOnlyMemory<byte>[row.Merge == ReplyMerge.ByKey ? args.Count : 0];
         long sum = 0;
         for (int i = 0; i < parts.Length; i++)
         {
-            ReadOnlyMemory<byte> all = steps[i].Result.Value;
+            ReadOnlyMemory<byte> all = operations[i].Result.Value;
             ReadOnlySpan<byte> rest = all.Span;
             sum += Replies.TakeHead(ref rest);
             for (int at = 0; at < parts[i].Count && elements.Length > 0; at++)

@@ -1,9 +1,9 @@
 using System.Globalization;
 using Gache.Cluster;
 using Gache.Cluster.Slots;
+using Gache.Node.Batches;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Store.Commands;

@@ -1,7 +1,7 @@
 using Gache.Cluster.Slots;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Problems;
-using Gache.Node.Steps;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
@@ -28,7 +28,7 @@ internal sealed record RequestFailure(Declined Declined, bool IsTransient = fals
 
     /// <summary>Returns the failure for a refusal. It is final unless the caller may ask another node.</summary>
     public static RequestFailure Of(Refusal refusal, bool mayAskAnother) =>
-        new(Declined.Of(refusal), mayAskAnother && StepEnd.Refused(refusal).MayGoElsewhere, refusal);
+        new(Declined.Of(refusal), mayAskAnother && ShardResult.Refused(refusal).MayGoElsewhere, refusal);
 }
 
 /// <summary>The only loop in which requests wait for a leader and try again. See DESIGN.md, "The request loop".</summary>

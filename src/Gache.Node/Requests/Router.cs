@@ -5,8 +5,8 @@ using Gache.Cluster.Gossip;
 using Gache.Cluster.Gossip.Records;
 using Gache.Cluster.Routing;
 using Gache.Cluster.Slots;
+using Gache.Node.Batches;
 using Gache.Node.Problems;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -210,8 +210,8 @@ internal sealed class Router
     /// <param name="timeout">How long the answer and the log may take together.</param>
     /// <param name="gone">Cancelled when the caller no longer needs the answer.</param>
     /// <returns>The results; none if nothing was sent. They count only if the receipt is <see cref="ReceiptKind.Unknown"/>.</returns>
-    public async Task<(StepEnd[] Ends, Receipt Receipt)> WriteInTermAsync(
-        IShard own, ClusterPeer? peer, Func<ReceiptWait?, CancellationToken, Task<StepEnd[]>> send, TimeSpan timeout,
+    public async Task<(ShardResult[] Ends, Receipt Receipt)> WriteInTermAsync(
+        IShard own, ClusterPeer? peer, Func<ReceiptWait?, CancellationToken, Task<ShardResult[]>> send, TimeSpan timeout,
         CancellationToken gone)
     {
         (ReplicaStatus status, long began) = (own.Status, Time.GetTimestamp());
@@ -219,7 +219,7 @@ internal sealed class Router
         if (wait is null) return (await send(null, gone).ConfigureAwait(false), default);
         if (wait.TermOver.IsCancellationRequested) return ([], new Receipt(ReceiptKind.NotExecuted));
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(gone, peer is null ? default : wait.TermOver);
-        StepEnd[] ends = await send(wait, ending.Token).ConfigureAwait(false);
+        ShardResult[] ends = await send(wait, ending.Token).ConfigureAwait(false);
         if (!Array.Exists(ends, static end => end.IsUnknown)) return (ends, default);
 
         var left = TimeSpan.FromTicks(Math.Max(0, (timeout - Time.GetElapsedTime(began)).Ticks));

@@ -32,6 +32,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
     private const int FewerItems = 8; // the next try after a reply that was too large asks for this part
 
     private static readonly Declined NotFound = new(ProblemTable.KeyNotFound, "nothing is stored under this key");
+    private static readonly Declined NoAnswer = new(ProblemTable.NoLeader, "no leader of the key's shard has answered");
     private static readonly Declined OtherType =
         new(ProblemTable.ParameterMalformed, "the cursor is for another type than the key has: begin again without a cursor");
 
@@ -54,19 +55,19 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
             {
                 IsTransaction = true, Options = new CallOptions(IsVersion3: false, settings.MaxValueBytes, maxBytes),
             };
-            CommandOperation step = new CommandOperation().Begin(permit, call);
-            await RunAsync(own, step, query.Level, gone).ConfigureAwait(false);
+            CommandOperation operation = new CommandOperation().Begin(permit, call);
+            await RunAsync(own, operation, query.Level, gone).ConfigureAwait(false);
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return (null, Refused.OfEnded(permit));
-            if (!step.IsDone) return (null, step.WaitsBecause ?? new(ProblemTable.NoLeader, "no leader of the key's shard has answered"));
-            if (step.Failure is { } failure) return (null, failure);
-            if (step.Error is { } error)
+            if (!operation.IsDone) return (null, operation.WaitsBecause ?? NoAnswer);
+            if (operation.Failure is { } failure) return (null, failure);
+            if (operation.Error is { } error)
             {
                 if (count == 1 || error != RedisErrors.ReplyTooLarge(maxBytes)) return (null, DeclinedOf(error));
                 count = Math.Max(1, count / FewerItems);
                 continue;
             }
 
-            ReadOnlyMemory<byte> rest = step.Result.Value;
+            ReadOnlyMemory<byte> rest = operation.Result.Value;
             if (TakeKind(ref rest) is not { } kind) return (null, NotFound);
             if (from?.Kind == kind)
             {
@@ -102,18 +103,18 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         var words => new(ProblemTable.AnswerTooLarge, words[^1]),
     };
 
-    private async Task RunAsync(IShard own, CommandOperation step, ReadLevel level, CancellationToken gone)
+    private async Task RunAsync(IShard own, CommandOperation operation, ReadLevel level, CancellationToken gone)
     {
         long began = router.Time.GetTimestamp();
-        List<CommandOperation> steps = [step];
+        List<CommandOperation> operations = [operation];
         if (level == ReadLevel.Linearizable && router.ReadsAsFollower(own)) level = ReadLevel.LinearizableAtAnyMember;
         if (level != ReadLevel.Linearizable)
         {
-            await runner.TryOwnReplicaAsync(own, steps, level).ConfigureAwait(false);
+            await runner.TryOwnReplicaAsync(own, operations, level).ConfigureAwait(false);
             await router.Yield(); // this thread has run the replica's step
         }
 
-        if (!step.IsDone) await runner.RunAsync(own, steps, MayGoOn, gone).ConfigureAwait(false);
+        if (!operation.IsDone) await runner.RunAsync(own, operations, MayGoOn, gone).ConfigureAwait(false);
 
         // A running call has its own timeout, which is longer for a long request.
         bool MayGoOn() => !gone.IsCancellationRequested && router.Time.GetElapsedTime(began) < settings.RedisTimeout;

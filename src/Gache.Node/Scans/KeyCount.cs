@@ -1,5 +1,5 @@
+using Gache.Node.Batches;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Replication.Node;
 using Gache.Store.Scans;
 using Gache.Store.Slots;

@@ -1,6 +1,6 @@
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;

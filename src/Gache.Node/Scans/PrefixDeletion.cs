@@ -1,8 +1,8 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
+using Gache.Node.Batches;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -111,10 +111,10 @@ internal sealed class PrefixDeletion(
     }
 
     /// <summary>Runs a slice. One that is lost with its leader may be repeated when its term is over. See DESIGN.md, "Scans".</summary>
-    private async Task<StepEnd> RunAsync(ClusterPeer? peer, ShardOperation slice, CancellationToken gone)
+    private async Task<ShardResult> RunAsync(ClusterPeer? peer, ShardOperation slice, CancellationToken gone)
     {
         if (!hidesFailovers) return (await SendAsync(null, gone).ConfigureAwait(false))[0];
-        (StepEnd[] ends, Receipt logged) =
+        (ShardResult[] ends, Receipt logged) =
             await router.WriteInTermAsync(own, peer, SendAsync, CallLimits.MaxTimeout, gone).ConfigureAwait(false);
         if (ends is [{ NeedsCompat: true }] && slice.Term != 0) ends = await SendAsync(null, gone).ConfigureAwait(false);
 
@@ -123,7 +123,7 @@ internal sealed class PrefixDeletion(
         HasLostSlice |= ends.Length > 0;
         return RequestWire.NoEffect;
 
-        Task<StepEnd[]> SendAsync(ReceiptWait? wait, CancellationToken until)
+        Task<ShardResult[]> SendAsync(ReceiptWait? wait, CancellationToken until)
         {
             slice.Term = wait?.Term ?? 0;
             return work.RunAsync(own, peer, [slice], until);

@@ -1,7 +1,7 @@
 using Gache.Commands;
+using Gache.Node.Batches;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
-using Gache.Node.Steps;
 
 namespace Gache.Node.Sessions;
 
@@ -13,11 +13,11 @@ internal sealed class BlockedClient : IDisposable
     private bool hasEnded;
     private bool wantsError;
 
-    /// <summary>Runs a blocking command. Its step is done afterwards.</summary>
+    /// <summary>Runs a blocking command. Its operation is done afterwards.</summary>
     /// <param name="session">The connection.</param>
-    /// <param name="step">The step of the command.</param>
+    /// <param name="operation">The operation of the command.</param>
     /// <param name="timeout">How long it may wait, in milliseconds; 0 for ever.</param>
-    public static async Task RunAsync(RedisSession session, CommandOperation step, long timeout)
+    public static async Task RunAsync(RedisSession session, CommandOperation operation, long timeout)
     {
         IClientConnection connection = session.Connection;
         if (session.Reply.Unflushed > 0) await connection.FlushAsync().ConfigureAwait(false);
@@ -29,17 +29,17 @@ internal sealed class BlockedClient : IDisposable
         using CancellationTokenRegistration stopping = connection.Stopping.Register(() => client.TryUnblock(withError: false));
         if (session.Host.Shard is { } own)
         {
-            Task blocked = session.Host.Runner.Blocking.RunAsync(own, step, timeout, BeginWaiting, gone, connection.IsAway);
+            Task blocked = session.Host.Runner.Blocking.RunAsync(own, operation, timeout, BeginWaiting, gone, connection.IsAway);
             await connection.ReceiveUntilAsync(blocked).ConfigureAwait(false);
         }
 
         session.Blocked = null;
-        if (!step.IsDone) step.Fail(new(ProblemTable.NotServing, "the node is starting"));
-        bool isEmpty = step.Error is null && Replies.IsNull(step.Result.Value.Span);
-        if (client.End() && isEmpty) step.End(StepEnd.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+        if (!operation.IsDone) operation.Fail(new(ProblemTable.NotServing, "the node is starting"));
+        bool isEmpty = operation.Error is null && Replies.IsNull(operation.Result.Value.Span);
+        if (client.End() && isEmpty) operation.End(ShardResult.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
 
         // An item that was taken is always sent. Without one, a node that stops closes the connection, so that the client goes elsewhere.
-        session.IsEnding |= gone.IsCancellationRequested && (isEmpty || step.Error is not null);
+        session.IsEnding |= gone.IsCancellationRequested && (isEmpty || operation.Error is not null);
         session.IsEnding |= isEmpty && connection.Stopping.IsCancellationRequested;
 
         CancellationToken BeginWaiting() => (session.Blocked = client).unblocked.Token;

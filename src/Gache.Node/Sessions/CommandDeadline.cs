@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using Gache.Commands;
+using Gache.Node.Batches;
 using Gache.Node.Commands;
-using Gache.Node.Steps;
 using Gache.Replication;
 
 namespace Gache.Node.Sessions;
@@ -69,21 +69,21 @@ internal sealed class CommandDeadline(SessionHost host, IClientConnection connec
     }
 
     /// <summary>Lets a command that a stopped shard has refused try again, if it may. Returns any other result as it is.</summary>
-    public StepEnd RenewIfBusy(in StepEnd end) =>
+    public ShardResult RenewIfBusy(in ShardResult end) =>
         end.Answer.Refusal is { Code: RefusalCode.Busy } && TryRenew() ? end with { HasNewTimeout = true } : end;
 
     /// <summary>Runs a long request with its own timeout. Later commands, or its try at the next leader, get their whole time.</summary>
-    public async Task<StepEnd> RunLongAsync(Func<Task<StepEnd>> run)
+    public async Task<ShardResult> RunLongAsync(Func<Task<ShardResult>> run)
     {
         long began = host.NowMilliseconds;
         lock (gate)
         {
-            if (HasPassed) return StepEnd.Refused(new Refusal(RefusalCode.DeadlineInQueue, RedisErrors.LateDetail));
+            if (HasPassed) return ShardResult.Refused(new Refusal(RefusalCode.DeadlineInQueue, RedisErrors.LateDetail));
             (longRequests, longUntil) = (longRequests + 1, began + (long)host.Runner.LongTimeout.TotalMilliseconds);
             calls?.CancelAfter(LeftForCalls);
         }
 
-        StepEnd end = await run().ConfigureAwait(false);
+        ShardResult end = await run().ConfigureAwait(false);
         lock (gate)
         {
             longRequests--;
@@ -91,7 +91,7 @@ internal sealed class CommandDeadline(SessionHost host, IClientConnection connec
 
             // A quick refusal belongs to the wait for a leader, which must end.
             bool tookTime = host.NowMilliseconds - began >= host.Settings.RedisTimeout.TotalMilliseconds / 8;
-            if (end.Kind == StepEndKind.Replied) Start();
+            if (end.Kind == ShardResultKind.Replied) Start();
             else if (tookTime) startedAt = host.NowMilliseconds;
             calls?.CancelAfter(LeftForCalls);
             return tookTime && end.MayGoElsewhere && MayRenew ? end with { HasNewTimeout = true } : RenewIfBusy(end);

@@ -1,9 +1,9 @@
 using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
@@ -15,15 +15,15 @@ namespace Gache.Node.Sessions;
 internal sealed class CommandRun(SessionHost host) : IDisposable
 {
     private const int LeastShare = 16 * 1024;
-    private const int KeptSteps = 64; // of an idle run
+    private const int KeptOperations = 64; // of an idle run
 
     /// <summary>The store copies values up to this size for a plain read. Larger ones stay in its own memory.</summary>
     private const int MaxCopyBytes = 2 * 1024;
 
     private readonly PlainRun plain = new(host);
-    private readonly List<PlannedCommand> commands = []; // empty while plain commands need no steps
-    private readonly List<CommandOperation> steps = []; // of the commands that are not refused
-    private readonly List<CommandOperation> keptSteps = []; // the first ones are in use
+    private readonly List<PlannedCommand> commands = []; // empty while plain commands need no operations
+    private readonly List<CommandOperation> operations = []; // of the commands that are not refused
+    private readonly List<CommandOperation> keptOperations = []; // the first ones are in use
     private readonly BudgetShare copying = new(host.Running); // while the replica or the leader reads
     private RedisSession session = null!;
     private int first, end; // the commands among those that have arrived
@@ -58,25 +58,25 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
 
     /// <summary>Returns true if an arrived command belongs to this run, got an error, and has surely changed nothing.</summary>
     public bool HasFailed(int index) => commands.ElementAtOrDefault(index - first)
-        is { Error: not null } or { Step: { IsDone: true, IsUnknown: false, Error: not null, Result.HasChanged: false } };
+        is { Error: not null } or { Operation: { IsDone: true, IsUnknown: false, Error: not null, Result.HasChanged: false } };
 
     /// <summary>Forgets the commands, and frees their memory.</summary>
     public void Clear()
     {
-        foreach (CommandOperation step in steps) step.Forget();
-        steps.Clear();
+        foreach (CommandOperation operation in operations) operation.Forget();
+        operations.Clear();
         commands.Clear();
         plain.Clear();
         ReleaseCopies();
         (session, hasWrites, blockingTimeout) = (null!, false, null);
-        if (keptSteps.Count > KeptSteps) keptSteps.RemoveRange(KeptSteps, keptSteps.Count - KeptSteps);
-        if (commands.Capacity > KeptSteps) (steps.Capacity, commands.Capacity, keptSteps.Capacity) = (0, 0, KeptSteps);
+        if (keptOperations.Count > KeptOperations) keptOperations.RemoveRange(KeptOperations, keptOperations.Count - KeptOperations);
+        if (commands.Capacity > KeptOperations) (operations.Capacity, commands.Capacity, keptOperations.Capacity) = (0, 0, KeptOperations);
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
-        foreach (CommandOperation step in steps) step.Release();
+        foreach (CommandOperation operation in operations) operation.Release();
         copying.Dispose();
     }
 
@@ -120,15 +120,15 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
 
     private void Add(in Invocation command, Permit permit, in CallOptions options)
     {
-        if (steps.Count == keptSteps.Count) keptSteps.Add(new CommandOperation());
-        CommandOperation step = keptSteps[steps.Count].Begin(permit, command, options, session.Watch.MissingKeysOf(command));
-        step.Deadline = session.Deadline;
-        steps.Add(step);
-        commands.Add(new PlannedCommand((RedisCommand)command.Row, step, null));
+        if (operations.Count == keptOperations.Count) keptOperations.Add(new CommandOperation());
+        CommandOperation operation = keptOperations[operations.Count].Begin(permit, command, options, session.Watch.MissingKeysOf(command));
+        operation.Deadline = session.Deadline;
+        operations.Add(operation);
+        commands.Add(new PlannedCommand((RedisCommand)command.Row, operation, null));
         hasWrites |= command.Row.IsWrite;
     }
 
-    /// <summary>The shortcut. Its commands get steps and join the general route only if something is unusual.</summary>
+    /// <summary>The shortcut. Its commands get operations and join the general route only if something is unusual.</summary>
     private async ValueTask RunPlainAsync()
     {
         long began = host.Timer.Now;
@@ -144,28 +144,28 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
 
         for (int i = first; i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), plain.Permit, session.Options);
         ReadLevel? again = plain.LevelForItems;
-        plain.End(steps);
-        if (again is { } level) await ArmIfWaiting(host.Runner.TryOwnReplicaAsync(plain.Own, steps, level)).ConfigureAwait(false);
-        if (!steps[0].IsDone) await ArmIfWaiting(RunAtLeadersAsync(plain.Own, steps)).ConfigureAwait(false);
-        HoldReplies(steps);
+        plain.End(operations);
+        if (again is { } level) await ArmIfWaiting(host.Runner.TryOwnReplicaAsync(plain.Own, operations, level)).ConfigureAwait(false);
+        if (!operations[0].IsDone) await ArmIfWaiting(RunAtLeadersAsync(plain.Own, operations)).ConfigureAwait(false);
+        HoldReplies(operations);
         await RunRoundsAsync(began).ConfigureAwait(false);
     }
 
-    /// <summary>The general route. A round executes open steps, and writes the replies up to the first step that is still open.</summary>
+    /// <summary>The general route. A round executes open operations, and writes the replies up to the first that is still open.</summary>
     /// <param name="firstRoundBegan">When the first round began, if only its replies are left; else null.</param>
     private async ValueTask RunRoundsAsync(long? firstRoundBegan)
     {
         RespWriter reply = session.Reply;
         if (blockingTimeout is { } timeout) // its wait has no deadline, and does not count as slow
         {
-            await BlockedClient.RunAsync(session, steps[0], timeout).ConfigureAwait(false);
-            HoldReplies(steps);
+            await BlockedClient.RunAsync(session, operations[0], timeout).ConfigureAwait(false);
+            HoldReplies(operations);
         }
 
         long began = firstRoundBegan ?? host.Timer.Now;
         for (bool hasRun = firstRoundBegan is not null; hasRun || NeedsRound(); hasRun = false)
         {
-            if (!hasRun && ChooseSteps() is ({ } own, { } open))
+            if (!hasRun && ChooseOperations() is ({ } own, { } open))
             {
                 if (!isDeadlineStarted) session.Deadline.Start();
                 isDeadlineStarted = false;
@@ -184,7 +184,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             }
 
             // A right may also end while this thread stands still, and so sees no wait (P13). A blocking command checks its own.
-            if (blockingTimeout is null) await ShardOperation.AuthorizeAsync(steps).ConfigureAwait(false);
+            if (blockingTimeout is null) await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false);
             if (session.Deadline.IsArmed)
             {
                 if (await session.Deadline.DisarmAsync().ConfigureAwait(false)) await CheckRightsAgainAsync().ConfigureAwait(false);
@@ -192,7 +192,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             }
 
             reply.BeginMany();
-            while (session.Next < end && NextCommand.Step is null or { IsDone: true })
+            while (session.Next < end && NextCommand.Operation is null or { IsDone: true })
             {
                 bool isWritten = TryReply(began);
                 if (isWritten && reply.Unflushed < host.FlushAt) continue;
@@ -215,22 +215,23 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         if (session.Next == end || session.IsEnding) return false; // a client that was disconnected may have written newer values
 
         // Plain reads that are all open take the shortcut again in the next run, because it copies no large values.
-        return !isPlain || hasWrites || steps.FindIndex(session.Next - first, static step => step.IsDone) >= 0;
+        return !isPlain || hasWrites || operations.FindIndex(session.Next - first, static one => one.IsDone) >= 0;
     }
 
-    /// <summary>Returns the open steps that may run next, and this node's shard; null if there are none.</summary>
-    private (IShard Own, List<CommandOperation> Open)? ChooseSteps()
+    /// <summary>Returns the open operations that may run next, and this node's shard; null if there are none.</summary>
+    private (IShard Own, List<CommandOperation> Open)? ChooseOperations()
     {
-        List<CommandOperation> open = steps.Exists(static step => step.IsDone) ? steps.FindAll(static step => !step.IsDone) : steps;
+        List<CommandOperation> open =
+            operations.Exists(static one => one.IsDone) ? operations.FindAll(static one => !one.IsDone) : operations;
         if (open.Count == 0) return null;
         if (host.Shard is { } own)
             return (own, !hasWrites && ReserveCopies(open.Count) is var reads && reads < open.Count ? open.GetRange(0, reads) : open);
 
-        foreach (CommandOperation step in open) step.Fail(new(ProblemTable.NotServing, "the node is starting"));
+        foreach (CommandOperation operation in open) operation.Fail(new(ProblemTable.NotServing, "the node is starting"));
         return null;
     }
 
-    /// <summary>Executes open steps at their leaders, or refuses them. At least the first one is done afterwards.</summary>
+    /// <summary>Executes open operations at their leaders, or refuses them. At least the first one is done afterwards.</summary>
     private async ValueTask RunAtLeadersAsync(IShard own, List<CommandOperation> open)
     {
         using CancellationTokenSource calls = session.Deadline.LimitCalls();
@@ -243,14 +244,14 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
 
         // Slots may keep moving, and a leader may stay silent. After the deadline the outcome of the rest would be "unknown".
         if (open[0].IsDone && !calls.IsCancellationRequested) return;
-        foreach (CommandOperation step in steps.Where(static step => !step.IsDone))
+        foreach (CommandOperation operation in operations.Where(static one => !one.IsDone))
         {
-            if (hasMemory || step.WaitsBecause is not null) step.FailAsLate();
-            else step.Fail(new(ProblemTable.Overloaded, "this node is forwarding too many large values at once"));
+            if (hasMemory || operation.WaitsBecause is not null) operation.FailAsLate();
+            else operation.Fail(new(ProblemTable.Overloaded, "this node is forwarding too many large values at once"));
         }
     }
 
-    /// <summary>Returns true if there is time and memory for further steps. Reserves the memory for the replies so far (P10).</summary>
+    /// <summary>Returns true if there is time and memory for further operations. Reserves memory for the replies so far (P10).</summary>
     private bool MayGoOn() => session.Deadline.MayStart()
         && HeldBytes() is var held && held <= host.Settings.MaxHeldBytes && session.TryReserve(LeastShare + held);
 
@@ -260,55 +261,56 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         return work;
     }
 
-    /// <summary>Refuses the remaining steps whose right has ended, if the connection has waited for the client meanwhile (P13).</summary>
+    /// <summary>Refuses the remaining operations whose right has ended, if the connection has waited for the client (P13).</summary>
     private ValueTask CheckRightsAgainAsync()
     {
         if (session.Connection.Waits == waits) return default;
         waits = session.Connection.Waits;
-        return ShardOperation.AuthorizeAsync(steps);
+        return ShardOperation.AuthorizeAsync(operations);
     }
 
     /// <summary>Writes the next reply. Returns false if it is so large that <see cref="ReplyInPiecesAsync"/> must write it.</summary>
     private bool TryReply(long began)
     {
-        (RedisCommand? command, CommandOperation? step, string? error) = NextCommand;
+        (RedisCommand? command, CommandOperation? operation, string? error) = NextCommand;
         RespWriter reply = session.Reply;
         int errors = reply.Errors;
-        bool isUnknown = (error ??= step!.Error) is not null && step is { IsUnknown: true };
+        bool isUnknown = (error ??= operation!.Error) is not null && operation is { IsUnknown: true };
         if (error is not null) reply.Error(isUnknown ? RedisErrors.OfUnknown(command!, session.Arrived[session.Next], error) : error);
-        else if (!IsLarge(step!.Result)) step.WriteReply(reply);
+        else if (!IsLarge(operation!.Result)) operation.WriteReply(reply);
         else return false;
-        CommandOutcome outcome = reply.Errors == errors ? OutcomeOf(step!.Result)
-            : step is { Result.HasChanged: true } && !isUnknown ? new(CommandOutcomeKind.Failed, error) // a script may fail with any text
+        CommandOutcome outcome = reply.Errors == errors ? OutcomeOf(operation!.Result)
+            : operation is { Result.HasChanged: true } && !isUnknown ? new(CommandOutcomeKind.Failed, error) // a script picks its own text
             : CommandOutcome.OfError(error ?? reply.LastError!, isUnknown);
         EndNext(outcome, began);
         return true;
 
-        bool IsLarge(in StepEnd result) =>
-            result.Value.Length > host.FlushAt && (result.Kind == StepEndKind.Replied || !PackedValue.Is(result.Value.Span));
+        bool IsLarge(in ShardResult result) =>
+            result.Value.Length > host.FlushAt && (result.Kind == ShardResultKind.Replied || !PackedValue.Is(result.Value.Span));
     }
 
     /// <summary>Sends a large reply in pieces, so that a slow client needs no copy of it in memory.</summary>
     private async ValueTask ReplyInPiecesAsync(long began)
     {
-        StepEnd result = NextCommand.Step!.Result;
-        if (result.Kind == StepEndKind.Read) session.Reply.BeginBulk(result.Value.Length);
+        ShardResult result = NextCommand.Operation!.Result;
+        if (result.Kind == ShardResultKind.Read) session.Reply.BeginBulk(result.Value.Length);
         await session.SendAsync(result.Value).ConfigureAwait(false);
-        if (result.Kind == StepEndKind.Read) session.Reply.Raw("\r\n"u8);
+        if (result.Kind == ShardResultKind.Read) session.Reply.Raw("\r\n"u8);
         EndNext(OutcomeOf(result), began);
     }
 
-    private static CommandOutcome OutcomeOf(in StepEnd result) =>
-        result.Kind == StepEndKind.Read ? CommandOutcome.OfRead(result.Answer.Existed) : new(CommandOutcomeKind.Done, Reply: result.Value);
+    private static CommandOutcome OutcomeOf(in ShardResult result) =>
+        result.Kind == ShardResultKind.Read ? CommandOutcome.OfRead(result.Answer.Existed)
+        : new(CommandOutcomeKind.Done, Reply: result.Value);
 
     private void EndNext(in CommandOutcome outcome, long began)
     {
-        (RedisCommand? command, CommandOperation? step, _) = NextCommand;
+        (RedisCommand? command, CommandOperation? operation, _) = NextCommand;
         session.End(command, session.Arrived[session.Next], outcome, host.Timer.Now - began);
-        if (step is { Call.Watched.Count: > 0 } && (step.Result.HasWatchedChanged || outcome.Kind == CommandOutcomeKind.Unknown))
+        if (operation is { Call.Watched.Count: > 0 } && (operation.Result.HasWatchedChanged || outcome.Kind == CommandOutcomeKind.Unknown))
             session.Watch.Break();
 
-        step?.Release();
+        operation?.Release();
     }
 
     /// <summary>Reserves the most that reads can copy. A replica serves all clients before any counts its copies (P10).</summary>
@@ -325,7 +327,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     }
 
     /// <summary>Reserves memory for the replies until the client has read them (P10). If there is none, drops those of reads.</summary>
-    /// <param name="open">The steps that were executed last.</param>
+    /// <param name="open">The operations that were executed last.</param>
     private void HoldReplies(List<CommandOperation> open)
     {
         ReleaseCopies();
@@ -340,17 +342,17 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             open[i].Reopen();
         }
 
-        if (open[0].IsRead && open[0].CopiedBytes > host.FlushAt) open[0].End(StepEnd.Error(RedisErrors.TooManyValues));
+        if (open[0].IsRead && open[0].CopiedBytes > host.FlushAt) open[0].End(ShardResult.Error(RedisErrors.TooManyValues));
         session.ReplyMemory.Become(HeldBytes());
     }
 
     private long HeldBytes()
     {
         long bytes = 0;
-        foreach (CommandOperation step in steps) bytes += step.CopiedBytes;
+        foreach (CommandOperation operation in operations) bytes += operation.CopiedBytes;
         return bytes;
     }
 
-    /// <summary>A command with its step, or with the error that refuses it. An unknown command has no row.</summary>
-    private readonly record struct PlannedCommand(RedisCommand? Row, CommandOperation? Step, string? Error);
+    /// <summary>A command with its operation, or with the error that refuses it. An unknown command has no row.</summary>
+    private readonly record struct PlannedCommand(RedisCommand? Row, CommandOperation? Operation, string? Error);
 }

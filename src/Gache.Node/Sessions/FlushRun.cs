@@ -1,11 +1,11 @@
 using Gache.Commands;
 using Gache.Commands.Types;
+using Gache.Node.Batches;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Compat;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
-using Gache.Node.Steps;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Store;

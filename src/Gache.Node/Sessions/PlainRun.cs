@@ -3,8 +3,8 @@ using Gache.Cluster.Routing;
 using Gache.Commands;
 using Gache.Commands.Types;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Commands;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -130,13 +130,13 @@ internal sealed class PlainRun(SessionHost host)
         reply.EndMany();
     }
 
-    /// <summary>Gives the answers to steps, and forgets the commands. Steps that stay open were not executed (P14).</summary>
-    /// <param name="steps">An open step for each command.</param>
-    public void End(List<CommandOperation> steps)
+    /// <summary>Gives the answers to operations, and forgets the commands. Operations that stay open were not executed (P14).</summary>
+    /// <param name="operations">An open operation for each command.</param>
+    public void End(List<CommandOperation> operations)
     {
-        if (HasWrites) EndWrites(steps);
-        else EndReads(steps);
-        Forget(); // or it would keep the copies that the steps release, while the client reads slowly (P10)
+        if (HasWrites) EndWrites(operations);
+        else EndReads(operations);
+        Forget(); // or it would keep the copies that the operations release, while the client reads slowly (P10)
     }
 
     /// <summary>Forgets the commands, and frees the memory of the values. Call this after their replies were written.</summary>
@@ -180,11 +180,11 @@ internal sealed class PlainRun(SessionHost host)
     }
 
     /// <summary>Ends a read, without a copy of its value. Returns false if another node can answer it; then it stays open.</summary>
-    private static bool TryEnd(CommandOperation step, in ReadAnswer read)
+    private static bool TryEnd(CommandOperation operation, in ReadAnswer read)
     {
-        if (read.Refusal is not { } refusal) step.End(read);
-        else if (step.Deadline!.RenewIfBusy(StepEnd.Refused(refusal)) is { MayGoElsewhere: false } end) step.End(end);
-        return step.IsDone;
+        if (read.Refusal is not { } refusal) operation.End(read);
+        else if (operation.Deadline!.RenewIfBusy(ShardResult.Refused(refusal)) is { MayGoElsewhere: false } end) operation.End(end);
+        return operation.IsDone;
     }
 
     private async ValueTask WriteAsync()
@@ -202,28 +202,28 @@ internal sealed class PlainRun(SessionHost host)
         }
     }
 
-    private void EndReads(List<CommandOperation> steps)
+    private void EndReads(List<CommandOperation> operations)
     {
         int ended = 0;
-        for (long held = 0; ended < steps.Count && held <= host.Settings.MaxHeldBytes; held += steps[ended++].Result.Value.Length)
+        for (long held = 0; ended < operations.Count && held <= host.Settings.MaxHeldBytes; held += operations[ended++].Result.Value.Length)
         {
             bool lacksMemory = ended > 0 && reads[ended].Refusal is { } refusal && refusal == reads.NoRoom; // they are read again later
-            if (lacksMemory || reads[ended].Collection is { IsString: true } || !TryEnd(steps[ended], reads[ended])) break;
+            if (lacksMemory || reads[ended].Collection is { IsString: true } || !TryEnd(operations[ended], reads[ended])) break;
         }
 
-        for (int i = ended; i < steps.Count; i++) reads[i].Dispose();
+        for (int i = ended; i < operations.Count; i++) reads[i].Dispose();
     }
 
-    private void EndWrites(List<CommandOperation> steps)
+    private void EndWrites(List<CommandOperation> operations)
     {
-        var ends = new StepEnd[steps.Count];
+        var ends = new ShardResult[operations.Count];
         for (int i = 0; i < ends.Length; i++)
         {
-            steps[i].MakeCall(); // a step without one counts as a read
-            ends[i] = steps[i].Deadline!.RenewIfBusy(StepEnd.Of(writes[i].Answer));
+            operations[i].MakeCall(); // an operation without one counts as a read
+            ends[i] = operations[i].Deadline!.RenewIfBusy(ShardResult.Of(writes[i].Answer));
         }
 
-        BatchRun.Settle(steps, ends, mayGoElsewhere: true);
+        BatchRun.Settle(operations, ends, mayGoElsewhere: true);
     }
 
     private struct Write

@@ -1,8 +1,8 @@
 using Gache.Commands;
 using Gache.Commands.Scripts;
+using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Commands;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -162,12 +162,12 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <summary>Executes a call of the running command at its leader, within that command's deadline.</summary>
     public async Task<CommandOperation> CallAsync(Permit permit, CommandCall call)
     {
-        CommandOperation step = new CommandOperation { Deadline = Deadline }.Begin(permit, call);
+        CommandOperation operation = new CommandOperation { Deadline = Deadline }.Begin(permit, call);
         using CancellationTokenSource calls = Deadline.LimitCalls();
-        if (host.Shard is not { } own) step.End(StepEnd.Error(RedisErrors.Starting));
-        else if (Deadline.MayStart()) await host.Runner.RunAsync(own, [step], Deadline.MayStart, calls.Token).ConfigureAwait(false);
-        if (!step.IsDone) step.FailAsLate();
-        return step;
+        if (host.Shard is not { } own) operation.End(ShardResult.Error(RedisErrors.Starting));
+        else if (Deadline.MayStart()) await host.Runner.RunAsync(own, [operation], Deadline.MayStart, calls.Token).ConfigureAwait(false);
+        if (!operation.IsDone) operation.FailAsLate();
+        return operation;
     }
 
     /// <summary>Lets <see cref="ReplyMemory"/> grow to this size. Returns false if the budget is full.</summary>

@@ -86,8 +86,8 @@ internal static class TransactionCommands
         {
             // A key that is watched already goes along. So the shard refuses keys that no transaction could compare together.
             var call = new CommandCall([watch], [.. session.Watch.All.Take(1)]) { Options = session.Options };
-            CommandOperation step = await session.CallAsync(permit, call).ConfigureAwait(false);
-            error = step.Error ?? session.Watch.Add(watch, WatchCommand.VersionsOf(step.Result.Value.Span));
+            CommandOperation operation = await session.CallAsync(permit, call).ConfigureAwait(false);
+            error = operation.Error ?? session.Watch.Add(watch, WatchCommand.VersionsOf(operation.Result.Value.Span));
         }
 
         if (error is null) reply.Ok();
@@ -121,11 +121,11 @@ internal static class TransactionCommands
             CallOptions options = session.Options;
             if (Array.Exists(onKeys, static call => call.Row.ReachOf is not null)) options = options with { Rights = grant.KeyRights };
             var call = new CommandCall(onKeys, [.. session.Watch.All]) { IsTransaction = true, Options = options };
-            CommandOperation step = await session.CallAsync(permit, call).ConfigureAwait(false);
-            replies = step.Result.Value;
-            if (step.Error is not null || step.Result.HasWatchedChanged)
+            CommandOperation operation = await session.CallAsync(permit, call).ConfigureAwait(false);
+            replies = operation.Result.Value;
+            if (operation.Error is not null || operation.Result.HasWatchedChanged)
             {
-                if (step.Error is { } refused) reply.Error(refused, step.IsUnknown);
+                if (operation.Error is { } refused) reply.Error(refused, operation.IsUnknown);
                 else reply.NullArray();
                 return;
             }

@@ -1,10 +1,10 @@
 using Gache.Cluster.Calls;
+using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Server.ClusterPort;

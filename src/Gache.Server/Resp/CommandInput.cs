@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Gache.Node.Steps;
+using Gache.Node.Batches;
 using Gache.Primitives;
 
 namespace Gache.Server.Resp;

@@ -1,11 +1,11 @@
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Node.Sessions;
-using Gache.Node.Steps;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Store;
@@ -112,7 +112,7 @@ internal sealed class KeyListing
                 return new((new Page(page.Keys, isLast ? ScanPosition.End : page.Next, leader.Peer is not null), null));
             }
 
-            StepEnd end = refusal is null ? default : session.Deadline.RenewIfBusy(StepEnd.Refused(refusal));
+            ShardResult end = refusal is null ? default : session.Deadline.RenewIfBusy(ShardResult.Refused(refusal));
             bool wantsRetry = end.MayGoElsewhere && session.Deadline.MayStart();
             return new((empty, RedisErrors.Of(leader.Nowhere ?? Declined.Of(refusal!))), wantsRetry, MadeProgress: end.HasNewTimeout);
         }, CancellationToken.None).ConfigureAwait(false);

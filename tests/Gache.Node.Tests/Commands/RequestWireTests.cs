@@ -2,8 +2,8 @@ using System.Text;
 using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Commands.Tests;
+using Gache.Node.Batches;
 using Gache.Node.Commands;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store.Effects;
@@ -14,13 +14,13 @@ namespace Gache.Node.Tests.Commands;
 /// <summary>Requests, answers and receipts between a client's node and a leader.</summary>
 public sealed class RequestWireTests
 {
-    private static readonly StepEnd[] Ends =
+    private static readonly ShardResult[] Ends =
     [
         Replied(5) with { HasChanged = true },
-        StepEnd.Refused(new Refusal(RefusalCode.MemoryFull, "füll")),
+        ShardResult.Refused(new Refusal(RefusalCode.MemoryFull, "füll")),
         Replied(300) with { HasWatchedChanged = true },
-        new(StepEndKind.MustSplit),
-        new(StepEndKind.MustCompute),
+        new(ShardResultKind.MustSplit),
+        new(ShardResultKind.MustCompute),
         default,
     ];
 
@@ -60,10 +60,10 @@ public sealed class RequestWireTests
     [Fact]
     public void A_queued_try_travels_as_released_versions_expect_and_other_commands_may_give_the_same_reply()
     {
-        ReadOnlyMemory<byte> answer = RequestWire.Encode([new StepEnd(StepEndKind.MustQueue)]);
+        ReadOnlyMemory<byte> answer = RequestWire.Encode([new ShardResult(ShardResultKind.MustQueue)]);
         Assert.Equal([5, 0, 9, 0, 0, 0, .. "+INLINE\r\n"u8], answer.ToArray());
-        Assert.Equal(StepEndKind.MustQueue, ReadEnds(answer, 1, "BLPOP k 0")![0].Kind);
-        Assert.Equal(StepEndKind.Replied, ReadEnds(answer, 1, "EVAL script 0")![0].Kind);
+        Assert.Equal(ShardResultKind.MustQueue, ReadEnds(answer, 1, "BLPOP k 0")![0].Kind);
+        Assert.Equal(ShardResultKind.Replied, ReadEnds(answer, 1, "EVAL script 0")![0].Kind);
     }
 
     [Fact]
@@ -120,19 +120,19 @@ public sealed class RequestWireTests
     [Fact]
     public void A_receipt_that_is_too_long_keeps_short_replies_and_tells_which_calls_have_changed_keys()
     {
-        StepEnd[] ends = [Replied(5) with { HasChanged = true }, Replied(900) with { HasChanged = true }, Replied(900), default];
-        StepEnd[] read = ReadEnds(RequestWire.EncodeReceipt(ends, 800), ends.Length)!;
+        ShardResult[] ends = [Replied(5) with { HasChanged = true }, Replied(900) with { HasChanged = true }, Replied(900), default];
+        ShardResult[] read = ReadEnds(RequestWire.EncodeReceipt(ends, 800), ends.Length)!;
         Assert.Equal(Show(ends[0]), Show(read[0]));
         Assert.True(read[1] is { IsUnknown: true, MayGoElsewhere: false });
         Assert.True(read[2] is { IsUnknown: false, MayGoElsewhere: true });
-        Assert.Equal(StepEndKind.Deferred, read[3].Kind);
+        Assert.Equal(ShardResultKind.Deferred, read[3].Kind);
     }
 
     [Fact]
     public void A_receipt_keeps_a_large_popped_item_but_not_a_large_read_nor_the_reads_behind_it()
     {
-        StepEnd[] ends = [Replied(1 << 20) with { HasChanged = true }, Replied(5), Replied(100_000), Replied(5)];
-        StepEnd[] read = ReadEnds(RequestWire.EncodeReceipt(ends, 2 << 20), ends.Length)!;
+        ShardResult[] ends = [Replied(1 << 20) with { HasChanged = true }, Replied(5), Replied(100_000), Replied(5)];
+        ShardResult[] read = ReadEnds(RequestWire.EncodeReceipt(ends, 2 << 20), ends.Length)!;
         Assert.Equal(ends[..2].Select(Show), read[..2].Select(Show));
         Assert.All(read[2..], static end => Assert.True(end is { IsUnknown: false, MayGoElsewhere: true }));
     }
@@ -151,14 +151,15 @@ public sealed class RequestWireTests
     private static ForwardedCalls? Read(ReadOnlyMemory<byte> request) =>
         RequestWire.ReadRequest(request, new ScriptCache(new ByteBudget(1 << 20), new ByteBudget(1 << 20)));
 
-    private static StepEnd[]? ReadEnds(ReadOnlyMemory<byte> bytes, int count, string line = "GET k")
+    private static ShardResult[]? ReadEnds(ReadOnlyMemory<byte> bytes, int count, string line = "GET k")
     {
         RespArgs args = RandomLines.ArgsOf(line.Split(' '));
         var call = new CommandCall([new Invocation(CommandTable.Find(args.Span(0))!, args)]) { Options = default };
         return RequestWire.ReadEnds(bytes, [.. Enumerable.Repeat(call, count)]);
     }
 
-    private static StepEnd Replied(int bytes) => new(StepEndKind.Replied, Value: Encoding.ASCII.GetBytes($"+{new('x', bytes - 3)}\r\n"));
+    private static ShardResult Replied(int bytes) =>
+        new(ShardResultKind.Replied, Value: Encoding.ASCII.GetBytes($"+{new('x', bytes - 3)}\r\n"));
 
     private static ForwardedCalls RandomRequest(Random random)
     {
@@ -192,6 +193,6 @@ public sealed class RequestWireTests
         .. call.Commands.Select(static one =>
             $"{one.Database} {string.Join(' ', Enumerable.Range(0, one.Args.Count).Select(i => one.Args.Text(i)))}")]);
 
-    private static string Show(StepEnd end) =>
+    private static string Show(ShardResult end) =>
         $"{end.Kind} {end.Answer.Refusal} {end.HasChanged} {end.HasWatchedChanged} {Encoding.ASCII.GetString(end.Value.Span)}";
 }

@@ -1,7 +1,7 @@
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Server.Http.Many;

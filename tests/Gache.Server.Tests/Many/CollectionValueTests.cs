@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Gache.Cluster.Calls;
 using Gache.EndToEnd.Harness;
-using Gache.Node.Steps;
+using Gache.Node.Batches;
 using Gache.Replication;
 using Gache.Server.Tests.Redis;
 using Gache.Store;
@@ -160,7 +160,7 @@ public sealed class CollectionValueTests
         await using TestNode node = await StartAsync();
         ShardOperation[] reads = [.. Keys.Select(static one => new ShardOperation(TestNode.Free, null, Encoding.ASCII.GetBytes(one.Key)))];
 
-        StepEnd[] ends = ManyWire.ReadEnds(await CallAsync(CallKind.Steps, ManyWire.Encode(reads)), reads.Length)!;
+        ShardResult[] ends = ManyWire.ReadEnds(await CallAsync(CallKind.Steps, ManyWire.Encode(reads)), reads.Length)!;
 
         Assert.Equal(Keys.Select(one => one.Value), ends.Select(end => end.Answer.Refusal is null ? end.Value.ToArray() : null));
         Assert.All(ends, static end => Assert.Null(end.Collection));

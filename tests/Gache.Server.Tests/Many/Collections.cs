@@ -1,7 +1,7 @@
 using System.Text;
 using Gache.Commands;
+using Gache.Node.Batches;
 using Gache.Node.Commands;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Reads;
 using Gache.Store;
@@ -23,8 +23,8 @@ internal static class Collections
         var call = new CommandCall([new(CommandTable.Find(args.Span(0))!, args)]) { Options = new(false, 8 << 20, 8 << 20) };
         var memory = new ByteBudget(1 << 30);
         var runner = new CommandRunner(TestNode.LoneRouter, TimeSpan.FromMinutes(1), memory, new CommandParts(memory, NullLogger.Instance));
-        StepEnd[] ends = await runner.RunHereAsync(shard, TestNode.Free, [call], ReadLevel.Linearizable, isLong: true, default);
-        Assert.Equal((StepEndKind.Replied, null), (ends[0].Kind, Replies.ErrorOf(ends[0].Value.Span)));
+        ShardResult[] ends = await runner.RunHereAsync(shard, TestNode.Free, [call], ReadLevel.Linearizable, isLong: true, default);
+        Assert.Equal((ShardResultKind.Replied, null), (ends[0].Kind, Replies.ErrorOf(ends[0].Value.Span)));
     }
 
     /// <summary>Returns the bytes that the released version stores for these items.</summary>

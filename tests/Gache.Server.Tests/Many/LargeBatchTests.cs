@@ -1,4 +1,4 @@
-using Gache.Node.Steps;
+using Gache.Node.Batches;
 using Gache.Server.Http.Many;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
+using Gache.Node.Batches;
 using Gache.Node.Scans;
-using Gache.Node.Steps;
 using Gache.Replication;
 using Gache.Store;
 using Gache.Store.Scans;

@@ -1,7 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
+using Gache.Node.Batches;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store.Scans;

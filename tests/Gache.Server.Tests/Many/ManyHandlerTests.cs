@@ -1,5 +1,5 @@
 using Gache.Cluster.Calls;
-using Gache.Node.Steps;
+using Gache.Node.Batches;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store.Commands;
@@ -51,8 +51,8 @@ public sealed class ManyHandlerTests
             gone.Cancel();
             return null;
         };
-        StepEnd[] ends = await ShardWork.RunAsync(TestNode.LoneRouter, shard, [Set("1"), Set("2")], abandoned: gone.Token);
-        Assert.Equal([StepEndKind.Written, StepEndKind.Refused], ends.Select(static end => end.Kind));
+        ShardResult[] ends = await ShardWork.RunAsync(TestNode.LoneRouter, shard, [Set("1"), Set("2")], abandoned: gone.Token);
+        Assert.Equal([ShardResultKind.Written, ShardResultKind.Refused], ends.Select(static end => end.Kind));
         Assert.Equal("1"u8.ToArray(), shard.Stored("k"u8));
     }
 
@@ -64,8 +64,8 @@ public sealed class ManyHandlerTests
         ICallHandler handler = TestNode.HandlerOf(shard, outdated: SlotSet.Of(Slot.Of("k"u8), Slot.Of("k"u8)));
         ShardOperation[] steps = [new ShardOperation(TestNode.Free, null, "a"u8.ToArray()), Set("1"), ManyWire.StepOf(TestNode.Free, Command.EncodeSet("b"u8, "2"u8))];
         handler.Handle(default, CallKind.Steps, ManyWire.Encode(steps), answer => answered.SetResult(answer.ToArray()), TestContext.Current.CancellationToken);
-        StepEnd[] ends = ManyWire.ReadEnds(await answered.Task.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken), steps.Length)!;
-        Assert.Equal([StepEndKind.Read, StepEndKind.Refused, StepEndKind.Written], ends.Select(static end => end.Kind));
+        ShardResult[] ends = ManyWire.ReadEnds(await answered.Task.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken), steps.Length)!;
+        Assert.Equal([ShardResultKind.Read, ShardResultKind.Refused, ShardResultKind.Written], ends.Select(static end => end.Kind));
         Assert.Equal(RefusalCode.NotServed, ends[1].Answer.Refusal!.Code);
         Assert.Null(shard.Stored("k"u8));
     }
@@ -81,7 +81,7 @@ public sealed class ManyHandlerTests
         var budget = new ByteBudget(budgetBytes);
         using var share = new BudgetShare(budget);
         ShardOperation[] steps = [.. Enumerable.Range(0, 400).Select(i => new ShardOperation(TestNode.Free, null, "k"u8.ToArray()) { IsJoined = i > 0 })];
-        StepEnd[] ends = await ShardWork.RunAsync(
+        ShardResult[] ends = await ShardWork.RunAsync(
             TestNode.LoneRouter, shard, steps, share, abandoned: TestContext.Current.CancellationToken);
         Assert.All(ends, end => Assert.Equal(refusal, end.Answer.Refusal?.Detail));
         Assert.Equal(refusal is null ? 400 * 2_000 : 0, budget.Taken);

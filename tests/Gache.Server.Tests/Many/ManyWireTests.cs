@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using CsCheck;
 using Gache.Cluster.Calls;
-using Gache.Node.Steps;
+using Gache.Node.Batches;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Proposals;
@@ -24,11 +24,11 @@ public sealed class ManyWireTests
 
     private static readonly ShardOperation[] Steps = [new ShardOperation(TestNode.Free, null, "k"u8.ToArray()), ManyWire.StepOf(TestNode.Free, Command.EncodeSet("a"u8, "v"u8)), ManyWire.StepOf(TestNode.Free, Command.EncodeDelete("b"u8))];
 
-    private static readonly StepEnd[] Ends =
+    private static readonly ShardResult[] Ends =
     [
-        new StepEnd(StepEndKind.Read, new WriteAnswer(null, 5, true), "value"u8.ToArray()), new StepEnd(StepEndKind.Read, new WriteAnswer(null, 5, true), "timed"u8.ToArray(), 0), new StepEnd(StepEndKind.Read, new WriteAnswer(null, 0, false), Array.Empty<byte>()),
-        StepEnd.Of(new WriteAnswer(null, 6, true, ApplyStatus.ConditionFailed)), StepEnd.Of(new WriteAnswer(null, 6, false, ApplyStatus.Done, -3, [1, 2])),
-        StepEnd.Refused(new Refusal(RefusalCode.Timeout, "words")), default,
+        new ShardResult(ShardResultKind.Read, new WriteAnswer(null, 5, true), "value"u8.ToArray()), new ShardResult(ShardResultKind.Read, new WriteAnswer(null, 5, true), "timed"u8.ToArray(), 0), new ShardResult(ShardResultKind.Read, new WriteAnswer(null, 0, false), Array.Empty<byte>()),
+        ShardResult.Of(new WriteAnswer(null, 6, true, ApplyStatus.ConditionFailed)), ShardResult.Of(new WriteAnswer(null, 6, false, ApplyStatus.Done, -3, [1, 2])),
+        ShardResult.Refused(new Refusal(RefusalCode.Timeout, "words")), default,
     ];
 
     [Fact]
@@ -46,7 +46,7 @@ public sealed class ManyWireTests
 
         List<ShardOperation> steps = ManyWire.ReadSteps(TestNode.Free, ManyWire.Encode(Steps).Span)!;
         Assert.Equal(Steps.Select(Describe), steps.Select(Describe));
-        StepEnd[] ends = ManyWire.ReadEnds(ManyWire.Encode(Ends), Ends.Length)!;
+        ShardResult[] ends = ManyWire.ReadEnds(ManyWire.Encode(Ends), Ends.Length)!;
         Assert.Equal(Ends.Select(Describe), ends.Select(Describe));
         Assert.All(ManyWire.ReadEnds(ManyWire.Encode(refusal), 3)!, end => Assert.Equal(refusal, end.Answer.Refusal));
     }
@@ -55,11 +55,11 @@ public sealed class ManyWireTests
     [Fact]
     public void A_small_value_does_not_keep_a_large_answer_in_memory()
     {
-        StepEnd[] ends = [ReadOf(10), ReadOf(500_000), ReadOf(10)];
-        StepEnd[] read = ManyWire.ReadEnds(ManyWire.Encode(ends), ends.Length)!;
+        ShardResult[] ends = [ReadOf(10), ReadOf(500_000), ReadOf(10)];
+        ShardResult[] read = ManyWire.ReadEnds(ManyWire.Encode(ends), ends.Length)!;
         Assert.All(read, static end => Assert.True(MemoryMarshal.TryGetArray(end.Value, out ArraySegment<byte> held) && held.Array!.Length < 2 * end.Value.Length));
 
-        static StepEnd ReadOf(int length) => new(StepEndKind.Read, new WriteAnswer(null, 5, true), new byte[length]);
+        static ShardResult ReadOf(int length) => new(ShardResultKind.Read, new WriteAnswer(null, 5, true), new byte[length]);
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public sealed class ManyWireTests
     {
         using var shard = new MemoryShard { LooksAtKeys = true };
         ManyHandler handler = TestNode.HandlerOf(shard);
-        Assert.Equal(StepEndKind.Written, ManyWire.ReadEnds(await AskAsync(handler, CallKind.Steps, ManyWire.Encode([ManyWire.StepOf(TestNode.Free, Command.EncodeSet("a"u8, "v"u8))])), 1)![0].Kind);
+        Assert.Equal(ShardResultKind.Written, ManyWire.ReadEnds(await AskAsync(handler, CallKind.Steps, ManyWire.Encode([ManyWire.StepOf(TestNode.Free, Command.EncodeSet("a"u8, "v"u8))])), 1)![0].Kind);
         ScanQuery all = Query with { Prefix = default, From = ScanPosition.Start, LastSlot = Slot.Count - 1 };
         Assert.Single(ManyWire.ReadPage(await AskAsync(handler, CallKind.ScanKeys, ManyWire.Encode(all)))!.Value.Seen!.Keys);
 
@@ -125,5 +125,5 @@ public sealed class ManyWireTests
 
     private static string Describe(ShardOperation step) => $"{step.IsRead} {Convert.ToHexString(step.Key.Span)} {Convert.ToHexString(step.Write ?? [])}";
 
-    private static string Describe(StepEnd end) => $"{end.Kind} {end.Answer with { Body = null }} {Convert.ToHexString(end.Answer.Body ?? [])} {Convert.ToHexString(end.Value.Span)} {end.ExpiresInMilliseconds}";
+    private static string Describe(ShardResult end) => $"{end.Kind} {end.Answer with { Body = null }} {Convert.ToHexString(end.Answer.Body ?? [])} {Convert.ToHexString(end.Value.Span)} {end.ExpiresInMilliseconds}";
 }

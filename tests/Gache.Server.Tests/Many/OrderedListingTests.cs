@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Gache.Node.Steps;
+using Gache.Node.Batches;
 using Gache.Replication;
 using Gache.Replication.Reads;
 using Gache.Store.Scans;

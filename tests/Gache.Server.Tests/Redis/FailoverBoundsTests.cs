@@ -1,9 +1,9 @@
 using System.Text;
 using Gache.Commands;
 using Gache.EndToEnd.Harness;
+using Gache.Node.Batches;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Reads;
 using Gache.Store.Effects;
@@ -35,7 +35,7 @@ public sealed class FailoverBoundsTests
         };
         await request.RunAsync(shard, TestNode.Free);
         Assert.Equal(
-            calls.Select((_, i) => i < executed ? StepEndKind.Replied : StepEndKind.Deferred),
+            calls.Select((_, i) => i < executed ? ShardResultKind.Replied : ShardResultKind.Deferred),
             request.End().Select(static end => end.Kind));
     }
 

@@ -1,7 +1,7 @@
 using Gache.Cluster.Calls;
+using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;

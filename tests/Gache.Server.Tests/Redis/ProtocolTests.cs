@@ -1,6 +1,6 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
-using Gache.Node.Steps;
+using Gache.Node.Batches;
 using Gache.Replication;
 using Gache.Tests;
 using Xunit;

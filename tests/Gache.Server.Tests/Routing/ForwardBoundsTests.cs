@@ -1,9 +1,9 @@
 using System.IO.Pipelines;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
+using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Server.Hosting.Clients;

@@ -1,13 +1,13 @@
 using Gache.Cluster.Calls;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Simulation.Clock;

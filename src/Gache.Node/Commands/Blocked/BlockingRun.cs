@@ -1,9 +1,9 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Commands;
+using Gache.Node.Batches;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 
@@ -49,15 +49,15 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     private long lastArrival;
     private long refusedArguments; // of the commands that pause because a leader has refused their wait
 
-    /// <summary>Tries a command until it finds something, fails, or its time is over. Its step has the result then.</summary>
+    /// <summary>Tries a command until it finds something, fails, or its time is over. Its operation has the result then.</summary>
     /// <param name="own">This node's shard.</param>
-    /// <param name="step">The open step of a single command whose row has <see cref="CommandRow.Blocking"/>.</param>
+    /// <param name="operation">The open operation of a single command whose row has <see cref="CommandRow.Blocking"/>.</param>
     /// <param name="timeout">How long it may wait, in milliseconds; 0 for ever.</param>
     /// <param name="beginWaiting">Called before a wait. Its token ends the waiting as the timeout does.</param>
     /// <param name="gone">Cancelled when the client has gone. No try begins then.</param>
     /// <param name="isAway">Returns true while the client's machine does not answer. No try follows a wait meanwhile.</param>
     public async Task RunAsync(
-        IShard own, CommandOperation step, long timeout, Func<CancellationToken> beginWaiting, CancellationToken gone,
+        IShard own, CommandOperation operation, long timeout, Func<CancellationToken> beginWaiting, CancellationToken gone,
         Func<bool>? isAway = null)
     {
         long began = router.Time.GetTimestamp(), arrival = NextArrival();
@@ -69,30 +69,30 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             : Milliseconds(Math.Min(timeout - router.Time.GetElapsedTime(began).TotalMilliseconds, LongestWait.TotalMilliseconds));
         bool MayGoOn() => Stays() && !unblocked.IsCancellationRequested && Left() > TimeSpan.Zero;
 
-        Invocation command = step.Command;
+        Invocation command = operation.Command;
         RespArgs? pinning = command.Row.Blocking!.PinnedBy?.Invoke(command.Args);
         if (!Stays()) return;
         await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
-        if (step is { IsDone: true, Error: null, Result.Kind: StepEndKind.MustQueue })
+        if (operation is { IsDone: true, Error: null, Result.Kind: ShardResultKind.MustQueue })
         {
             // The older commands get one turn. This try has not looked at the keys, so another one follows even after the timeout.
             CommandCall call = NextTry();
-            await WaitAsync(own, step, call, Left() < Pause ? Left() : Pause, [gone]).ConfigureAwait(false);
-            step.Retry(call);
+            await WaitAsync(own, operation, call, Left() < Pause ? Left() : Pause, [gone]).ConfigureAwait(false);
+            operation.Retry(call);
             if (Stays()) await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
         }
 
-        if (step.IsDone && !HasFoundNothing(step)) return;
+        if (operation.IsDone && !HasFoundNothing(operation)) return;
 
         // The end of the time stops only a wait, never a try. A try that commits after the client got a null would lose its item.
         unblocked = beginWaiting();
-        var nothing = new StepEnd(StepEndKind.Replied, Value: Replies.NullArray(step.Options.IsVersion3));
-        for (bool wasEmpty = false; !step.IsDone || HasFoundNothing(step);)
+        var nothing = new ShardResult(ShardResultKind.Replied, Value: Replies.NullArray(operation.Options.IsVersion3));
+        for (bool wasEmpty = false; !operation.IsDone || HasFoundNothing(operation);)
         {
-            wasEmpty |= step is { IsDone: true, Error: null };
+            wasEmpty |= operation is { IsDone: true, Error: null };
             CommandCall call = NextTry();
             bool isWoken = MayGoOn()
-                && await WaitAsync(own, step, call, Left(), [gone, unblocked, step.Permit.Ended]).ConfigureAwait(false);
+                && await WaitAsync(own, operation, call, Left(), [gone, unblocked, operation.Permit.Ended]).ConfigureAwait(false);
 
             while (MayGoOn() && isAway?.Invoke() is true)
                 await Task.Delay(Pause, router.Time, CancellationToken.None).ConfigureAwait(false);
@@ -100,57 +100,59 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             if (!MayGoOn())
             {
                 // Without a try that has found the keys empty, a null would be a wrong answer.
-                if (wasEmpty || !step.IsDone) step.End(nothing);
+                if (wasEmpty || !operation.IsDone) operation.End(nothing);
                 return;
             }
 
-            step.Retry(call);
+            operation.Retry(call);
             await PinAndTryAsync(MayGoOn, Left(), [gone, unblocked]).ConfigureAwait(false);
 
             // As in Redis, a value of another type that comes during the wait does not end it.
-            if (wasEmpty && !isWoken && step is { IsDone: true, Error: CommandErrors.WrongType }) step.End(nothing);
+            if (wasEmpty && !isWoken && operation is { IsDone: true, Error: CommandErrors.WrongType }) operation.End(nothing);
         }
 
-        CommandCall NextTry() => new([command], [.. step.Call?.Watched ?? []]) { Options = step.Options with { Arrival = arrival } };
+        CommandCall NextTry() =>
+            new([command], [.. operation.Call?.Watched ?? []]) { Options = operation.Options with { Arrival = arrival } };
 
         // Arguments that mean "from now on" are replaced by their present values once. So no entry is missed between two tries.
         async Task PinAndTryAsync(Func<bool> mayGoOn, TimeSpan most, CancellationToken[] ends)
         {
             if (pinning is { } args)
             {
-                step.Retry(new([command with { Row = CommandTable.Find(args.Span(0))!, Args = args }]) { Options = step.Options });
-                await TryAsync(own, step, mayGoOn, most, ends, gone).ConfigureAwait(false);
-                if (!step.IsDone || step.Error is not null) return;
-                (command, pinning) = (command with { Args = Replies.ToArgs(step.Result.Value) }, null);
-                step.Retry(new([command]) { Options = step.Options });
+                Invocation reading = command with { Row = CommandTable.Find(args.Span(0))!, Args = args };
+                operation.Retry(new([reading]) { Options = operation.Options });
+                await TryAsync(own, operation, mayGoOn, most, ends, gone).ConfigureAwait(false);
+                if (!operation.IsDone || operation.Error is not null) return;
+                (command, pinning) = (command with { Args = Replies.ToArgs(operation.Result.Value) }, null);
+                operation.Retry(new([command]) { Options = operation.Options });
             }
 
-            await TryAsync(own, step, mayGoOn, most, ends, late.Token).ConfigureAwait(false);
+            await TryAsync(own, operation, mayGoOn, most, ends, late.Token).ConfigureAwait(false);
         }
     }
 
     private static TimeSpan Milliseconds(double left) => TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(left)));
 
     /// <summary>Returns true if a try has replied with a null, or surely had no effect and may succeed later.</summary>
-    private static bool HasFoundNothing(CommandOperation step) =>
-        step.IsRefusedForNow || (step.Error is null && Replies.IsNull(step.Result.Value.Span));
+    private static bool HasFoundNothing(CommandOperation operation) =>
+        operation.IsRefusedForNow || (operation.Error is null && Replies.IsNull(operation.Result.Value.Span));
 
     /// <summary>Runs a try when the node has a place for it. If none is free in time, the try ends with a temporary error.</summary>
     /// <param name="own">This node's shard.</param>
-    /// <param name="step">The open step.</param>
+    /// <param name="operation">The open operation.</param>
     /// <param name="mayGoOn">Returns false if the try must not be sent again.</param>
     /// <param name="most">How long it may wait for a place.</param>
     /// <param name="ends">End that wait, and keep the try from beginning after it.</param>
     /// <param name="late">Ends the try itself.</param>
     private async Task TryAsync(
-        IShard own, CommandOperation step, Func<bool> mayGoOn, TimeSpan most, CancellationToken[] ends, CancellationToken late)
+        IShard own, CommandOperation operation, Func<bool> mayGoOn, TimeSpan most, CancellationToken[] ends, CancellationToken late)
     {
-        ShardId shard = router.Cluster?.Map.OwnerOf(step.Slot).Shard ?? default;
+        ShardId shard = router.Cluster?.Map.OwnerOf(operation.Slot).Shard ?? default;
         bool hasPlace = await tries.EnterAsync(shard, most, ends).ConfigureAwait(false);
         try
         {
-            if (!hasPlace || Array.Exists(ends, static end => end.IsCancellationRequested)) step.Fail(NoTurn);
-            else await runner.RunAsync(own, [step], mayGoOn, late).ConfigureAwait(false);
+            if (!hasPlace || Array.Exists(ends, static end => end.IsCancellationRequested)) operation.Fail(NoTurn);
+            else await runner.RunAsync(own, [operation], mayGoOn, late).ConfigureAwait(false);
         }
         finally
         {
@@ -159,18 +161,18 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     }
 
     /// <summary>Waits at the leader until the command is woken. If it cannot wait there, pauses and returns false.</summary>
-    private async Task<bool> WaitAsync(IShard own, CommandOperation step, CommandCall call, TimeSpan most, CancellationToken[] ends)
+    private async Task<bool> WaitAsync(IShard own, CommandOperation operation, CommandCall call, TimeSpan most, CancellationToken[] ends)
     {
         using var timer = new CancellationTokenSource(most, router.Time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource([timer.Token, .. ends]);
         long began = router.Time.GetTimestamp();
         SlotLeader leader = router.Find(own, call.Slot);
         bool? answer = null; // of the leader: whether the command was woken
-        if (step is { IsDone: true, Error: null } && leader.Nowhere is null)
+        if (operation is { IsDone: true, Error: null } && leader.Nowhere is null)
         {
             answer = leader.Peer is { } peer ? await WaitAtAsync(peer, call, ended.Token).ConfigureAwait(false)
                 : own.ItemWaits is { } waits && CommandWait.Of(call, parts) is { } wait
-                    ? await waits.WaitAsync(step.Permit, wait, ended.Token).ConfigureAwait(false)
+                    ? await waits.WaitAsync(operation.Permit, wait, ended.Token).ConfigureAwait(false)
                     : null;
         }
 

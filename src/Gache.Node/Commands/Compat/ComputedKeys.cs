@@ -1,4 +1,4 @@
-using Gache.Node.Steps;
+using Gache.Node.Batches;
 using Gache.Primitives;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
@@ -18,7 +18,7 @@ internal sealed class ComputedKeys(TimeProvider time) : Keyspace
     /// <summary>The most work of a call: about a second. It holds up no replica here, but its client must get the reply in time.</summary>
     private const long MaxWork = 40 * AppliedKeys.MaxCommandWork;
 
-    private readonly Dictionary<ReadOnlyMemory<byte>, StepEnd> read = new(ByteKeys.Instance);
+    private readonly Dictionary<ReadOnlyMemory<byte>, ShardResult> read = new(ByteKeys.Instance);
     private readonly Dictionary<ReadOnlyMemory<byte>, Change> changes = new(ByteKeys.Instance);
     private readonly HashSet<ReadOnlyMemory<byte>> unread = new(ByteKeys.Instance);
     private ulong date;
@@ -62,7 +62,7 @@ internal sealed class ComputedKeys(TimeProvider time) : Keyspace
         if (changes.TryGetValue(key, out Change? change))
             return change.Value is null ? default : new StoredKey(new KeyVersion(KeyVersion.Pending, 0), change.Value, change.ExpiresIn);
 
-        if (!read.TryGetValue(key, out StepEnd found)) unread.Add(key);
+        if (!read.TryGetValue(key, out ShardResult found)) unread.Add(key);
         var version = new KeyVersion(found.Answer.Revision, KeyVersion.UnknownDue);
         CollectionHead? head = found is { IsUnpacked: true, Collection: { } size } ? new(size.Kind, 0, size.Count, 0, 0) : null;
         return found.Answer.Existed ? new StoredKey(version, found.Value.Span, found.ExpiresInMilliseconds) { Head = head } : default;

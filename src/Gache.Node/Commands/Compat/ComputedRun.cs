@@ -1,7 +1,7 @@
 using Gache.Cluster.Slots;
 using Gache.Commands;
+using Gache.Node.Batches;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -62,10 +62,12 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     /// <summary>Executes the first steps: reads, or plain writes, or one other call.</summary>
     /// <remarks><paramref name="why"/> says how the leader has handed the first step back.</remarks>
     /// <returns>The results of these steps.</returns>
-    public async Task<StepEnd[]> RunAsync(IShard own, ShardOperation[] steps, StepEndKind why, CancellationToken gone)
+    public async Task<ShardResult[]> RunAsync(IShard own, ShardOperation[] steps, ShardResultKind why, CancellationToken gone)
     {
-        if (IsTooLarge(steps[0].Call!)) return [StepEnd.Error(TooManyKeys)];
-        if (why == StepEndKind.MustCompute) return [await ComputeAsync(own, steps[0], RedisErrors.TooMuchWork, gone).ConfigureAwait(false)];
+        if (IsTooLarge(steps[0].Call!)) return [ShardResult.Error(TooManyKeys)];
+        if (why == ShardResultKind.MustCompute)
+            return [await ComputeAsync(own, steps[0], RedisErrors.TooMuchWork, gone).ConfigureAwait(false)];
+
         CommandCall first = steps[0].Call!;
         if (first.NeedsLeader) return [Error(NeedsUpgrade)];
         steps = [.. steps.TakeWhile(static step => !step.Call!.NeedsLeader && !IsTooLarge(step.Call))];
@@ -84,7 +86,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         return [await SplitCall.RunAsync(runner, own, steps[0], [.. parts.Select(Enumerable.ToList)], gone).ConfigureAwait(false)];
     }
 
-    private static StepEnd Error(string text) => StepEnd.Error(text) with { IsTemporary = CommandErrors.IsTemporary(text) };
+    private static ShardResult Error(string text) => ShardResult.Error(text) with { IsTemporary = CommandErrors.IsTemporary(text) };
 
     /// <summary>Returns true if the keys of a call do not fit into one call of reads. A transaction has lower limits of its own.</summary>
     private static bool IsTooLarge(CommandCall call) =>
@@ -113,20 +115,20 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         return new KeyOperation(step.Permit, removals.Encode(), default);
     }
 
-    private static StepEnd EndOf(KeyOperation write, CommandCall call)
+    private static ShardResult EndOf(KeyOperation write, CommandCall call)
     {
-        if (write.IsUnknown) return StepEnd.Unknown(write.Failure!.Detail);
+        if (write.IsUnknown) return ShardResult.Unknown(write.Failure!.Detail);
         if (!write.IsDone || write.Error is not null) return Error(write.Error ?? RedisErrors.Late);
         WriteAnswer answer = write.Result.Answer;
         var bytes = new ByteWriter(32);
         var reply = new RespWriter(bytes) { IsVersion3 = call.Options.IsVersion3 };
         if (write.Key.IsEmpty) reply.Number(TxnAnswer.Parse(answer.Body)?.Results.Count(static one => one.Existed) ?? 0);
         else call.Commands[0].Row.Plain!.Reply(reply, new ApplyResult(answer.Status, answer.Revision, answer.Existed, answer.Number));
-        return new StepEnd(StepEndKind.Replied, Value: bytes.WrittenMemory) { HasChanged = answer.Status == ApplyStatus.Done };
+        return new ShardResult(ShardResultKind.Replied, Value: bytes.WrittenMemory) { HasChanged = answer.Status == ApplyStatus.Done };
     }
 
     /// <summary>Reads the keys of the first calls that only read, all at once, and then runs the calls.</summary>
-    private async Task<StepEnd[]> ReadAsync(IShard own, ShardOperation[] steps, CancellationToken gone)
+    private async Task<ShardResult[]> ReadAsync(IShard own, ShardOperation[] steps, CancellationToken gone)
     {
         List<KeyOperation[]> reads = [];
         for (int count = 0; reads.Count < steps.Length && steps[reads.Count].Call is { IsReadOnly: true, IsTransaction: false } call;)
@@ -140,7 +142,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         int maxBytes = MaxReplyBytesOf(steps[0].Call!, share);
         KeyOperation[] all = [.. reads.SelectMany(static one => one)];
         string? stopped = await RunAsync(own, all, share, (maxBytes, ReplyTooLarge(maxBytes)), gone).ConfigureAwait(false);
-        List<StepEnd> ends = [];
+        List<ShardResult> ends = [];
         foreach (KeyOperation[] ofCall in reads)
         {
             bool isOpen = Array.Exists(ofCall, static read => !read.IsDone);
@@ -154,7 +156,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         return [.. ends];
     }
 
-    private async Task<StepEnd> ComputeAsync(IShard own, ShardOperation step, string tooLarge, CancellationToken gone)
+    private async Task<ShardResult> ComputeAsync(IShard own, ShardOperation step, string tooLarge, CancellationToken gone)
     {
         using var share = new BudgetShare(runner.Replies);
         int? turn = null; // taken only for a change that another client's could prevent
@@ -167,7 +169,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
                 if (tries >= TriesAtOnce) await Task.Delay(pause, router.Time, CancellationToken.None).ConfigureAwait(false);
                 share.Become(0);
                 var keys = new ComputedKeys(router.Time);
-                (StepEnd end, string? error) = await ReadAndExecuteAsync(own, step, keys, share, tooLarge, gone).ConfigureAwait(false);
+                (ShardResult end, string? error) = await ReadAndExecuteAsync(own, step, keys, share, tooLarge, gone).ConfigureAwait(false);
                 if (error is not null) return Error(error);
                 if ((end.HasWatchedChanged && step.Call!.IsTransaction) || keys.ToTxn() is not { } txn) return end;
                 if (Math.Max(txn.Compare.Count, txn.Then.Count) > TxnCommand.MaxOperations || txn.Bytes > TxnCommand.MaxBytes)
@@ -195,23 +197,23 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     }
 
     /// <summary>Proposes the transaction of a call. Returns null if another client has changed a key since it was read.</summary>
-    private async Task<StepEnd?> TryCommitAsync(IShard own, Permit permit, TxnCommand txn, StepEnd end, CancellationToken gone)
+    private async Task<ShardResult?> TryCommitAsync(IShard own, Permit permit, TxnCommand txn, ShardResult end, CancellationToken gone)
     {
         if (gone.IsCancellationRequested) return Error(RedisErrors.Late);
         var write = new KeyOperation(permit, txn.Encode(), default);
         await batch.RunAsync(own, [write], () => !gone.IsCancellationRequested, gone: gone).ConfigureAwait(false);
-        if (write.IsUnknown) return txn.Then.Count == 0 ? Error(RedisErrors.Late) : StepEnd.Unknown(write.Failure!.Detail);
+        if (write.IsUnknown) return txn.Then.Count == 0 ? Error(RedisErrors.Late) : ShardResult.Unknown(write.Failure!.Detail);
         if ((write.IsDone ? write.Error : RedisErrors.Late) is { } error) return Error(error);
         return TxnAnswer.Parse(write.Result.Answer.Body) is { Succeeded: true } ? end with { HasChanged = txn.Then.Count > 0 } : null;
     }
 
     /// <summary>Runs a call, and reads keys until all that it needs are known.</summary>
-    private async Task<(StepEnd End, string? Error)> ReadAndExecuteAsync(
+    private async Task<(ShardResult End, string? Error)> ReadAndExecuteAsync(
         IShard own, ShardOperation step, ComputedKeys keys, BudgetShare share, string tooLarge, CancellationToken gone)
     {
         while (true)
         {
-            StepEnd end = Execute(step.Call!, keys, share);
+            ShardResult end = Execute(step.Call!, keys, share);
             if (keys.IsRefused) return (end, Replies.ErrorOf(end.Value.Span));
             if (keys.Unread.Count == 0) return (end, null);
             if (keys.Unread.Count > TxnCommand.MaxOperations) return (end, tooLarge);
@@ -224,7 +226,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     }
 
     /// <summary>Runs a call on the keys that are known.</summary>
-    private static StepEnd Execute(CommandCall call, ComputedKeys keys, BudgetShare values)
+    private static ShardResult Execute(CommandCall call, ComputedKeys keys, BudgetShare values)
     {
         using var share = new BudgetShare(values.Budget);
         var reply = new ReplyBuffer(share, keys);
@@ -237,7 +239,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
             : reply.State == ReplyState.NoMemory ? RedisErrors.TooManyValues
             : RedisErrors.TooMuchWork;
         return error is null
-            ? new StepEnd(StepEndKind.Replied, Value: reply.Written) { HasWatchedChanged = hasWatchedChanged }
+            ? new ShardResult(ShardResultKind.Replied, Value: reply.Written) { HasWatchedChanged = hasWatchedChanged }
             : Error(error);
     }
 

@@ -1,5 +1,5 @@
 using Gache.Commands;
-using Gache.Node.Steps;
+using Gache.Node.Batches;
 using Gache.Primitives;
 using Gache.Replication.Node;
 
@@ -11,13 +11,13 @@ internal sealed class KeyOperation(Permit permit, byte[]? write, ReadOnlyMemory<
     /// <inheritdoc/>
     public override bool KeepsOrderInShard => true;
 
-    /// <summary>The error with which the step ended; null if it was carried out, or declined by apply.</summary>
+    /// <summary>The error with which the operation ended; null if it was carried out, or declined by apply.</summary>
     public string? Error => Failure is { } failure ? RedisErrors.Of(failure)
-        : Result.Kind == StepEndKind.TooLarge ? RedisErrors.JoinedTooLarge
+        : Result.Kind == ShardResultKind.TooLarge ? RedisErrors.JoinedTooLarge
         : null;
 
     /// <summary>Drops a value that is not needed: a leader sends it all the same, unless reads are joined.</summary>
-    /// <returns>The bytes that the step holds.</returns>
+    /// <returns>The bytes that the operation holds.</returns>
     public long Trim()
     {
         if (SkipsValue) Result = Result with { Value = default };

@@ -1,6 +1,6 @@
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Problems;
-using Gache.Node.Steps;
 using Gache.Server.Http.Access;
 using Gache.Server.Http.Cluster.Operate;
 using Gache.Server.Http.Keys;

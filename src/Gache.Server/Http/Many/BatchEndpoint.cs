@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text.Json;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Json;
 using Gache.Node.Problems;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Problems;
-using Gache.Node.Steps;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Server.Http.Keys;
@@ -31,7 +31,7 @@ internal sealed class BatchLine : ShardOperation
     /// <summary>True if the result is an error: the line was not carried out, is not known to be, or reads a key without a value.
     /// Read this only when the line is done.</summary>
     public bool HasError => Failure is not null || Result.Answer.Status != ApplyStatus.Done
-        || (Result.Kind == StepEndKind.Read && !Result.Answer.Existed) || Result.IsUnpacked;
+        || (Result.Kind == ShardResultKind.Read && !Result.Answer.Existed) || Result.IsUnpacked;
 
     /// <summary>Parses a line.</summary>
     /// <param name="grant">The rights of the client.</param>
@@ -67,7 +67,7 @@ internal sealed class BatchLine : ShardOperation
             return;
         }
 
-        if (Result.Kind == StepEndKind.Read && !answer.Existed)
+        if (Result.Kind == ShardResultKind.Read && !answer.Existed)
         {
             ResultText.Write(json, ProblemTable.KeyNotFound, "nothing is stored under this key", 0);
         }

@@ -1,8 +1,8 @@
+using Gache.Node.Batches;
 using Gache.Node.Json;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;

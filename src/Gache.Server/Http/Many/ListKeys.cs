@@ -1,10 +1,10 @@
 using Gache.Cluster.Watches;
+using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Json;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.History;

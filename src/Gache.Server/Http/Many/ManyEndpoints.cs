@@ -1,9 +1,9 @@
 using Gache.Cluster.Watches;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;

@@ -1,8 +1,8 @@
 using Gache.Cluster.Routing;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;

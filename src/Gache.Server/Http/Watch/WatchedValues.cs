@@ -1,7 +1,7 @@
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Commands.Compat;
 using Gache.Node.Requests;
-using Gache.Node.Steps;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
@@ -60,7 +60,7 @@ internal sealed class WatchedValues(Router router, ByteBudget memory, SlowClient
         try
         {
             bool hasRoom = await clients.WaitForRoomAsync(content.Share, router.MaxPackedBytes, default).ConfigureAwait(false);
-            if (hasRoom && await ReadAsync(own, key, revision).ConfigureAwait(false) is { Kind: StepEndKind.Read } found)
+            if (hasRoom && await ReadAsync(own, key, revision).ConfigureAwait(false) is { Kind: ShardResultKind.Read } found)
                 (content.Found, content.Covers) = (found, Math.Max(revision, found.Answer.Revision));
         }
         finally
@@ -87,14 +87,14 @@ internal sealed class WatchedValues(Router router, ByteBudget memory, SlowClient
     }
 
     /// <summary>Reads the key here if this replica has the revision, else at the leader. Only a leader can tell that it is gone.</summary>
-    private async Task<StepEnd> ReadAsync(IShard own, byte[] key, ulong revision)
+    private async Task<ShardResult> ReadAsync(IShard own, byte[] key, ulong revision)
     {
         Permit permit = Grant.Open.Present;
         var terms = new ReadTerms { Level = ReadLevel.Stale, MaxPackedBytes = router.MaxPackedBytes };
         using (ReadAnswer here = await own.ReadAsync(permit, key, terms, CancellationToken.None).ConfigureAwait(false))
         {
             await router.Yield(); // this thread has run the replica's step
-            if (here.Revision >= revision) return StepEnd.Of(here);
+            if (here.Revision >= revision) return ShardResult.Of(here);
         }
 
         var step = new KeyOperation(permit, null, key);
@@ -114,7 +114,7 @@ internal sealed class WatchedValues(Router router, ByteBudget memory, SlowClient
         public BudgetShare Share => share;
 
         /// <summary>The result.</summary>
-        public StepEnd Found { get; set; }
+        public ShardResult Found { get; set; }
 
         /// <summary>The last revision whose event may have this result; 0 if the read has failed.</summary>
         public ulong Covers { get; set; }

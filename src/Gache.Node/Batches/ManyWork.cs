@@ -8,7 +8,7 @@ using Gache.Replication.Reads;
 using Gache.Store.Commands;
 using Gache.Store.Scans;
 
-namespace Gache.Node.Steps;
+namespace Gache.Node.Batches;
 
 /// <summary>Executes pages and steps at one leader: at a peer, or on this node if the peer is null.</summary>
 /// <remarks>A follower first tries the reads for its own leader itself.</remarks>
@@ -49,14 +49,14 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
     }
 
     /// <summary>Executes steps, and returns a result for each. Begins none after the client has gone.</summary>
-    public async Task<StepEnd[]> RunAsync(IShard own, ClusterPeer? peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone)
+    public async Task<ShardResult[]> RunAsync(IShard own, ClusterPeer? peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone)
     {
         if (peer is null) return await ShardWork.RunAsync(router, own, steps, abandoned: gone).ConfigureAwait(false);
         if (ReadsInsteadOf(peer, own) && steps.All(step => step.IsRead && router.RouteOf(step.Slot).Kind == RouteKind.Here))
         {
-            StepEnd[] ends =
+            ShardResult[] ends =
                 await ShardWork.RunAsync(router, own, steps, share: null, ReadLevel.LinearizableAtAnyMember, gone).ConfigureAwait(false);
-            if (!Array.Exists(ends, static end => end.Kind == StepEndKind.Refused)) return ends;
+            if (!Array.Exists(ends, static end => end.Kind == ShardResultKind.Refused)) return ends;
         }
 
         return await ForwardAsync(peer, steps, gone).ConfigureAwait(false);
@@ -100,7 +100,7 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
     }
 
     /// <summary>Sends steps in the latest kind of call that they need. If the peer does not know it, an earlier one follows.</summary>
-    private async Task<StepEnd[]> ForwardAsync(ClusterPeer peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone)
+    private async Task<ShardResult[]> ForwardAsync(ClusterPeer peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone)
     {
         if (steps[0].Term != 0) return EndsOf(await AskAsync(CallKind.StepsInTerm, ManyWire.EncodeInTerm(steps)).ConfigureAwait(false));
         if (steps.Any(static step => step.IsJoined))
@@ -110,7 +110,7 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
 
             // A leader of an earlier version reads the keys one by one. The reads that do not fit into its call are deferred.
             ShardOperation[] first = [.. steps.Take(ManyLimits.LinesAtOnce).Select(Plain)];
-            return [.. await ForwardAsync(peer, first, gone).ConfigureAwait(false), .. new StepEnd[steps.Count - first.Length]];
+            return [.. await ForwardAsync(peer, first, gone).ConfigureAwait(false), .. new ShardResult[steps.Count - first.Length]];
         }
 
         if (steps.Any(static step => step.Write is { } command && Command.IsNumbered(command)))
@@ -133,7 +133,8 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
         Task<CallResult> AskAsync(CallKind how, ReadOnlyMemory<byte> bytes) =>
             router.CallAsync(peer, steps[0].Slot, how, bytes, isRead: steps.All(static step => step.IsRead), gone, timeout);
 
-        StepEnd[] EndsOf(CallResult ended) => (ended.Outcome == CallOutcome.Answered ? ManyWire.ReadEnds(ended.Body, steps.Count) : null)
-            ?? [.. steps.Select(step => StepEnd.Refused(Router.RefusalOf(peer, ended, step.IsRead)))];
+        ShardResult[] EndsOf(CallResult ended) =>
+            (ended.Outcome == CallOutcome.Answered ? ManyWire.ReadEnds(ended.Body, steps.Count) : null)
+            ?? [.. steps.Select(step => ShardResult.Refused(Router.RefusalOf(peer, ended, step.IsRead)))];
     }
 }

@@ -9,7 +9,7 @@ using Gache.Replication.Reads;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
-namespace Gache.Node.Steps;
+namespace Gache.Node.Batches;
 
 /// <summary>Carries out pages and steps that other nodes ask for, on this node's shard. It never forwards them.</summary>
 /// <param name="shard">Returns the shard, or null while the node starts.</param>
@@ -78,19 +78,19 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
         IShard here, CallKind kind, List<ShardOperation> steps, BudgetShare share, CancellationToken abandoned)
     {
         if (!share.TryGrow(steps.Count * BytesOfEnd)) return ManyWire.Encode(ShardWork.NoRoom);
-        StepEnd[] ends = await RunAsync(here, steps, share, abandoned).ConfigureAwait(false);
+        ShardResult[] ends = await RunAsync(here, steps, share, abandoned).ConfigureAwait(false);
         return ManyWire.Encode(kind == CallKind.Steps ? Array.ConvertAll(ends, ReleasedForms.Of) : ends);
     }
 
-    private async Task<StepEnd[]> RunAsync(IShard here, List<ShardOperation> steps, BudgetShare share, CancellationToken abandoned)
+    private async Task<ShardResult[]> RunAsync(IShard here, List<ShardOperation> steps, BudgetShare share, CancellationToken abandoned)
     {
         SlotSet? old = outdated();
         List<ShardOperation> served = old is null ? steps : steps.FindAll(step => !old.Contains(step.Slot));
-        StepEnd[] ends = served.Count == 0 ? []
+        ShardResult[] ends = served.Count == 0 ? []
             : await ShardWork.RunAsync(router, here, served, share, abandoned: abandoned).ConfigureAwait(false);
         if (served.Count == steps.Count) return ends;
         int next = 0;
-        return [.. steps.Select(step => old!.Contains(step.Slot) ? StepEnd.Refused(StartedFromOldData) : ends[next++])];
+        return [.. steps.Select(step => old!.Contains(step.Slot) ? ShardResult.Refused(StartedFromOldData) : ends[next++])];
     }
 
     private async Task AnswerAsync(Func<IShard, Task<ReadOnlyMemory<byte>>> work, BudgetShare share, Action<ReadOnlyMemory<byte>> answer)

@@ -8,7 +8,7 @@ using Gache.Replication.Reads;
 using Gache.Store.Commands;
 using Gache.Store.Items;
 
-namespace Gache.Node.Steps;
+namespace Gache.Node.Batches;
 
 /// <summary>One request to the leader of a slot, and its result: an encoded write, a key to read, or a call of a Redis command.</summary>
 internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte> key)
@@ -60,7 +60,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
     public bool IsDone { get; private set; }
 
     /// <summary>The answer of the leader. It counts only without a <see cref="Failure"/>.</summary>
-    public StepEnd Result { get; protected set; }
+    public ShardResult Result { get; protected set; }
 
     /// <summary>Why the operation was not executed, or is not known to be; null if it was.</summary>
     public Declined? Failure => failure ?? (Result.Answer.Refusal is { } why ? Declined.Of(why) : null);
@@ -93,7 +93,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
             ShardOperation one = operations[i];
             if (one.Permit != last) holds = await (last = one.Permit).HoldsAsync().ConfigureAwait(false);
             bool isWritten = one.IsDone && !one.IsRead;
-            if (holds || (isWritten && !(one.Result.Kind == StepEndKind.Replied && one.Needs.HasFlag(Rights.Read)))) continue;
+            if (holds || (isWritten && !(one.Result.Kind == ShardResultKind.Replied && one.Needs.HasFlag(Rights.Read)))) continue;
             if (!hasRefused && Grant.Renew(one.Permit, one.Needs, one.Key.Span) is { } renewed)
             {
                 one.Permit = renewed;
@@ -109,7 +109,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
     public void BeginTry() => (Write, wasTried) = (wasTried ? Write?.ToArray() : Write, true);
 
     /// <summary>Ends the operation with a result, in place of any earlier result or failure.</summary>
-    public void End(StepEnd result) => (Result, failure, IsDone) = (result, null, true);
+    public void End(ShardResult result) => (Result, failure, IsDone) = (result, null, true);
 
     /// <summary>Ends the operation with an error of this node.</summary>
     public void Fail(Declined why) => (failure, IsDone) = (why, true);
@@ -119,7 +119,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
 }
 
 /// <summary>How an operation ended.</summary>
-internal enum StepEndKind : byte
+internal enum ShardResultKind : byte
 {
     /// <summary>The operation was not executed, because the answer is full or took too long. The caller asks again.</summary>
     Deferred,
@@ -157,8 +157,8 @@ internal enum StepEndKind : byte
 /// <param name="Answer">The answer of the replica. For a read it has the revision, and whether the key exists.</param>
 /// <param name="Value">The value of a read, in memory of its own.</param>
 /// <param name="ExpiresInMilliseconds">The time until a read key expires; null if it never does, or if its node cannot tell.</param>
-internal readonly record struct StepEnd(
-    StepEndKind Kind, WriteAnswer Answer = default, ReadOnlyMemory<byte> Value = default, ulong? ExpiresInMilliseconds = null)
+internal readonly record struct ShardResult(
+    ShardResultKind Kind, WriteAnswer Answer = default, ReadOnlyMemory<byte> Value = default, ulong? ExpiresInMilliseconds = null)
 {
     /// <summary>See <see cref="ReadAnswer.Collection"/>.</summary>
     public CollectionSize? Collection { get; init; }
@@ -182,33 +182,34 @@ internal readonly record struct StepEnd(
     public bool IsUnknown => Answer.Refusal is { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost };
 
     /// <summary>True if the leader has handed a call back, because the client's node must execute it in another way.</summary>
-    public bool IsHandedBack => Kind is StepEndKind.MustSplit or StepEndKind.MustCompute or StepEndKind.MustRunLong;
+    public bool IsHandedBack => Kind is ShardResultKind.MustSplit or ShardResultKind.MustCompute or ShardResultKind.MustRunLong;
 
     /// <summary>True if the shard's level or its leader's version is too old to execute a call.</summary>
-    public bool NeedsCompat => Kind == StepEndKind.MustCompute || Answer.Refusal is { Code: RefusalCode.MemberTooOld };
+    public bool NeedsCompat => Kind == ShardResultKind.MustCompute || Answer.Refusal is { Code: RefusalCode.MemberTooOld };
 
     /// <summary>Returns the result of a call that is refused for good.</summary>
-    public static StepEnd Error(string text) => new(StepEndKind.Replied, Value: Replies.Error(text));
+    public static ShardResult Error(string text) => new(ShardResultKind.Replied, Value: Replies.Error(text));
 
     /// <summary>Returns the result of a call that may have had an effect.</summary>
-    public static StepEnd Unknown(string detail) => Refused(new Refusal(RefusalCode.Timeout, detail));
+    public static ShardResult Unknown(string detail) => Refused(new Refusal(RefusalCode.Timeout, detail));
 
     /// <summary>Returns the result of a command.</summary>
-    public static StepEnd Of(WriteAnswer answer) => new(answer.Refusal is null ? StepEndKind.Written : StepEndKind.Refused, answer);
+    public static ShardResult Of(WriteAnswer answer) =>
+        new(answer.Refusal is null ? ShardResultKind.Written : ShardResultKind.Refused, answer);
 
     /// <summary>Returns the result of a refused operation.</summary>
-    public static StepEnd Refused(Refusal refusal) => Of(new WriteAnswer(refusal));
+    public static ShardResult Refused(Refusal refusal) => Of(new WriteAnswer(refusal));
 
     /// <summary>Returns the result of a read. It copies the value.</summary>
-    public static StepEnd Of(in ReadAnswer read) => read.Refusal is { } refusal
+    public static ShardResult Of(in ReadAnswer read) => read.Refusal is { } refusal
         ? Refused(refusal)
-        : new StepEnd(StepEndKind.Read, new(null, read.Revision, read.IsFound), read.Value.ToArray(), read.ExpiresInMilliseconds)
+        : new ShardResult(ShardResultKind.Read, new(null, read.Revision, read.IsFound), read.Value.ToArray(), read.ExpiresInMilliseconds)
         {
             Collection = read.Collection,
         };
 
     /// <summary>True if the operation was surely not executed, and may succeed at another node or in a moment.</summary>
-    public bool MayGoElsewhere => Kind == StepEndKind.Deferred || HasNewTimeout
+    public bool MayGoElsewhere => Kind == ShardResultKind.Deferred || HasNewTimeout
         || Answer.Refusal is { Code: RefusalCode.NotLeader or RefusalCode.NotServed or RefusalCode.NotServing or RefusalCode.ShuttingDown }
         || Answer.Refusal is { Code: RefusalCode.Superseded or RefusalCode.NoLeader };
 }

@@ -10,7 +10,7 @@ using Gache.Store.Items;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
-namespace Gache.Node.Steps;
+namespace Gache.Node.Batches;
 
 /// <summary>
 /// Encodes pages and steps for calls between nodes: the bodies of <see cref="CallKind.ScanKeys"/>, <see cref="CallKind.Steps"/> and
@@ -275,12 +275,12 @@ internal static class ManyWire
     public static ShardOperation StepOf(Permit permit, byte[] command) => new(permit, command, Command.TryParse(command, out CommandView view) ? view.Key.ToArray() : default);
 
     /// <summary>Encodes the results of steps.</summary>
-    public static ReadOnlyMemory<byte> Encode(StepEnd[] ends)
+    public static ReadOnlyMemory<byte> Encode(ShardResult[] ends)
     {
         var writer = new ByteWriter(64 + ends.Sum(one => 32 + one.Value.Length + (one.Answer.Body?.Length ?? 0)));
         writer.WriteByte(IsAnswer);
         writer.WriteUInt16((ushort)ends.Length);
-        foreach (StepEnd one in ends)
+        foreach (ShardResult one in ends)
         {
             writer.WriteByte((byte)one.Kind);
             WriteAnswer answer = one.Answer;
@@ -288,14 +288,14 @@ internal static class ManyWire
             {
                 Write(writer, refusal);
             }
-            else if (one.Kind is StepEndKind.Written or StepEndKind.Read)
+            else if (one.Kind is ShardResultKind.Written or ShardResultKind.Read)
             {
                 writer.WriteByte((byte)answer.Status);
                 writer.WriteUInt64(answer.Revision);
                 writer.WriteBoolean(answer.Existed);
-                writer.WriteUInt64(one.Kind == StepEndKind.Read ? one.ExpiresInMilliseconds + 1 ?? 0 : (ulong)answer.Number);
+                writer.WriteUInt64(one.Kind == ShardResultKind.Read ? one.ExpiresInMilliseconds + 1 ?? 0 : (ulong)answer.Number);
                 writer.WriteBoolean(answer.Body is not null || one.Collection is not null);
-                writer.WriteBlob(one.Kind == StepEndKind.Read ? one.Value.Span : answer.Body);
+                writer.WriteBlob(one.Kind == ShardResultKind.Read ? one.Value.Span : answer.Body);
                 one.Collection?.WriteTo(writer);
             }
         }
@@ -304,14 +304,14 @@ internal static class ManyWire
     }
 
     /// <summary>Reads the results of <paramref name="count"/> steps. Returns null if they are malformed.</summary>
-    public static StepEnd[]? ReadEnds(ReadOnlyMemory<byte> bytes, int count)
+    public static ShardResult[]? ReadEnds(ReadOnlyMemory<byte> bytes, int count)
     {
         var reader = new ByteReader(bytes.Span);
-        var ends = new StepEnd[count];
+        var ends = new ShardResult[count];
         if (reader.ReadByte() == IsRefusal)
         {
             if (ReadRefusal(ref reader) is not { } all) return null;
-            Array.Fill(ends, StepEnd.Refused(all));
+            Array.Fill(ends, ShardResult.Refused(all));
             return ends;
         }
 
@@ -325,12 +325,12 @@ internal static class ManyWire
         return reader.Remaining == 0 ? ends : null;
     }
 
-    private static StepEnd? ReadEnd(ref ByteReader reader, ReadOnlyMemory<byte> bytes)
+    private static ShardResult? ReadEnd(ref ByteReader reader, ReadOnlyMemory<byte> bytes)
     {
-        var kind = (StepEndKind)reader.ReadByte();
-        if (kind is StepEndKind.Deferred or StepEndKind.TooLarge) return reader.IsValid ? new StepEnd(kind) : null;
-        if (kind == StepEndKind.Refused) return ReadRefusal(ref reader) is { } refusal ? StepEnd.Refused(refusal) : null;
-        if (kind > StepEndKind.Refused) return null;
+        var kind = (ShardResultKind)reader.ReadByte();
+        if (kind is ShardResultKind.Deferred or ShardResultKind.TooLarge) return reader.IsValid ? new ShardResult(kind) : null;
+        if (kind == ShardResultKind.Refused) return ReadRefusal(ref reader) is { } refusal ? ShardResult.Refused(refusal) : null;
+        if (kind > ShardResultKind.Refused) return null;
 
         var status = (ApplyStatus)reader.ReadByte();
         ulong revision = reader.ReadUInt64();
@@ -338,16 +338,16 @@ internal static class ManyWire
         ulong number = reader.ReadUInt64();
         bool hasBody = reader.ReadBoolean();
         ReadOnlyMemory<byte> body = Slice(ref reader, bytes, reader.ReadUInt32());
-        bool hasSize = hasBody && kind == StepEndKind.Read;
+        bool hasSize = hasBody && kind == ShardResultKind.Read;
         CollectionSize? size = hasSize ? CollectionSize.Read(ref reader) : null;
         if (!reader.IsValid || (hasSize && size is null)) return null;
         bool isPartOfLarge = bytes.Length > LargeAnswerBytes && body.Length < bytes.Length / 2; // it would keep the whole answer in memory, and count with its own length (P10)
-        return kind == StepEndKind.Read
-            ? new StepEnd(kind, new WriteAnswer(null, revision, existed), isPartOfLarge ? body.ToArray() : body, number > 0 ? number - 1 : null)
+        return kind == ShardResultKind.Read
+            ? new ShardResult(kind, new WriteAnswer(null, revision, existed), isPartOfLarge ? body.ToArray() : body, number > 0 ? number - 1 : null)
             {
                 Collection = size,
             }
-            : StepEnd.Of(new WriteAnswer(null, revision, existed, status, (long)number, hasBody ? body.ToArray() : null));
+            : ShardResult.Of(new WriteAnswer(null, revision, existed, status, (long)number, hasBody ? body.ToArray() : null));
     }
 
     /// <summary>Encodes the refusal of a whole call.</summary>

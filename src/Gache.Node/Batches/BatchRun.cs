@@ -5,13 +5,13 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 
-namespace Gache.Node.Steps;
+namespace Gache.Node.Batches;
 
-/// <summary>Executes steps at a shard's leader: at a peer, or on this node if that is null. Returns a result for each.</summary>
-internal delegate Task<StepEnd[]> RunAtLeader(IShard own, ClusterPeer? peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone);
+/// <summary>Executes operations at a shard's leader: at a peer, or on this node if that is null. Returns a result for each.</summary>
+internal delegate Task<ShardResult[]> RunAtLeader(IShard own, ClusterPeer? peer, IReadOnlyList<ShardOperation> operations, CancellationToken gone);
 
 /// <summary>Carries out the lines of a batch at the leaders of their slots. Each leader gets one call a round, and the lines of one key keep their order.</summary>
-/// <param name="runAtLeader">Carries out steps at one leader.</param>
+/// <param name="runAtLeader">Carries out operations at one leader.</param>
 /// <param name="router">Finds the leaders.</param>
 /// <param name="followsLeader">True if lines are also sent to the leader of a shard without a cluster port. HTTP clients need not that: they are
 /// redirected there.</param>
@@ -122,7 +122,7 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
     private async Task<(Declined?, bool)> RunAsync(IShard own, ClusterPeer? peer, List<ShardOperation> lines, CancellationToken gone)
     {
         lines.ForEach(static line => line.BeginTry());
-        StepEnd[] ends = await runAtLeader(own, peer, lines, gone).ConfigureAwait(false);
+        ShardResult[] ends = await runAtLeader(own, peer, lines, gone).ConfigureAwait(false);
         bool mayGoElsewhere = followsLeader || peer is not null || router.Cluster is not null;
         return (Settle(lines, ends, mayGoElsewhere), Array.Exists(ends, static end => end.HasNewTimeout));
     }
@@ -132,7 +132,7 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
     /// <param name="ends">Their results.</param>
     /// <param name="mayGoElsewhere">True if another node can be asked.</param>
     /// <returns>The reason why some lines are still open; null if none is, or if they only wait for their turn.</returns>
-    public static Declined? Settle(IReadOnlyList<ShardOperation> lines, StepEnd[] ends, bool mayGoElsewhere)
+    public static Declined? Settle(IReadOnlyList<ShardOperation> lines, ShardResult[] ends, bool mayGoElsewhere)
     {
         Declined? refused = null;
 
@@ -142,11 +142,11 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
         HashSet<int>? slots = null;
         for (int i = lines.Count - 1; i >= 0; i--)
         {
-            StepEnd end = ends[i];
+            ShardResult end = ends[i];
             bool isOvertaken = !lines[i].KeepsOrderInShard ? keys?.Contains(lines[i].Key) is true
                 : end.Answer.Refusal is { Code: RefusalCode.NotServed } ? slots?.Contains(lines[i].Slot) is true
                 : slots is not null;
-            bool isAskedAgain = end.Kind == StepEndKind.Deferred || (mayGoElsewhere && end.MayGoElsewhere && !isOvertaken);
+            bool isAskedAgain = end.Kind == ShardResultKind.Deferred || (mayGoElsewhere && end.MayGoElsewhere && !isOvertaken);
             if (isAskedAgain)
             {
                 if (end.Answer.Refusal is { } why) refused = Declined.Of(why);

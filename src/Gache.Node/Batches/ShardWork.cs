@@ -7,7 +7,7 @@ using Gache.Replication.Reads;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
-namespace Gache.Node.Steps;
+namespace Gache.Node.Batches;
 
 /// <summary>Carries out pages and steps at this node's replica.</summary>
 internal static class ShardWork
@@ -47,11 +47,11 @@ internal static class ShardWork
     /// would overwrite a newer one.</param>
     /// <returns>One result for each step. Once the values fill the answer, or the steps take too long, the rest is deferred: it was not carried out, and the caller
     /// asks for it again.</returns>
-    public static async Task<StepEnd[]> RunAsync(
+    public static async Task<ShardResult[]> RunAsync(
         Router router, IShard shard, IReadOnlyList<ShardOperation> steps, BudgetShare? share = null, ReadLevel level = ReadLevel.Linearizable,
         CancellationToken abandoned = default)
     {
-        var ends = new StepEnd[steps.Count]; // all are deferred at first
+        var ends = new ShardResult[steps.Count]; // all are deferred at first
         long bytes = 0;
         bool isFull = false;
         long began = router.Time.GetTimestamp();
@@ -83,7 +83,7 @@ internal static class ShardWork
             {
                 if (!steps[i].IsRead)
                 {
-                    ends[i] = StepEnd.Of(await writes[i - from].ConfigureAwait(false));
+                    ends[i] = ShardResult.Of(await writes[i - from].ConfigureAwait(false));
                     i++;
                     continue;
                 }
@@ -95,16 +95,16 @@ internal static class ShardWork
                 isFull |= bytes > 0 && bytes + (count > 1 ? size : 0) >= ManyLimits.ReadBytesOfGroup;
                 bool isCut = ReferenceEquals(reads[next + count - 1].Refusal, KeyReads.PackedEnough);
                 isFull |= isCut && next > 0;
-                StepEnd? instead = isFull ? default(StepEnd)
-                    : isCut || size > ManyLimits.MaxJoinedBytes ? new StepEnd(StepEndKind.TooLarge)
-                    : reads[next + count - 1].Refusal is { Code: RefusalCode.Overloaded } full ? StepEnd.Refused(full)
-                    : size > 0 && share?.TryGrow(size) is false ? StepEnd.Refused(NoRoom)
+                ShardResult? instead = isFull ? default(ShardResult)
+                    : isCut || size > ManyLimits.MaxJoinedBytes ? new ShardResult(ShardResultKind.TooLarge)
+                    : reads[next + count - 1].Refusal is { Code: RefusalCode.Overloaded } full ? ShardResult.Refused(full)
+                    : size > 0 && share?.TryGrow(size) is false ? ShardResult.Refused(NoRoom)
                     : null;
                 bytes += size;
                 for (; count > 0; count--)
                 {
                     using ReadAnswer read = reads[next++];
-                    ends[i++] = instead ?? StepEnd.Of(read);
+                    ends[i++] = instead ?? ShardResult.Of(read);
                 }
             }
 

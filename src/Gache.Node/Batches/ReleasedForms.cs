@@ -2,7 +2,7 @@ using Gache.Replication;
 using Gache.Replication.Reads;
 using Gache.Store.Scans;
 
-namespace Gache.Node.Steps;
+namespace Gache.Node.Batches;
 
 /// <summary>Makes answers for nodes of earlier versions, which know a collection only as a packed value.</summary>
 /// <remarks>Such a node computes a change from the value that it has read. So it gets the packed bytes or a refusal, never less.</remarks>
@@ -12,7 +12,7 @@ internal static class ReleasedForms
         RefusalCode.MemberTooOld, "a key holds a collection that the version of this node cannot read: upgrade this node, or ask another");
 
     /// <summary>Returns the result of a step without the size of a collection.</summary>
-    public static StepEnd Of(StepEnd end) => end.IsUnpacked ? StepEnd.Refused(CannotRead) : end with { Collection = null };
+    public static ShardResult Of(ShardResult end) => end.IsUnpacked ? ShardResult.Refused(CannotRead) : end with { Collection = null };
 
     /// <summary>Returns a page without the sizes of collections.</summary>
     public static Inspected<ScanPage> Of(Inspected<ScanPage> answer, ScanQuery query) =>

@@ -5,7 +5,7 @@ using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
-namespace Gache.Node.Steps;
+namespace Gache.Node.Batches;
 
 /// <summary>Encodes the bodies of <see cref="CallKind.ScanInOrder"/>, by the rules of <see cref="ManyWire"/>.</summary>
 internal static class OrderedWire
