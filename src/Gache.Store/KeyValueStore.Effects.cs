@@ -1,6 +1,5 @@
 using Gache.Primitives;
 using Gache.Store.Changes;
-using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Scans;
