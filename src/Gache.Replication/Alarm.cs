@@ -82,4 +82,7 @@ public enum AlarmCode
 
     /// <summary>One command holds the store and cannot be stopped. The node does not serve.</summary>
     StoreBlocked,
+
+    /// <summary>Another member has another value of an option that must be equal.</summary>
+    OptionsDiffer,
 }

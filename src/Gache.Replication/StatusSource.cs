@@ -9,6 +9,7 @@ using Gache.Replication.Reads;
 using Gache.Replication.Requests;
 using Gache.Replication.Snapshots;
 using Gache.Replication.Space;
+using Gache.Replication.Transport;
 using Gache.Replication.Waiting;
 using Gache.Store;
 using Gache.Store.Scans;
@@ -168,6 +169,20 @@ internal sealed class StatusSource(
         if (comparison.IsUndecided) yield return ChecksumsDiffer;
         if (DescribeMemory(figures.Bytes, space.MemoryBoundBytes) is { } memory) yield return memory;
         if (space.Answers.Alarm is { } answers) yield return answers;
+        foreach (Member member in core.Configuration.Members)
+        {
+            if (CompareOptions(member) is { } difference) yield return difference;
+        }
+    }
+
+    private Alarm? CompareOptions(Member member)
+    {
+        SharedOptions own = state.Identity.Options;
+        if (members.Peers.Find(member.Id) is not { Options.Text.Length: > 0 } peer || peer.Options == own) return null;
+        string differences = string.Join("; ", own.DifferencesFrom(peer.Options));
+        return differences.Length == 0 ? null : new Alarm(
+            AlarmCode.OptionsDiffer,
+            $"the member at {member.ApiAddress} has other options: {differences}. Give all nodes the same values");
     }
 
     private Alarm Missing(Member member) => new(

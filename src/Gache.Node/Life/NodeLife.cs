@@ -48,6 +48,7 @@ internal sealed class NodeLife : IAsyncDisposable
         var first = new PeerIdentity(who.Node, who.Shard, who.Cluster, nonce, options.RaftAddress ?? "", options.ApiAddress)
         {
             FeatureLevel = options.KnownLevel,
+            Options = options.Shared,
         };
         standing = new Standing(first, Lineage: null);
     }

@@ -116,6 +116,9 @@ public sealed record ShardNodeOptions
     /// <summary>Creates the transport, which listens when this returns. Throws if it cannot listen on the address.</summary>
     public required Func<PeerIdentity, ITransportEvents, ITransport> Transport { get; init; }
 
+    /// <summary>The options that must be equal at all members. The node raises an alarm if a member has other values.</summary>
+    public SharedOptions Shared { get; init; } = SharedOptions.None;
+
     /// <summary>Asks members over their API.</summary>
     public required IJoinClient JoinClient { get; init; }
 

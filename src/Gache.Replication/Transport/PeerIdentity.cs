@@ -25,6 +25,9 @@ public sealed record PeerIdentity(NodeId Node, ShardId Shard, ClusterId Cluster,
     /// <summary>False for a node of an earlier version. It would close the connection at a question for a read index.</summary>
     public bool KnowsReadIndex { get; init; } = true;
 
+    /// <summary>The node's options that must be equal at all members.</summary>
+    public SharedOptions Options { get; init; } = SharedOptions.None;
+
     /// <summary>Returns true if the node can read a message.</summary>
     public bool Knows(PeerMessage message) => message switch
     {

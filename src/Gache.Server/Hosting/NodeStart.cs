@@ -1,6 +1,8 @@
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Node.Clients;
 using Gache.Node.Life;
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Replication.Membership;
@@ -34,6 +36,7 @@ internal static class NodeStart
             },
             Raft = memory.Raft.WithElectionTicks((int)(options.ElectionTimeout / ReplicaOptions.Tick)),
             Transport = (identity, events) => Connect(options, keys, identity, events, calls, log),
+            Shared = SharedOptionsOf(options, memory),
             JoinClient = joins,
             Loggers = log,
         };
@@ -65,6 +68,16 @@ internal static class NodeStart
         NodeEndReason.Removed => ServerExitCode.Removed,
         _ => ServerExitCode.InvariantBroken,
     };
+
+    /// <summary>Returns the options by which clients would notice a change of their node. No value may depend on a secret.</summary>
+    private static SharedOptions SharedOptionsOf(ServerOptions options, MemoryPlan memory) => SharedOptions.Of(
+        ("--max-value", ByteSize.Format(memory.MaxValueBytes)),
+        ("--max-command-time", $"{(long)options.MaxCommandTime.TotalMilliseconds}ms"),
+        ("--redis-mode", options.RedisMode == RedisMode.Standalone ? "standalone" : "cluster"),
+        ("--redis-flush", options.AllowsRedisFlush ? "on" : "off"),
+        ("--redis-notify", options.KeyspaceEvents.IsOn ? options.KeyspaceEvents.Letters : "off"),
+        ("--sentinel-name", options.Sentinel?.Name ?? "none (no --sentinel-port)"),
+        ("--requirepass", options.HasPassword ? "set" : "not set"));
 
     private static ITransport Connect(ServerOptions options, ClusterKeys? keys, PeerIdentity identity, ITransportEvents events, CallPart calls, ILoggerFactory log)
     {

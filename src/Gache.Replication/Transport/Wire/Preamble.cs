@@ -79,6 +79,7 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         writer.WriteText(identity.ApiAddress);
         writer.WriteBoolean(identity.KnowsSpeedTests); // earlier versions end before one of these bytes, and ignore the rest
         writer.WriteBoolean(identity.KnowsReadIndex);
+        writer.WriteText(identity.Options.Text);
     }
 
     internal static PeerIdentity? ReadIdentity(ref ByteReader reader, ushort maxVersion)
@@ -91,12 +92,14 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         ReadOnlySpan<byte> apiAddress = reader.ReadBlob();
         bool knowsSpeedTests = reader.Remaining > 0 && reader.ReadBoolean();
         bool knowsReadIndex = reader.Remaining > 0 && reader.ReadBoolean();
+        ReadOnlySpan<byte> options = reader.Remaining > 0 ? reader.ReadBlob() : default;
         if (!reader.IsValid || node.IsNone || raftAddress.Length > MaxAddressBytes || apiAddress.Length > MaxAddressBytes) return null;
         return new PeerIdentity(node, shard, cluster, nonce, Encoding.UTF8.GetString(raftAddress), Encoding.UTF8.GetString(apiAddress))
         {
             FeatureLevel = maxVersion,
             KnowsSpeedTests = knowsSpeedTests,
             KnowsReadIndex = knowsReadIndex,
+            Options = new SharedOptions(Encoding.UTF8.GetString(options)),
         };
     }
 }
