@@ -24,6 +24,8 @@ x-node: &node
     - proxy
     - --redis-mode
     - standalone
+    - --close-clients-after
+    - 2s
   restart: unless-stopped
   # A stop takes up to 10 s.
   stop_grace_period: 30s

@@ -1,42 +1,7 @@
-# Three nodes of one shard: kubectl apply -f deploy/kubernetes/gache.yaml
-# The pods' own names: gache-0.gache, gache-1.gache, gache-2.gache. DNS must know them before the pods are ready, because the pods find each other by these names.
-apiVersion: v1
-kind: Service
-metadata:
-  name: gache
-  labels: {app.kubernetes.io/name: gache}
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector: {app.kubernetes.io/name: gache}
-  ports:
-    - {name: api, port: 8000, targetPort: api}
-    - {name: raft, port: 7000, targetPort: raft}
-    - {name: cluster, port: 9000, targetPort: cluster}
+# Written by ./render from ../helm. Checksum: 549a8a77d7573f4c
 ---
-# For clients: http://gache-client:8000, whichever pods are ready.
-apiVersion: v1
-kind: Service
-metadata:
-  name: gache-client
-  labels: {app.kubernetes.io/name: gache}
-spec:
-  selector: {app.kubernetes.io/name: gache}
-  ports:
-    - {name: api, port: 8000, targetPort: api}
----
-# Two of three pods are a majority, so Kubernetes may stop only one at a time.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: gache
-  labels: {app.kubernetes.io/name: gache}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: gache}
----
-# The raft and cluster ports are in clear text and without authentication: only the pods themselves reach them.
+# Source: gache/templates/network.yaml
+# Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -55,7 +20,49 @@ spec:
       ports:
         - {protocol: TCP, port: raft}
         - {protocol: TCP, port: cluster}
+
 ---
+# Source: gache/templates/nodes.yaml
+# Kubernetes may stop only one pod at a time, so that a majority stays.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: gache
+  labels: {app.kubernetes.io/name: gache}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: gache}
+---
+# Source: gache/templates/network.yaml
+# The pods find each other by their own names, so DNS must know these before the pods are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: gache
+  labels: {app.kubernetes.io/name: gache}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: gache}
+  ports:
+    - {name: api, port: 8000, targetPort: api}
+    - {name: raft, port: 7000, targetPort: raft}
+    - {name: cluster, port: 9000, targetPort: cluster}
+---
+# Source: gache/templates/network.yaml
+# For clients: whichever pods are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: gache-client
+  labels: {app.kubernetes.io/name: gache}
+spec:
+  selector: {app.kubernetes.io/name: gache}
+  ports:
+    - {name: api, port: 8000, targetPort: api}
+---
+# Source: gache/templates/nodes.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -75,8 +82,6 @@ spec:
       # Otherwise gache would read the variables of a Service named gache as options.
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # The pause of preStop (10 s), the stop itself (10 s at most), and some reserve.
-      terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
         runAsUser: 1654
@@ -84,15 +89,22 @@ spec:
         fsGroup: 1654
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      # The pause of preStop (10 s), the stop itself (10 s at most), and some reserve.
+      terminationGracePeriodSeconds: 30
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: gache}
       topologySpreadConstraints:
         - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
+          topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app.kubernetes.io/name: gache}
       containers:
         - name: gache
-          image: gache:0.2.0
           args:
             - --listen
             - 0.0.0.0
@@ -114,6 +126,8 @@ spec:
             - proxy
             - --redis-mode
             - standalone
+            - --close-clients-after
+            - "2s"
           env:
             - name: POD_NAME
               valueFrom:
@@ -137,10 +151,13 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [sleep, "10"]}
+          image: gache:0.2.0
           resources:
-            requests: {cpu: 500m, memory: 1Gi}
-            # The store may use a quarter of it (--max-memory).
-            limits: {memory: 2Gi}
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

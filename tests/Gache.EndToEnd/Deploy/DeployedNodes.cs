@@ -14,10 +14,12 @@ internal sealed record DeployedNode(string Host, string[] Arguments, Dictionary<
 
 /// <summary>
 /// Runs the nodes of a deployment file as processes on this machine. Each node gets a loopback address for its name, so it can keep the
-/// ports of the file. <c>0.0.0.0</c> is replaced by that address, and <c>/data</c> by a folder. Nothing else changes.
+/// ports of the file. <c>0.0.0.0</c> is replaced by that address, and each volume by a folder. Nothing else changes.
 /// </summary>
 internal sealed class DeployedNodes : IAsyncDisposable
 {
+    private static readonly string[] SharedVolumes = ["/backups", "/login"];
+
     private readonly TestFolder folder = new();
     private readonly DeployedNode[] nodes;
     private readonly int apiPort;
@@ -28,14 +30,16 @@ internal sealed class DeployedNodes : IAsyncDisposable
     /// <param name="nodes">The nodes.</param>
     /// <param name="apiPort">The port of their API.</param>
     /// <param name="keyPath">Where the file has the cluster's key; null if it has none.</param>
-    public DeployedNodes(IEnumerable<DeployedNode> nodes, int apiPort, string? keyPath = null)
+    /// <param name="password">The password with which <see cref="Client"/> logs in.</param>
+    public DeployedNodes(IEnumerable<DeployedNode> nodes, int apiPort, string? keyPath = null, string? password = null)
     {
         this.keyPath = keyPath;
         ClusterKey? key = keyPath is null ? null : ClusterKey.Create();
-        Client = new Client(key: key);
+        Client = new Client(key: key, token: password);
         if (key is not null) File.WriteAllText(folder["cluster.key"], key.ToSecretPem());
         (this.nodes, this.apiPort) = ([.. nodes], apiPort);
         foreach (DeployedNode node in this.nodes) Directory.CreateDirectory(folder[node.Host]);
+        foreach (string volume in SharedVolumes) Directory.CreateDirectory(folder.Path + volume);
     }
 
     public Client Client { get; }
@@ -46,6 +50,7 @@ internal sealed class DeployedNodes : IAsyncDisposable
     public string Here(int node, string text)
     {
         if (text == keyPath) return folder["cluster.key"];
+        foreach (string volume in SharedVolumes) text = text.Replace(volume, folder.Path + volume, StringComparison.Ordinal);
         for (int i = 0; i < nodes.Length; i++) text = text.Replace(nodes[i].Host, Address(i), StringComparison.Ordinal);
         return text.Replace("0.0.0.0", Address(node), StringComparison.Ordinal).Replace("/data", folder[nodes[node].Host], StringComparison.Ordinal);
     }
@@ -53,6 +58,8 @@ internal sealed class DeployedNodes : IAsyncDisposable
     /// <summary>Starts all nodes at once and waits until they are ready.</summary>
     public async Task StartAsync()
     {
+        foreach (ChildProcess stopped in processes) await stopped.DisposeAsync();
+        processes.Clear();
         for (int i = 0; i < nodes.Length; i++)
         {
             Dictionary<string, string> environment = nodes[i].Environment.ToDictionary(variable => variable.Key, variable => Here(i, variable.Value));
@@ -63,9 +70,12 @@ internal sealed class DeployedNodes : IAsyncDisposable
     }
 
     /// <summary>Runs a command of the file, such as a health check, and returns its exit code.</summary>
-    public async Task<int> RunAsync(int node, string[] command)
+    public async Task<int> RunAsync(int node, string[] command, Dictionary<string, string>? variables = null)
     {
-        await using var process = new ChildProcess("check", command[0], command[1..].Select(argument => Here(node, argument)), folder.Path);
+        Dictionary<string, string> environment = variables?.ToDictionary(one => one.Key, one => Here(node, one.Value)) ?? [];
+        environment["PATH"] = $"{Path.GetDirectoryName(ServerBinary.Path)}:{Environment.GetEnvironmentVariable("PATH")}";
+        IEnumerable<string> arguments = command[1..].Select(argument => Here(node, argument));
+        await using var process = new ChildProcess("command", command[0], arguments, folder.Path, environment);
         return await process.ExitAsync();
     }
 

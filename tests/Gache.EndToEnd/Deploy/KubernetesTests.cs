@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Gache.EndToEnd.Harness;
 
 namespace Gache.EndToEnd.Deploy;
@@ -112,25 +114,43 @@ public sealed class KubernetesTests
         Assert.StartsWith(mount["mountPath"].Text + "/", After("--raft-dir"), StringComparison.Ordinal);
     }
 
-    /// <summary>Kubernetes puts the patch over the first file: containers, variables and volumes by their names.</summary>
     [Fact]
-    public async Task With_the_patch_the_pods_become_one_shard_that_only_the_keys_owner_may_use()
+    public void Two_pods_never_share_a_host()
     {
-        Yaml together = Assert.Single(Yaml.Read("deploy/kubernetes/kustomization.yaml"));
-        Assert.Equal(("gache.yaml", "secure.yaml"), (Assert.Single(together["resources"].Texts), Assert.Single(together["patches"].Items)["path"].Text));
-        Yaml patch = Assert.Single(Yaml.Read("deploy/kubernetes/secure.yaml"));
-        Assert.Equal(Of("StatefulSet")["metadata"]["name"].Text, patch["metadata"]["name"].Text);
-        Yaml pod = patch["spec"]["template"]["spec"], secure = Assert.Single(pod["containers"].Items);
-        Assert.Equal(Container["name"].Text, secure["name"].Text);
-        Assert.Equal(Assert.Single(pod["volumes"].Items)["name"].Text, Assert.Single(secure["volumeMounts"].Items)["name"].Text);
-        Dictionary<string, string> variables = secure["env"].Items.Where(one => one.Has("value"))
-            .ToDictionary(one => one["name"].Text, one => one["value"].Text.Replace("$(POD_NAMESPACE)", "shop", StringComparison.Ordinal));
-        Assert.Contains(secure["env"].Items, one => one["name"].Text == "POD_NAMESPACE");
+        Yaml rule = Assert.Single(Pod["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"].Items);
+
+        Assert.Equal("kubernetes.io/hostname", rule["topologyKey"].Text);
+        Assert.Equal(Labels, rule["labelSelector"]["matchLabels"].Pairs);
+    }
+
+    [Theory]
+    [InlineData("gache.yaml")]
+    [InlineData("secure.yaml")]
+    public void A_manifest_was_rendered_from_the_present_chart(string file)
+    {
+        string chart = Path.Combine(ServerBinary.Root, "deploy/helm");
+        string[] sources = [$"{chart}/values.yaml", .. Directory.GetFiles($"{chart}/templates").Order(StringComparer.Ordinal)];
+        string[] parts = File.ReadAllText(Path.Combine(ServerBinary.Root, "deploy/kubernetes", file)).Split('\n', 2);
+
+        string text = (string.Concat(sources.Select(File.ReadAllText)) + parts[1]).ReplaceLineEndings("\n");
+        string checksum = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 8);
+
+        Assert.True(parts[0].Contains(checksum, StringComparison.Ordinal), "change only the chart, and then run deploy/kubernetes/render");
+    }
+
+    [Fact]
+    public async Task With_a_key_the_pods_become_one_shard_that_only_the_keys_owner_may_use()
+    {
+        var manifest = new Manifest(Yaml.Read("deploy/kubernetes/secure.yaml"));
+        Yaml pod = manifest["StatefulSet"]["spec"]["template"]["spec"], secure = Assert.Single(pod["containers"].Items);
+        Yaml mount = secure["volumeMounts"].Items[0];
+        Assert.Equal(Assert.Single(pod["volumes"].Items)["name"].Text, mount["name"].Text);
+        Dictionary<string, string> variables = Manifest.VariablesOf(secure, "gache-0");
         Assert.Superset(
             new HashSet<string> { "gache-client", "gache-client.shop.svc" }, variables["GACHE_ALLOWED_HOSTS"].Split(',').ToHashSet());
-        Assert.StartsWith(secure["volumeMounts"].Items[0]["mountPath"].Text + "/", variables["GACHE_CLUSTER_KEY"], StringComparison.Ordinal);
+        Assert.StartsWith(mount["mountPath"].Text + "/", variables["GACHE_CLUSTER_KEY"], StringComparison.Ordinal);
 
-        await using DeployedNodes nodes = Deploy(variables, variables["GACHE_CLUSTER_KEY"]);
+        await using DeployedNodes nodes = manifest.Deploy();
         await nodes.StartAsync();
         await nodes.AllServeAsync();
         using var stranger = new Client();
@@ -140,27 +160,13 @@ public sealed class KubernetesTests
     [Fact]
     public async Task Three_pods_with_these_arguments_become_one_shard_and_any_of_them_serves()
     {
-        await using DeployedNodes nodes = Deploy([], null);
+        await using DeployedNodes nodes = new Manifest(Objects).Deploy();
 
         await nodes.StartAsync();
         await nodes.AllServeAsync();
 
         await nodes.OneShardAsync(voters: 3);
         Assert.All(await nodes.StopAsync(TimeSpan.FromSeconds(Pod["terminationGracePeriodSeconds"].Number)), code => Assert.Equal(0, code));
-    }
-
-    /// <summary>The pods' processes, with these variables over those of the file.</summary>
-    private static DeployedNodes Deploy(Dictionary<string, string> variables, string? keyPath)
-    {
-        string name = Of("StatefulSet")["metadata"]["name"].Text;
-        string[] pods = [.. Enumerable.Range(0, Set["replicas"].Number).Select(i => $"{name}-{i}")];
-        Assert.Equal("metadata.name", Assert.Single(Container["env"].Items, one => one["name"].Text == "POD_NAME")["valueFrom"]["fieldRef"]["fieldPath"].Text);
-        Dictionary<string, string> all = Container["env"].Items.Where(one => one.Has("value")).ToDictionary(one => one["name"].Text, one => one["value"].Text);
-        foreach ((string variable, string value) in variables) all[variable] = value;
-        return new DeployedNodes(
-            pods.Select(pod => new DeployedNode(
-                $"{pod}.{Set["serviceName"].Text}", [.. Container["args"].Texts.Select(text => text.Replace("$(POD_NAME)", pod, StringComparison.Ordinal))], all)),
-            Container["ports"].Items.Single(port => port["name"].Text == "api")["containerPort"].Number, keyPath);
     }
 
     private static Yaml Of(string kind) => Assert.Single(Objects, one => one["kind"].Text == kind);

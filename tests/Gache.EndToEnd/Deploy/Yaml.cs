@@ -32,9 +32,12 @@ internal sealed class Yaml
     public Yaml this[string field] => Fields.TryGetValue(field, out Yaml? found) ? found : throw new Yaml(null, $"{path}.{field}").Missing("anything");
 
     /// <summary>Reads a file of the repository and applies its merge keys (<c>&lt;&lt;</c>).</summary>
-    public static IReadOnlyList<Yaml> Read(string file)
+    public static IReadOnlyList<Yaml> Read(string file) => Parse(file, File.ReadAllText(Path.Combine(ServerBinary.Root, file)));
+
+    /// <summary>Parses the documents of a text. <paramref name="file"/> names it in errors.</summary>
+    public static IReadOnlyList<Yaml> Parse(string file, string content)
     {
-        using var text = new StringReader(File.ReadAllText(Path.Combine(ServerBinary.Root, file)));
+        using var text = new StringReader(content);
         var parser = new MergingParser(new Parser(text));
         IDeserializer deserializer = new DeserializerBuilder().WithDuplicateKeyChecking().Build();
         List<Yaml> documents = [];

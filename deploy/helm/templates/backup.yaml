@@ -1,0 +1,54 @@
+{{- if .Values.backup.enabled }}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ .Release.Name }}-backups
+  # It lacks the label of the nodes, so that it stays when their volumes are deleted by that label.
+  annotations: {helm.sh/resource-policy: keep}
+spec: {{- include "gache.claim" .Values.backup | nindent 2 }}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ .Release.Name }}-backup
+  labels: {{ include "gache.labels" . }}
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  suspend: {{ not (empty .Values.restore) }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      # A job that hangs would forbid all later ones.
+      activeDeadlineSeconds: 21600
+      template:
+        spec:
+          {{- include "gache.pod" . | nindent 10 }}
+          restartPolicy: Never
+          containers:
+            - name: backup
+              # Old copies go only after the new one has passed its check.
+              command:
+                - sh
+                - -ec
+                - |
+                  {{- if and .Values.passwordSecret (not .Values.keySecret) }}
+                  export GACHE_PASSWORD="$(sed '1s/^\xef\xbb\xbf//' /login/password | grep -m 1 -viE '^\s*(nopass)?\s*$')"
+                  {{- end }}
+                  cd /backups
+                  gache backup unchecked
+                  gache backup --verify unchecked
+                  mv unchecked "$(date -u +%Y%m%dT%H%M%S.%3NZ).gache"
+                  sync .
+                  ls [0-9]*Z.gache | head -n -{{ int .Values.backup.keep }} | xargs -r rm
+                  ls -l
+              env:
+                - {name: GACHE_AT, value: {{ include "gache.addresses" (list . 8000) | quote }}}
+                {{- if .Values.keySecret }}
+                - {name: GACHE_LOGIN, value: /key/cluster.key}
+                {{- end }}
+              {{- include "gache.container" . | nindent 14 }}
+                - {name: backups, mountPath: /backups}
+          {{- include "gache.volumes" . | nindent 10 }}
+            - name: backups
+              persistentVolumeClaim: {claimName: {{ .Release.Name }}-backups}
+{{- end }}

@@ -1,0 +1,126 @@
+# Kubernetes may stop only one pod at a time, so that a majority stays.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{ include "gache.labels" . }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{ include "gache.labels" . }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{ include "gache.labels" . }}
+spec:
+  serviceName: {{ .Release.Name }}
+  replicas: {{ if .Values.restore }}0{{ else }}{{ .Values.voters }}{{ end }}
+  # All pods start at once, because the first one founds the shard only when the others have answered. Updates still go one by one: each waits until the one before is ready.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{ include "gache.labels" . }}
+  template:
+    metadata:
+      labels: {{ include "gache.labels" . }}
+    spec:
+      {{- include "gache.pod" . | nindent 6 }}
+      # The pause of preStop (10 s), the stop itself (10 s at most), and some reserve.
+      terminationGracePeriodSeconds: 30
+      {{- if .Values.onePerHost }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{ include "gache.labels" . }}
+      {{- end }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: {{ ternary "topology.kubernetes.io/zone" "kubernetes.io/hostname" .Values.onePerHost }}
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{ include "gache.labels" . }}
+      containers:
+        - name: gache
+          args:
+            - --listen
+            - 0.0.0.0
+            - --port
+            - "8000"
+            - --advertise
+            - $(POD_NAME).{{ include "gache.domain" . }}
+            - --raft-addr
+            - 0.0.0.0:7000
+            - --raft-dir
+            - /data/gache
+            - --raft-join
+            - {{ include "gache.addresses" (list . 8000) }}
+            - --cluster-port
+            - "9000"
+            - --cluster-members
+            - {{ include "gache.addresses" (list . 9000) }}
+            - --routing
+            - proxy
+            - --redis-mode
+            - standalone
+            - --close-clients-after
+            - {{ quote .Values.closeClientsAfter }}
+            {{- if .Values.sentinel.enabled }}
+            - --sentinel-port
+            - "26379"
+            - --sentinel-name
+            - {{ quote .Values.sentinel.name }}
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            {{- if .Values.keySecret }}
+            - {name: GACHE_CLUSTER_KEY, value: /key/cluster.key}
+            # The certificates must have the names of the Service, because some clients do not say which name they use.
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            {{- $service := printf "%s-client.$(POD_NAMESPACE)" .Release.Name }}
+            - {name: GACHE_ALLOWED_HOSTS, value: "{{ .Release.Name }}-client,{{ $service }},{{ $service }}.svc,{{ $service }}.svc.cluster.local"}
+            {{- else }}
+            - {name: GACHE_INSECURE_CLUSTER, value: "true"}
+            {{- end }}
+            {{- if .Values.passwordSecret }}
+            - {name: GACHE_REQUIREPASS_FILE, value: /login/password}
+            {{- end }}
+          ports:
+            - {name: api, containerPort: 8000}
+            {{- if .Values.sentinel.enabled }}
+            - {name: sentinel, containerPort: 26379}
+            {{- end }}
+            - {name: raft, containerPort: 7000}
+            - {name: cluster, containerPort: 9000}
+          livenessProbe:
+            httpGet: {path: /livez, port: api}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 12
+          readinessProbe:
+            httpGet: {path: /readyz, port: api}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          # A pod that ends is removed from the endpoints at once, but machines and balancers learn that some seconds later. Until then it must serve.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "10"]}
+          {{- include "gache.container" . | nindent 10 }}
+            - {name: data, mountPath: /data}
+      {{- if or .Values.keySecret .Values.passwordSecret }}
+      {{- include "gache.volumes" . | nindent 6 }}
+      {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec: {{- include "gache.claim" .Values.storage | nindent 8 }}

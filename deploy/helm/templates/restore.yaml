@@ -1,0 +1,46 @@
+{{- if .Values.restore }}
+# The StatefulSet finds the volume of its first pod by this name.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: data-{{ .Release.Name }}-0
+  labels: {{ include "gache.labels" . }}
+  annotations: {helm.sh/resource-policy: keep}
+spec: {{- include "gache.claim" .Values.storage | nindent 2 }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ .Release.Name }}-restore
+  labels: {{ include "gache.labels" . }}
+spec:
+  backoffLimit: 0
+  template:
+    spec:
+      {{- include "gache.pod" . | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: restore
+          # gache refuses a folder that has data.
+          command:
+            - sh
+            - -ec
+            - |
+              cd /backups
+              ls -l
+              if [ "$FILE" = latest ]; then FILE=$(ls [0-9]*Z.gache | tail -n 1); fi
+              gache restore "$FILE" --raft-dir /data/gache ${KEY:+--cluster-key "$KEY"}
+          env:
+            - {name: FILE, value: {{ quote .Values.restore }}}
+            {{- if .Values.keySecret }}
+            - {name: KEY, value: /key/cluster.key}
+            {{- end }}
+          {{- include "gache.container" . | nindent 10 }}
+            - {name: data, mountPath: /data}
+            - {name: backups, mountPath: /backups, readOnly: true}
+      {{- include "gache.volumes" . | nindent 6 }}
+        - name: data
+          persistentVolumeClaim: {claimName: data-{{ .Release.Name }}-0}
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ .Release.Name }}-backups}
+{{- end }}

@@ -1,0 +1,55 @@
+# The image is in no registry: build it, push it, and name it here.
+image: gache:0.2.0
+# Names of Secrets.
+imagePullSecrets: []
+
+# 3 or 5. One of three may fail, and two of five.
+voters: 3
+# A pod waits until a host without another one is free. Turn this off only for a trial.
+onePerHost: true
+# Pods advertise POD.RELEASE.NAMESPACE.svc, which Sentinel's clients in other namespaces need. Otherwise POD.RELEASE.
+qualifiedNames: true
+nodeSelector: {}
+tolerations: []
+
+# The store may use a quarter of the memory limit, unless extraArgs has --max-memory.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 2Gi}
+storage:
+  size: 10Gi
+  className: ""
+
+# A Secret whose entry "password" has the password, or two on two lines.
+passwordSecret: ""
+# A Secret whose entry "cluster.key" has the cluster's key. Monitoring also needs "cluster.ca" in it.
+keySecret: ""
+
+sentinel:
+  enabled: false
+  name: mymaster
+
+closeClientsAfter: 2s
+# More options of all nodes, as in [--max-memory, 1GiB].
+extraArgs: []
+
+backup:
+  enabled: false
+  schedule: "0 3 * * *"
+  keep: 7
+  # Space for two more copies than are kept, and 256 MiB.
+  size: 10Gi
+  className: ""
+
+# A file on the volume of backups, or "latest". While it is set, no node runs: see README.md.
+restore: ""
+
+# Objects for the Prometheus Operator.
+monitoring:
+  enabled: false
+  # The labels by which your Prometheus selects them.
+  labels: {}
+  # A Secret whose entry "token" has a token with the right --observe, or one password.
+  tokenSecret: ""
+  # The text of alert rules: --set-file monitoring.rules=deploy/monitoring/alerts.yml
+  rules: ""

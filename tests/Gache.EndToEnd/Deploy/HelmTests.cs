@@ -1,0 +1,108 @@
+using System.Net;
+using System.Text;
+using Gache.EndToEnd.Harness;
+
+namespace Gache.EndToEnd.Deploy;
+
+/// <summary>Runs the commands that the chart renders as processes. The tests are explicit, because Debian has no <c>helm</c>.</summary>
+public sealed class HelmTests
+{
+    private const string Password = "an-old-password";
+    private const string Domain = $".{Manifest.Namespace}.svc";
+
+    [Theory(Explicit = true)]
+    [InlineData(5, "passwordSecret=login", Password)]
+    [InlineData(3, "keySecret=key", null)]
+    public async Task The_jobs_keep_the_last_backups_and_restore_the_latest_for_all_pods(int voters, string secret, string? password)
+    {
+        string values = $"voters={voters},{secret},backup.enabled=true,backup.keep=2";
+        Manifest running = await RenderAsync(values), restoring = await RenderAsync($"{values},restore=latest");
+        Yaml backup = running["CronJob"]["spec"]["jobTemplate"];
+        await using DeployedNodes nodes = await StartAsync(running, password);
+        await nodes.OneShardAsync(voters);
+        foreach (byte[] value in Enumerable.Range(1, 3).Select(night => Encoding.UTF8.GetBytes($"night {night}")))
+        {
+            await Wait.ForAnswerAsync(() => nodes.Client.SendAsync(HttpMethod.Post, $"{nodes.Url(1)}/key/a", value));
+            Assert.Equal(0, await RunAsync(nodes, backup));
+        }
+
+        string[] copies = Directory.GetFiles(nodes.Here(0, "/backups"));
+        Assert.Equal(2, copies.Length);
+        await nodes.StopAsync(Wait.Deadline);
+        Assert.NotEqual(0, await RunAsync(nodes, backup));
+        Assert.Equal(copies, Directory.GetFiles(nodes.Here(0, "/backups")));
+        Assert.NotEqual(0, await RunAsync(nodes, restoring["Job"])); // the volume still has data
+
+        for (int i = 0; i < voters; i++) Directory.Delete(nodes.Here(i, "/data/gache"), recursive: true);
+        Assert.Equal(0, await RunAsync(nodes, restoring["Job"]));
+        await nodes.StartAsync();
+
+        await nodes.OneShardAsync(voters);
+        Assert.Equal("night 3", (await Wait.ForAnswerAsync(() => nodes.Client.SendAsync(HttpMethod.Get, $"{nodes.Url(2)}/key/a"))).Text);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_pod_is_a_Sentinel_and_shows_its_metrics_only_after_a_login()
+    {
+        Manifest manifest = await RenderAsync(
+            "passwordSecret=login,sentinel.enabled=true,sentinel.name=jobs,monitoring.enabled=true,monitoring.tokenSecret=token");
+        await using DeployedNodes nodes = await StartAsync(manifest, Password);
+
+        using RespClient sentinel = await RespClient.OpenAsync(IPEndPoint.Parse(nodes.Here(1, "0.0.0.0:26379")));
+        await sentinel.AskAsync("AUTH", Password);
+        await Wait.UntilAsync("the Sentinel names a master", async () =>
+            (await sentinel.AskLineAsync("SENTINEL GET-MASTER-ADDR-BY-NAME jobs")).Contains("8000", StringComparison.Ordinal));
+
+        string metrics = nodes.Url(1) + manifest["PodMonitor"]["spec"]["podMetricsEndpoints"].Items[0]["path"].Text;
+        using var anonymous = new Client();
+        Assert.Equal(401, (await anonymous.SendAsync(HttpMethod.Get, metrics)).Status);
+        Assert.Equal(200, (await nodes.Client.SendAsync(HttpMethod.Get, metrics)).Status);
+        Assert.Equal(200, (await anonymous.SendAsync(HttpMethod.Get, $"{nodes.Url(1)}/readyz")).Status);
+    }
+
+    [Theory(Explicit = true)]
+    [InlineData("voters=4", "voters")]
+    [InlineData("backup.keep=0", "keep")]
+    [InlineData("passwordSecrets=login", "passwordSecrets")]
+    [InlineData("keySecret=key,monitoring.enabled=true", "monitoring.tokenSecret")]
+    public async Task A_wrong_value_is_refused_by_its_name(string values, string name)
+    {
+        await using ChildProcess helm = StartHelm(values);
+
+        Assert.NotEqual(0, await helm.ExitAsync());
+        Assert.Contains(name, $"{helm.Errors}", StringComparison.Ordinal);
+    }
+
+    private static ChildProcess StartHelm(string values) =>
+        new("helm", "helm", ["template", "store", "deploy/helm", "--namespace", Manifest.Namespace, "--set", values], ServerBinary.Root);
+
+    private static async Task<Manifest> RenderAsync(string values)
+    {
+        await using ChildProcess helm = StartHelm(values);
+        Assert.Equal(0, await helm.ExitAsync());
+        return new Manifest(Yaml.Parse("the chart", $"{helm.Output}"));
+    }
+
+    private static async Task<DeployedNodes> StartAsync(Manifest manifest, string? password)
+    {
+        DeployedNodes nodes = manifest.Deploy(Domain, password);
+        try
+        {
+            const string FromWindows = $"\uFEFF{Password}\r\na new one\r\n";
+            await File.WriteAllTextAsync(nodes.Here(0, "/login/password"), FromWindows, TestContext.Current.CancellationToken);
+            await nodes.StartAsync();
+            return nodes;
+        }
+        catch
+        {
+            await nodes.DisposeAsync();
+            throw;
+        }
+    }
+
+    private static Task<int> RunAsync(DeployedNodes nodes, Yaml job)
+    {
+        Yaml container = Assert.Single(job["spec"]["template"]["spec"]["containers"].Items);
+        return nodes.RunAsync(0, container["command"].Texts, Manifest.VariablesOf(container, "job"));
+    }
+}
