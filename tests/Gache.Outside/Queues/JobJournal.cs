@@ -20,6 +20,8 @@ internal sealed class JobJournal(string path) : IDisposable
 
     public int Acknowledged => acknowledged.Count;
 
+    public IEnumerable<int> AcknowledgedNumbers => acknowledged;
+
     /// <summary>The jobs whose enqueue ended with an error, or has not ended. They may be done or not.</summary>
     public int Refused => sent - acknowledged.Count;
 

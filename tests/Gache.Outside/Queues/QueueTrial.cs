@@ -27,7 +27,7 @@ internal sealed record QueueResult(
 internal sealed record QueueTrial(int Jobs, int Kills)
 {
     /// <summary>A queue that does no job for so long has lost the rest.</summary>
-    public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Returns a trial of this size, unless variables set another one.</summary>
     public static QueueTrial WithDefaults(int jobs, int kills) =>
@@ -49,7 +49,7 @@ internal sealed record QueueTrial(int Jobs, int Kills)
         });
     }
 
-    /// <summary>Runs the trial at one server, or at the primary that several Sentinels name.</summary>
+    /// <summary>Runs the trial at one server.</summary>
     public async Task<QueueResult[]> RunAsync(IEnumerable<string> addresses, Func<Task> failOver)
     {
         RunningQueue[] queues = await RunningQueue.StartAllAsync(addresses, Variable("GACHE_QUEUE_PAUSE_MS") ?? 10);
@@ -92,7 +92,7 @@ internal sealed record QueueTrial(int Jobs, int Kills)
     }
 
     /// <summary>Waits until all queues meet a condition. Returns those that do not, and did no job for the idle timeout.</summary>
-    private async Task<RunningQueue[]> WaitAsync(RunningQueue[] queues, Func<RunningQueue, bool> isMet)
+    private static async Task<RunningQueue[]> WaitAsync(RunningQueue[] queues, Func<RunningQueue, bool> isMet)
     {
         var idle = Stopwatch.StartNew();
         return await Wait.ForAsync("the queues have done their jobs", () =>

@@ -3,7 +3,7 @@ using Gache.Outside.Libraries;
 
 namespace Gache.Outside.Queues;
 
-/// <summary>The processes of one queue, in a folder of their own, and their journal.</summary>
+/// <summary>The processes of one queue or writer, in a folder of their own, and their journal.</summary>
 internal sealed class RunningQueue : IAsyncDisposable
 {
     private const int LongestBacklog = 300;
@@ -28,12 +28,11 @@ internal sealed class RunningQueue : IAsyncDisposable
     /// <summary>Starts the workers and the producers of all queues.</summary>
     /// <param name="addresses">One server, or several Sentinels.</param>
     /// <param name="pauseMilliseconds">The pause of a producer after each job.</param>
-    public static async Task<RunningQueue[]> StartAllAsync(IEnumerable<string> addresses, int pauseMilliseconds)
+    /// <param name="password">The password of the servers and the Sentinels; empty for none.</param>
+    public static async Task<RunningQueue[]> StartAllAsync(IEnumerable<string> addresses, int pauseMilliseconds, string password = "")
     {
-        var environment = new Dictionary<string, string>
+        var environment = new Dictionary<string, string>(VariablesOf(addresses, pauseMilliseconds, password))
         {
-            ["ADDRESSES"] = string.Join(',', addresses),
-            ["PAUSE_MS"] = $"{pauseMilliseconds}",
             ["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "bullmq")),
             ["PYTHONPATH"] = Path.Combine(Sources, "celery"),
             ["PYTHONDONTWRITEBYTECODE"] = "1",
@@ -48,6 +47,27 @@ internal sealed class RunningQueue : IAsyncDisposable
             new("BullMQ", environment, ["node", Path.Combine(Sources, "bullmq/jobs.js")]),
             new("Hangfire", environment, [dotnet, "hangfire"]),
         ];
+    }
+
+    /// <summary>Starts a writer for each client library. It adds numbers to the set that has its name.</summary>
+    public static async Task<RunningQueue[]> StartWritersAsync(IEnumerable<string> addresses, int pauseMilliseconds, string password)
+    {
+        Dictionary<string, string> environment = VariablesOf(addresses, pauseMilliseconds, password);
+        environment["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "../Libraries/node"));
+        string writer = Path.Combine(Sources, "../Sentinel/writer");
+        return
+        [
+            Start("redis-py", Python, $"{writer}.py"),
+            Start("redis-rb", "/usr/bin/ruby", $"{writer}.rb"),
+            Start("ioredis", "node", $"{writer}.js"),
+            Start("node-redis", "node", $"{writer}.js"),
+            Start("StackExchange.Redis-3", Built("Gache.StackExchangeRedis")),
+            Start("StackExchange.Redis-2", Built("Gache.StackExchangeRedis2")),
+        ];
+
+        RunningQueue Start(string name, params string[] command) => new(name, environment, [[.. command, name]]);
+
+        static string Built(string program) => ServerBinary.BuiltWithThis($"tests/programs/{program}", program);
     }
 
     /// <summary>Reads the journal, holds the producer back if the workers are far behind, and returns the count of jobs done.</summary>
@@ -71,4 +91,7 @@ internal sealed class RunningQueue : IAsyncDisposable
         Journal.Dispose();
         folder.Dispose();
     }
+
+    private static Dictionary<string, string> VariablesOf(IEnumerable<string> addresses, int pauseMilliseconds, string password) =>
+        new() { ["ADDRESSES"] = string.Join(',', addresses), ["PAUSE_MS"] = $"{pauseMilliseconds}", ["PASSWORD"] = password };
 }

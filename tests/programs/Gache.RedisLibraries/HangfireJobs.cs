@@ -15,10 +15,11 @@ internal static class HangfireJobs
     public static void Run()
     {
         string addresses = Environment.GetEnvironmentVariable("ADDRESSES")!;
+        string sentinel = addresses.Contains(',') ? ",serviceName=queues" : "";
         GlobalConfiguration.Configuration
             .SetDataCompatibilityLevel(CompatibilityLevel.Version_180)
             .UseColouredConsoleLogProvider(LogLevel.Error)
-            .UseRedisStorage(addresses.Contains(',') ? $"{addresses},serviceName=queues" : addresses);
+            .UseRedisStorage($"{addresses},password={Environment.GetEnvironmentVariable("PASSWORD")}{sentinel}");
         using var workers = new BackgroundJobServer(new BackgroundJobServerOptions { SchedulePollingInterval = TimeSpan.FromSeconds(1) });
         Produce();
         Thread.Sleep(Timeout.Infinite);

@@ -1,5 +1,12 @@
 // Does the same as writer.py in Gache.Outside. Two projects compile it, each with another major version of the client.
+using Gache.StackExchangeRedis;
 using StackExchange.Redis;
+
+if (args is [var set])
+{
+    await SetWriter.RunAsync(set);
+    return;
+}
 
 string kind = args[0]; // a name for its keys; the rest is host:port of each node
 await using ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync($"{string.Join(',', args[1..])},abortConnect=false");

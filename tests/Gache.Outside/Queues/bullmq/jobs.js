@@ -8,7 +8,10 @@ const note = (event, number) => writeSync(journal, `${event} ${number} ${Date.no
 const report = error => console.log(String(error))
 
 const addresses = process.env.ADDRESSES.split(',').map(address => address.split(':')).map(([host, port]) => ({ host, port: Number(port) }))
-const connection = addresses.length === 1 ? addresses[0] : { sentinels: addresses, name: 'queues' }
+const password = process.env.PASSWORD
+const silence = { failoverDetector: true, sentinelCommandTimeout: 1000, connectTimeout: 1000, disconnectTimeout: 100 }
+const where = addresses.length === 1 ? addresses[0] : { sentinels: addresses, name: 'queues', sentinelPassword: password, ...silence }
+const connection = { ...where, password }
 
 async function perform({ data: { number }, attemptsMade }) {
   if (number % 10 === 3 && attemptsMade === 0) {

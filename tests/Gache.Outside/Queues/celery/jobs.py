@@ -1,20 +1,25 @@
 """Celery's part of the trial: `celery worker` runs the workers, and `python3` the producer. ../DESIGN.md describes what the test expects."""
 import itertools
 import os
+import socket
 import time
 
 from celery import Celery
 
 journal = os.open('journal', os.O_WRONLY | os.O_APPEND | os.O_CREAT)
 addresses = os.environ['ADDRESSES'].split(',')
+password = os.environ['PASSWORD']
 
 app = Celery('jobs')
 if len(addresses) == 1:
-    app.conf.broker_url = app.conf.result_backend = f'redis://{addresses[0]}/0'
+    app.conf.broker_url = app.conf.result_backend = f'redis://:{password}@{addresses[0]}/0'
 else:
-    app.conf.broker_url = app.conf.result_backend = ';'.join(f'sentinel://{address}/0' for address in addresses)
-    app.conf.broker_transport_options = {'master_name': 'queues'}
-    app.conf.result_backend_transport_options = {'master_name': 'queues'}
+    app.conf.broker_url = app.conf.result_backend = ';'.join(f'sentinel://:{password}@{address}/0' for address in addresses)
+    sentinel = {'master_name': 'queues', 'sentinel_kwargs': {'password': password, 'socket_timeout': 1}}
+    keepalive = {socket.TCP_KEEPIDLE: 1, socket.TCP_KEEPINTVL: 1, socket.TCP_USER_TIMEOUT: 2000}
+    app.conf.broker_transport_options = {**sentinel, 'socket_timeout': 2, 'socket_keepalive': True, 'socket_keepalive_options': keepalive}
+    app.conf.result_backend_transport_options = sentinel
+    app.conf.redis_socket_timeout = 1
 
 
 def note(event, number):

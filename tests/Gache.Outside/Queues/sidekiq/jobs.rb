@@ -12,10 +12,11 @@ end
 
 def redis_options
   addresses = ENV.fetch("ADDRESSES").split(",")
-  return {url: "redis://#{addresses[0]}"} if addresses.size == 1
+  login = ENV.fetch("PASSWORD").empty? ? {} : {password: ENV.fetch("PASSWORD")}
+  return {url: "redis://#{addresses[0]}", **login} if addresses.size == 1
 
-  sentinels = addresses.map { |address| address.split(":") }.map { |host, port| {host: host, port: port.to_i} }
-  {url: "redis://queues", sentinels: sentinels, role: :master}
+  sentinels = addresses.map { |address| address.split(":") }.map { |host, port| {host: host, port: port.to_i, **login} }
+  {url: "redis://queues", sentinels: sentinels, role: :master, network_timeout: 1, **login}
 end
 
 Sidekiq.configure_client { |config| config.redis = redis_options }
