@@ -13,7 +13,7 @@ internal sealed class RedisPorts : IDisposable
     private static readonly TimeSpan SentinelPollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>How long a node that stops serves on, so that the clients of its Sentinel can move to the next leader.</summary>
-    private static readonly TimeSpan TimeToMove = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan TimeToMove = 2 * NodeSentinel.SwitchDelay;
 
     private readonly PeriodicTimer? timer;
 

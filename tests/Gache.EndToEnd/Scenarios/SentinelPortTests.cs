@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
 using System.Net.Security;
@@ -27,10 +28,12 @@ public sealed class SentinelPortTests
         await events.AskLineAsync("PSUBSCRIBE +sw*");
         Assert.Equal(":0", await client.AskLineAsync("PUBLISH +switch-master forged"));
 
+        var clock = Stopwatch.StartNew();
         await shard.TransferToAsync(second);
 
         string change = $"mymaster 127.0.0.1 {first.Port} 127.0.0.1 {second.Port}";
         Assert.Equal($"[\"pmessage\" \"+sw*\" \"+switch-master\" \"{change}\"]", await events.ReadAsync());
+        Assert.True(clock.ElapsedMilliseconds >= 500, "the event must not meet ioredis while it connects anew");
         Assert.Equal($"[\"127.0.0.1\" \"{second.Port}\"]", await sentinel.AskLineAsync(AskAddress));
         Assert.Equal(["OK", "[\"master\" :0 []]"], await client.AskLinesAsync("SET a 1", "ROLE"));
         await second.Process.KillAsync();

@@ -9,12 +9,16 @@ namespace Gache.Server.Resp.Sentinel;
 /// <summary>Names the leader of this node's shard as the master, and announces each change. See DESIGN.md.</summary>
 internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings, NodeParts node, Outage outage)
 {
+    /// <summary>How long <c>+switch-master</c> waits for clients that are connecting anew. It would end those of ioredis.</summary>
+    public static readonly TimeSpan SwitchDelay = TimeSpan.FromMilliseconds(500);
+
     /// <summary>Questions wait for a leader only at the beginning of an outage. Later the client must ask another node at once.</summary>
     private static readonly TimeSpan LongestElection = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan WaitInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly OtherSentinels others = new(node.Router);
+    private (HostPort Address, long Since)? seenMaster;
     private HostPort? announcedMaster;
     private IReadOnlyList<SentinelPeer> announcedOthers = [];
 
@@ -59,13 +63,7 @@ internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings
     {
         if (node.Shard?.Status is { } status) others.Poll(status);
         if (Master?.Address is not { } master) return;
-        if (announcedMaster is { } former && former != master)
-        {
-            Publish("+sdown", $"master {Name} {former.Host} {former.Port}"); // node-redis does not listen to the next one
-            Publish("+switch-master", $"{Name} {former.Host} {former.Port} {master.Host} {master.Port}");
-        }
-
-        announcedMaster = master;
+        Announce(master);
         if (ReferenceEquals(announcedOthers, Others)) return;
         foreach (SentinelPeer peer in Others.Except(announcedOthers))
         {
@@ -74,6 +72,20 @@ internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings
         }
 
         announcedOthers = Others;
+    }
+
+    private void Announce(HostPort master)
+    {
+        if (seenMaster is not { } seen || seen.Address != master)
+        {
+            if (seenMaster?.Address is { } lost) Publish("+sdown", $"master {Name} {lost.Host} {lost.Port}");
+            (seenMaster, announcedMaster) = ((master, node.Router.Time.GetTimestamp()), announcedMaster ?? master);
+        }
+        else if (announcedMaster is { } former && former != master && node.Router.Time.GetElapsedTime(seen.Since) >= SwitchDelay)
+        {
+            Publish("+switch-master", $"{Name} {former.Host} {former.Port} {master.Host} {master.Port}");
+            announcedMaster = master;
+        }
     }
 
     private void Publish(string channel, string text) => Channels.Publish(Encoding.UTF8.GetBytes(channel), Encoding.UTF8.GetBytes(text));
