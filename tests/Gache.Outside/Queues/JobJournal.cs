@@ -12,7 +12,7 @@ internal sealed class JobJournal(string path) : IDisposable
     private readonly HashSet<int> failed = [];
     private readonly Dictionary<int, long> doneAt = [];
     private readonly HashSet<int> repeated = [];
-    private int sent;
+    private readonly Dictionary<int, long> sentAt = [];
     private string partialLine = "";
 
     /// <summary>True after the producer has sent its last job.</summary>
@@ -23,7 +23,7 @@ internal sealed class JobJournal(string path) : IDisposable
     public IEnumerable<int> AcknowledgedNumbers => acknowledged;
 
     /// <summary>The jobs whose enqueue ended with an error, or has not ended. They may be done or not.</summary>
-    public int Refused => sent - acknowledged.Count;
+    public int Refused => sentAt.Count - acknowledged.Count;
 
     public int Done => doneAt.Count;
 
@@ -55,6 +55,10 @@ internal sealed class JobJournal(string path) : IDisposable
         return TimeSpan.FromMilliseconds(times.Zip(times[1..], (earlier, later) => later - earlier).Max());
     }
 
+    /// <summary>Counts the <see cref="Refused"/> jobs, from the one that was sent last before a time.</summary>
+    public int RefusedSince(DateTimeOffset from) =>
+        sentAt.Keys.Except(acknowledged).Count(job => sentAt.GetValueOrDefault(job + 1, long.MaxValue) >= from.ToUnixTimeMilliseconds());
+
     public void Dispose() => file.Dispose();
 
     private void Add(string[] words)
@@ -62,7 +66,7 @@ internal sealed class JobJournal(string path) : IDisposable
         (int number, long time) = (int.Parse(words[1], CultureInfo.InvariantCulture), long.Parse(words[2], CultureInfo.InvariantCulture));
         switch (words[0])
         {
-            case "sent": sent++; break;
+            case "sent": sentAt[number] = time; break;
             case "acknowledged": acknowledged.Add(number); break;
             case "failed": failed.Add(number); break;
             case "done" when !doneAt.TryAdd(number, time): repeated.Add(number); break;

@@ -50,9 +50,11 @@ internal sealed class RunningQueue : IAsyncDisposable
     }
 
     /// <summary>Starts a writer for each client library. It adds numbers to the set that has its name.</summary>
-    public static async Task<RunningQueue[]> StartWritersAsync(IEnumerable<string> addresses, int pauseMilliseconds, string password)
+    public static async Task<RunningQueue[]> StartWritersAsync(
+        IEnumerable<string> addresses, int pauseMilliseconds, string password, int timeoutSeconds)
     {
         Dictionary<string, string> environment = VariablesOf(addresses, pauseMilliseconds, password);
+        environment["TIMEOUT"] = $"{timeoutSeconds}";
         environment["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "../Libraries/node"));
         string writer = Path.Combine(Sources, "../Sentinel/writer");
         return

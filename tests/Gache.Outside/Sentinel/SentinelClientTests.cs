@@ -10,7 +10,7 @@ public sealed class SentinelClientTests
         await using var store = new GacheWithSentinels(machines);
         await store.StartAsync(Machines.All);
         await using var trial = new SentinelTrial(store);
-        await trial.StartAsync(hasQueues: false);
+        await trial.StartAsync(isLongForm: false);
 
         (_, ClientResult[] results) = await trial.FailAsync(MachineFault.Killed, duration: null);
 

@@ -36,7 +36,7 @@ public sealed class SentinelMeasures
         string? balancer = way == "HAProxy" ? $"127.0.0.1:{Ports.Free()}" : null;
         await using ChildProcess? haproxy = balancer is null ? null : StartHaproxy(store, balancer, folder);
         await using var trial = new SentinelTrial(store);
-        await trial.StartAsync(hasQueues: true, balancer);
+        await trial.StartAsync(isLongForm: true, balancer);
 
         ClientResult[] results = await trial.RestartEachAsync();
 
@@ -51,7 +51,7 @@ public sealed class SentinelMeasures
         await using SentinelStore store = create(machines);
         await store.StartAsync(Machines.All);
         await using var trial = new SentinelTrial(store);
-        await trial.StartAsync(hasQueues: true);
+        await trial.StartAsync(isLongForm: true);
 
         (TimeSpan untilNamed, ClientResult[] results) = await trial.FailAsync(fault, FaultDuration);
 

@@ -70,7 +70,8 @@ internal abstract class SentinelStore(Machines machines) : IAsyncDisposable
         int[] named = [];
         await Wait.UntilAsync("the Sentinels agree on a master", async () =>
         {
-            string[] replies = await Task.WhenAll(living.Select(one => AskAsync(Sentinels[one], "SENTINEL GET-MASTER-ADDR-BY-NAME queues")));
+            string[] replies =
+                await Task.WhenAll(living.Select(one => AskAsync(Sentinels[one], "SENTINEL GET-MASTER-ADDR-BY-NAME queues")));
             named = [.. living.Where(one => replies.All(reply => reply == $"[\"{Servers[one].Address}\" \"{Servers[one].Port}\"]"))];
             return named.Length == 1;
         });

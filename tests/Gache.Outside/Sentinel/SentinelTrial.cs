@@ -46,15 +46,15 @@ internal sealed class SentinelTrial(SentinelStore store) : IAsyncDisposable
     private IEnumerable<RunningQueue> Clients => writers.Concat(queues);
 
     /// <summary>Starts the clients, and waits until all work.</summary>
-    /// <param name="hasQueues">False for the writers alone.</param>
+    /// <param name="isLongForm">False for the writers alone, with timeouts for a busy machine.</param>
     /// <param name="balancer">Their one address; null for the Sentinels, of which the master's comes first.</param>
-    public async Task StartAsync(bool hasQueues, string? balancer = null)
+    public async Task StartAsync(bool isLongForm, string? balancer = null)
     {
         int master = await store.MasterAmongAsync(Machines.All);
         string[] addresses = balancer is null ? [.. Machines.All.Select(one => $"{store.Sentinels[(master + one) % 3]}")] : [balancer];
-        writers = await RunningQueue.StartWritersAsync(addresses, PauseMilliseconds, SentinelStore.Password);
-        if (hasQueues) queues = await RunningQueue.StartAllAsync(addresses, PauseMilliseconds, SentinelStore.Password);
-        await WorkAsync(hasQueues ? 100 : 3);
+        writers = await RunningQueue.StartWritersAsync(addresses, PauseMilliseconds, SentinelStore.Password, isLongForm ? 1 : 3);
+        if (isLongForm) queues = await RunningQueue.StartAllAsync(addresses, PauseMilliseconds, SentinelStore.Password);
+        await WorkAsync(isLongForm ? 100 : 3);
     }
 
     /// <summary>Lets the master's machine fail.</summary>
@@ -115,8 +115,8 @@ internal sealed class SentinelTrial(SentinelStore store) : IAsyncDisposable
         {
             (JobJournal journal, bool isWriter) = (client.Journal, writers.Contains(client));
             int lost = isWriter ? await CountLostAsync(client, master) : journal.Missing.Count();
-            return new ClientResult(
-                client.Name, isWriter, journal.Acknowledged, lost, journal.Refused, journal.LongestStandstill(began, ended));
+            int errors = journal.RefusedSince(began);
+            return new ClientResult(client.Name, isWriter, journal.Acknowledged, lost, errors, journal.LongestStandstill(began, ended));
         }));
     }
 

@@ -8,11 +8,12 @@ const report = error => console.log(String(error))
 
 const library = process.argv[2]
 const password = process.env.PASSWORD
+const timeout = 1000 * process.env.TIMEOUT
 const addresses = process.env.ADDRESSES.split(',').map(address => address.split(':')).map(([host, port]) => ({ host, port: Number(port) }))
 
 function connectIoredis() {
   const Redis = require('ioredis')
-  const silence = { failoverDetector: true, sentinelCommandTimeout: 1000, connectTimeout: 1000, disconnectTimeout: 100 }
+  const silence = { socketTimeout: timeout, sentinelCommandTimeout: timeout, connectTimeout: timeout }
   const where = addresses.length === 1 ? addresses[0] : { sentinels: addresses, name: 'queues', sentinelPassword: password, ...silence }
   const client = new Redis({ ...where, password }).on('error', report)
   return member => client.sadd(library, member)
@@ -20,7 +21,7 @@ function connectIoredis() {
 
 async function connectNodeRedis() {
   const { createClient, createSentinel } = require('redis')
-  const options = { password, pingInterval: 500, socket: { connectTimeout: 1000, socketTimeout: 1500 } }
+  const options = { password, pingInterval: 300, socket: { connectTimeout: timeout, socketTimeout: timeout } }
   const client = addresses.length === 1
     ? createClient({ socket: addresses[0], password })
     : createSentinel({ name: 'queues', sentinelRootNodes: addresses, nodeClientOptions: options, sentinelClientOptions: options })

@@ -9,12 +9,13 @@ from redis import Redis, RedisError, Sentinel
 journal = open('journal', 'a', buffering=1)
 addresses = [(host, int(port)) for host, port in (address.split(':') for address in os.environ['ADDRESSES'].split(','))]
 password = os.environ['PASSWORD']
+timeout = int(os.environ['TIMEOUT'])
 
 if len(addresses) == 1:
     client = Redis(*addresses[0], password=password)
 else:
-    sentinel = Sentinel(addresses, sentinel_kwargs={'password': password, 'socket_timeout': 1})
-    client = sentinel.master_for('queues', password=password, socket_timeout=1)
+    sentinel = Sentinel(addresses, sentinel_kwargs={'password': password, 'socket_timeout': timeout})
+    client = sentinel.master_for('queues', password=password, socket_timeout=timeout)
 
 
 def note(event, number):

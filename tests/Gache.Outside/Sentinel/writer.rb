@@ -10,7 +10,8 @@ end
 password = ENV.fetch("PASSWORD")
 addresses = ENV.fetch("ADDRESSES").split(",").map { |address| address.split(":") }
   .map { |host, port| {host: host, port: port.to_i, password: password} }
-client = Redis.new(addresses.size == 1 ? addresses[0] : {url: "redis://queues", sentinels: addresses, password: password, timeout: 1})
+sentinel = {url: "redis://queues", sentinels: addresses, password: password, timeout: ENV.fetch("TIMEOUT").to_i}
+client = Redis.new(addresses.size == 1 ? addresses[0] : sentinel)
 
 (0..).each do |number|
   break if File.exist?("finish")

@@ -11,7 +11,8 @@ internal static class SetWriter
     {
         string addresses = Environment.GetEnvironmentVariable("ADDRESSES")!;
         int pauseMilliseconds = int.Parse(Environment.GetEnvironmentVariable("PAUSE_MS")!, CultureInfo.InvariantCulture);
-        string sentinel = addresses.Contains(',') ? Environment.GetEnvironmentVariable("TRIAL_SE") ?? ",serviceName=queues,connectTimeout=1000,syncTimeout=1000" : "";
+        string timeout = $"{Environment.GetEnvironmentVariable("TIMEOUT")}000";
+        string sentinel = addresses.Contains(',') ? $",serviceName=queues,connectTimeout={timeout},syncTimeout={timeout}" : "";
         await using var journal = new StreamWriter("journal", append: true) { AutoFlush = true };
         await using ConnectionMultiplexer redis =
             await ConnectAsync($"{addresses},password={Environment.GetEnvironmentVariable("PASSWORD")}{sentinel}");
@@ -24,7 +25,7 @@ internal static class SetWriter
                 Note("acknowledged", number);
                 Note("done", number);
             }
-            catch (Exception failed) when (failed is RedisException or TimeoutException)
+            catch (Exception failed) when (failed is RedisException or TimeoutException or ObjectDisposedException)
             {
                 Console.WriteLine($"write {number}: {failed.Message}");
             }
