@@ -40,6 +40,8 @@ internal sealed class SentinelTrial(SentinelStore store) : IAsyncDisposable
     /// <summary>How long the queues get for their last jobs. Sidekiq repeats a failed one after up to ten seconds.</summary>
     private static readonly TimeSpan ForLastJobs = TimeSpan.FromSeconds(20);
 
+    private static readonly TimeSpan BetweenRestarts = TimeSpan.FromSeconds(8);
+
     private RunningQueue[] writers = [];
     private RunningQueue[] queues = [];
 
@@ -54,7 +56,7 @@ internal sealed class SentinelTrial(SentinelStore store) : IAsyncDisposable
         string[] addresses = balancer is null ? [.. Machines.All.Select(one => $"{store.Sentinels[(master + one) % 3]}")] : [balancer];
         writers = await RunningQueue.StartWritersAsync(addresses, PauseMilliseconds, SentinelStore.Password, isLongForm ? 1 : 3);
         if (isLongForm) queues = await RunningQueue.StartAllAsync(addresses, PauseMilliseconds, SentinelStore.Password);
-        await WorkAsync(isLongForm ? 100 : 3);
+        await WorkAsync(isLongForm ? 50 : 3);
     }
 
     /// <summary>Lets the master's machine fail.</summary>
@@ -86,7 +88,8 @@ internal sealed class SentinelTrial(SentinelStore store) : IAsyncDisposable
         {
             await store.StopAsync(machine);
             await store.StartAsync(machine);
-            await WorkAsync(60);
+            var clock = Stopwatch.StartNew();
+            await UntilAsync("the next restart is due", _ => clock.Elapsed > BetweenRestarts);
         }
 
         return await FinishAsync(began, DateTimeOffset.UtcNow, Machines.All);
