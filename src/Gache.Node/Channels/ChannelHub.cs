@@ -237,7 +237,7 @@ internal sealed partial class ChannelHub
         if (lost.Length > 0 && end != WatchEnd.ShuttingDown)
             FeedEnded(log, lost.Length, end == WatchEnd.Compacted ? "it has fallen too far behind a shard" : "it does not hear a shard");
 
-        foreach (Subscriber one in lost) one.Disconnect();
+        foreach (Subscriber one in lost) one.Disconnect(isStopping: end == WatchEnd.ShuttingDown);
     }
 
     private void Take(Source source, ChangeFeed feed, WatchBatch batch)

@@ -6,7 +6,8 @@ namespace Gache.Node.Channels;
 
 /// <summary>One client with its subscriptions, and the messages that wait for it. The <see cref="ChannelHub"/>'s lock guards it.</summary>
 /// <param name="disconnect">Ends the client's connection. Any thread may call it.</param>
-internal sealed class Subscriber(Action disconnect)
+/// <param name="close">Ends it after the replies to running commands; null if there is no such way.</param>
+internal sealed class Subscriber(Action disconnect, Action? close = null)
 {
     private TaskCompletionSource arrival = new();
     private int channels;
@@ -46,7 +47,8 @@ internal sealed class Subscriber(Action disconnect)
     public void Wake() => Volatile.Read(ref arrival).TrySetResult();
 
     /// <summary>Ends the client's connection. Do not hold a lock.</summary>
-    public void Disconnect() => disconnect();
+    /// <param name="isStopping">True if the reason is that the node stops.</param>
+    public void Disconnect(bool isStopping = false) => (isStopping ? close ?? disconnect : disconnect)();
 }
 
 /// <summary>One client's subscription to one topic.</summary>

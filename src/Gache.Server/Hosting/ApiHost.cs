@@ -157,7 +157,8 @@ internal sealed class ApiHost : IAsyncDisposable
     public void KeepAccess(ISavedAccess? saved) => Parts.Access?.Start(new AccessKey(Parts.Router, () => Parts.Shard).AskAsync, saved);
 
     /// <summary>Makes <c>/readyz</c> say that the node is stopping, and ends all watches.</summary>
-    public void AnnounceStop() => dispatcher.BeginStop();
+    /// <remarks>With a Sentinel they end when the port closes. Otherwise subscribers would come back to this node.</remarks>
+    public void AnnounceStop() => dispatcher.BeginStop(endsWatches: Settings.Sentinel is null);
 
     /// <summary>Returns what <c>/readyz</c> says, in one line.</summary>
     public string ReadyLine() => string.Join("; ", dispatcher.JudgeReadiness().Lines);
@@ -168,7 +169,9 @@ internal sealed class ApiHost : IAsyncDisposable
         AnnounceStop();
         using var end = new CancellationTokenSource(deadline);
         await redis!.LetClientsMoveAsync().ConfigureAwait(false);
-        await app.StopAsync(end.Token).ConfigureAwait(false);
+        Task closing = app.StopAsync(end.Token);
+        dispatcher.BeginStop();
+        await closing.ConfigureAwait(false);
     }
 
     /// <inheritdoc/>

@@ -87,10 +87,11 @@ internal sealed partial class Dispatcher
 
     /// <summary>Makes <c>/readyz</c> say that the node is stopping, so that load balancers send no more requests. Ends all watches, because they never end by
     /// themselves, and all backups, because they may take long.</summary>
-    public void BeginStop()
+    /// <param name="endsWatches">False to let watches and subscriptions go on until another call.</param>
+    public void BeginStop(bool endsWatches = true)
     {
         isStopping = true;
-        stopWatches?.Invoke();
+        if (endsWatches) stopWatches?.Invoke();
         backups.Stop();
     }
 

@@ -13,7 +13,8 @@ internal sealed class RedisPorts : IDisposable
     private static readonly TimeSpan SentinelPollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>How long a node that stops serves on, so that the clients of its Sentinel can move to the next leader.</summary>
-    private static readonly TimeSpan TimeToMove = 2 * NodeSentinel.SwitchDelay;
+    /// <remarks>It ends before a balancer has seen three failed checks and cuts the connections.</remarks>
+    private static readonly TimeSpan TimeToMove = 1.5 * NodeSentinel.SwitchDelay;
 
     private readonly PeriodicTimer? timer;
 

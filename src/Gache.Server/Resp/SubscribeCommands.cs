@@ -45,7 +45,7 @@ internal static class SubscribeCommands
     private static async Task SubscribeAsync(RedisSession session, RespArgs args, TopicKind kind, RespWriter reply)
     {
         byte[][] topics = TopicsOf(args, kind);
-        Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Client.Abort);
+        Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Client.Abort, session.Client.Close);
         HashSet<byte[]> added = new(topics.Where(topic => !subscriber.Subscriptions.ContainsKey(topic)), ByteKeys.Instance);
         int count = CountOf(subscriber, kind);
         using var gone = new CancellationTokenSource(session.Deadline.LeftToStart);

@@ -43,6 +43,21 @@ public sealed class SentinelPortTests
             (await sentinel.AskLineAsync("SENTINEL SENTINELS mymaster")).Contains(fields, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_node_that_stops_closes_subscribers_without_a_reset(bool hasSentinel)
+    {
+        string[] sentinel = hasSentinel ? ["--sentinel-port", $"{Ports.Free()}"] : [];
+        await using Shard shard = await Shard.StartAsync(1, [.. Shard.Steady, .. sentinel]);
+        using RespClient subscriber = await RespClient.OpenAsync(shard.First.Port);
+        Assert.Equal("[\"subscribe\" \"news\" :1]", await subscriber.AskLineAsync("SUBSCRIBE news"));
+
+        Assert.Equal(0, await shard.First.StopAsync());
+
+        await Assert.ThrowsAsync<EndOfStreamException>(subscriber.ReadAsync);
+    }
+
     [Fact]
     public async Task A_secured_Sentinel_speaks_TLS_under_its_own_name_and_answers_any_user()
     {
