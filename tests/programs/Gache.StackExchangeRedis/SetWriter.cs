@@ -25,7 +25,7 @@ internal static class SetWriter
                 Note("acknowledged", number);
                 Note("done", number);
             }
-            catch (Exception failed) when (failed is RedisException or TimeoutException or ObjectDisposedException)
+            catch (Exception failed) when (failed is not OutOfMemoryException) // a change of the master also cancels and disposes
             {
                 Console.WriteLine($"write {number}: {failed.Message}");
             }
@@ -47,7 +47,7 @@ internal static class SetWriter
             {
                 return await ConnectionMultiplexer.ConnectAsync(configuration);
             }
-            catch (Exception failed) when (failed is RedisException or TimeoutException)
+            catch (Exception failed) when (failed is not OutOfMemoryException)
             {
                 Console.WriteLine(failed.Message);
             }
