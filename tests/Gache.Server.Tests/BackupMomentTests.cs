@@ -116,24 +116,31 @@ public sealed class BackupMomentTests : IDisposable
         Assert.Equal(store.KeyCount, backup.Keys);
     }
 
-    [Fact]
-    public async Task A_backup_says_so_if_the_member_could_not_keep_one_moment()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_backup_copies_once_more_and_then_says_so_if_the_member_could_not_keep_one_moment(int spoiledCopies)
     {
         using KeyValueStore store = Bank(SlotSet.All);
         await using TestNode node = await StartAsync(store, Ids[0]);
         await WriteLargeAsync(node, 600);
-        int inspections = 0;
+        int inspections = 0, rounds = 0;
+        node.Shard.GateOf = _ =>
+        {
+            if (++rounds <= spoiledCopies) inspections = 0;
+            return null;
+        };
         node.Shard.OwnStore = () =>
         {
             if (++inspections != 3) return store;
-            for (int i = 0; i < 600; i++) Do(store, Command.EncodeSet(Encoding.ASCII.GetBytes($"large{i}"), "small"u8));
+            for (int i = 0; i < 600; i++) Do(store, Command.EncodeSet(Encoding.ASCII.GetBytes($"large{i}"), new byte[10_000]));
             return store;
         };
 
         (string said, long sum, _) = await BackUpAsync(node.EndPoint);
 
         Assert.Equal(Accounts * Balance, sum);
-        Assert.Contains($"the slots of shard {Ids[0]} were copied at different moments", said, StringComparison.Ordinal);
+        Assert.Equal(spoiledCopies > 1, said.Contains($"of shard {Ids[0]} were copied at different moments", StringComparison.Ordinal));
     }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -165,6 +165,7 @@ internal sealed class BackupRun
         foreach (string member in shard.Members.TakeWhile(_ => wholeCopies.GetValueOrDefault(shard.Shard) < MostBrokenCopies))
         {
             if (await CopyAsync(shard, member, null, index, stop).ConfigureAwait(false) is not { } moments) continue;
+            if (moments > 1 && wholeCopies[shard.Shard] == 1) continue; // one large command can overflow the old records
             copied.EndWhole(shard, ownership, isTorn: moments > 1);
             return;
         }
