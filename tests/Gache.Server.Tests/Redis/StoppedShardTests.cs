@@ -3,7 +3,6 @@ using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Commands;
 using Gache.Replication;
-using Gache.Server.Tests.Routing;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Tests;
