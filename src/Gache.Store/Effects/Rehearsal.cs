@@ -16,7 +16,7 @@ namespace Gache.Store.Effects;
 /// <param name="maxEntryBytes">The size of the largest log entry.</param>
 public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : AppliedKeys(store)
 {
-    /// <summary>A receipt can hold the reply to a pop of the largest default value. It gets only what the effects leave.</summary>
+    /// <summary>A larger reply would burden the log, so a failover loses it. A receipt gets only what the effects leave.</summary>
     private const int MaxReceiptBytes = 2 << 20;
 
     private const int EnoughBytes = 4 << 20;

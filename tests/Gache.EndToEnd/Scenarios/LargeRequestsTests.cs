@@ -18,7 +18,7 @@ public sealed class LargeRequestsTests
 
     private static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(1.5);
 
-    /// <summary>A command gets three seconds. The other clients' commands may run before it, and a pipeline has three.</summary>
+    /// <summary>A stop and its rest take three seconds. The other clients' commands may run before it, and a pipeline has three.</summary>
     private static readonly TimeSpan Bound = TimeSpan.FromSeconds((3 * Clients * 3) + 10);
 
     private static readonly string[] Faults = ["OutOfMemory", "\"level\":\"error\"", "\"level\":\"fatal\""];
@@ -27,7 +27,8 @@ public sealed class LargeRequestsTests
     public Task Random_large_commands_scripts_and_transactions_end_no_node_and_cause_no_election() =>
         StallMeter.RoundWithDiskAsync(ElectionTimeout, static async () =>
     {
-        await using var shard = Shard.NotStarted(3, "--election-timeout", $"{ElectionTimeout.TotalMilliseconds}ms");
+        await using var shard = Shard.NotStarted(
+            3, "--election-timeout", $"{ElectionTimeout.TotalMilliseconds}ms", "--max-command-time", "500ms");
         foreach (Node node in shard.Nodes)
         {
             node.Start("env", Heap);

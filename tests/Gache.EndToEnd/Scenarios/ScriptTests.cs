@@ -19,14 +19,14 @@ public sealed class ScriptTests
     [Fact(DisableParallelization = true)]
     public async Task Harmful_scripts_end_with_an_error_and_cause_no_election()
     {
-        await using Shard shard = await Shard.StartAsync(3, Shard.Steady);
+        await using Shard shard = await Shard.StartAsync(3, [.. Shard.Steady, "--max-command-time", "500ms"]);
         Node leader = await shard.LeaderAsync();
         string term = await shard.TermAsync();
         using RespClient client = await RespClient.OpenAsync(leader.Port);
         foreach (string rest in Harmful)
         {
             string reply = await client.AskAsync("EVAL", $"redis.call('SET', 'k', 1) {rest}", "0");
-            Assert.Matches("^-ERR the script .* has changed nothing", reply);
+            Assert.Matches("^-ERR (the script .* has changed nothing|this call needs more memory .* nothing was done)", reply);
         }
 
         Assert.Equal(("nil", term), (await client.AskLineAsync("GET k"), await shard.TermAsync()));

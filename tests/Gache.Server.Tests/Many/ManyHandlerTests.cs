@@ -30,7 +30,7 @@ public sealed class ManyHandlerTests
         ShardOperation[] steps = [Set("1"), new ShardOperation(TestNode.Free, null, "k"u8.ToArray()), Set("2"), new ShardOperation(TestNode.Free, null, "k"u8.ToArray()), Set("3")];
         var answered = new TaskCompletionSource();
         using var gone = new CancellationTokenSource();
-        var handler = TestNode.HandlerOf(shard);
+        ManyHandler handler = TestNode.HandlerOf(shard);
         handler.Handle(default, CallKind.Steps, ManyWire.Encode(steps), _ => answered.SetResult(), gone.Token);
         for (int looks = 0; looks < 2_000 && shard.Waiting == 0; looks++) await Task.Delay(5, TestContext.Current.CancellationToken);
         Assert.Equal(1, shard.Waiting);
@@ -61,7 +61,7 @@ public sealed class ManyHandlerTests
     {
         using var shard = new MemoryShard();
         var answered = new TaskCompletionSource<ReadOnlyMemory<byte>>();
-        var handler = TestNode.HandlerOf(shard, outdated: SlotSet.Of(Slot.Of("k"u8), Slot.Of("k"u8)));
+        ManyHandler handler = TestNode.HandlerOf(shard, outdated: SlotSet.Of(Slot.Of("k"u8), Slot.Of("k"u8)));
         ShardOperation[] steps = [new ShardOperation(TestNode.Free, null, "a"u8.ToArray()), Set("1"), ManyWire.StepOf(TestNode.Free, Command.EncodeSet("b"u8, "2"u8))];
         handler.Handle(default, CallKind.Steps, ManyWire.Encode(steps), answer => answered.SetResult(answer.ToArray()), TestContext.Current.CancellationToken);
         ShardResult[] ends = ManyWire.ReadEnds(await answered.Task.WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken), steps.Length)!;
