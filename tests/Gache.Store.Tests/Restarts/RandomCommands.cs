@@ -36,7 +36,7 @@ internal sealed class RandomCommands(Random dice)
             0 => Command.EncodeTime(0),
             1 => NextRange(),
             < 6 => NextTxn(store),
-            < 10 => NextEffects(store, now),
+            < 10 => NextEffects(store, now, isLarge: false).Single(),
             _ => NextOnKey(store),
         };
         if (Command.IsKeyed(command)) keyed.Add([.. command]);
@@ -45,15 +45,15 @@ internal sealed class RandomCommands(Random dice)
     }
 
     /// <summary>Rehearses a few commands. Sometimes their entry is dropped, as when the leader loses its term.</summary>
-    private byte[] NextEffects(KeyValueStore store, ulong time)
+    public byte[][] NextEffects(KeyValueStore store, ulong time, bool isLarge)
     {
         var now = new Moment(time, Date: 1_000_000 + time - (ulong)dice.Next(50)); // the date may go back
-        var rehearsal = new Rehearsal(store, maxEntryBytes: 8 << 20);
+        var rehearsal = new Rehearsal(store, maxEntryBytes: isLarge ? 8 << 10 : 8 << 20) { IsLong = isLarge };
         rehearsal.Begin(now);
-        for (int commands = dice.Next(1, 5); commands > 0; commands--)
+        for (int commands = isLarge ? 1 : dice.Next(1, 5); commands > 0; commands--)
         {
             rehearsal.BeginCommand(NextSlot(), null);
-            for (int changes = Chance(10) ? 40 : dice.Next(1, 4); changes > 0; changes--)
+            for (int changes = isLarge || Chance(10) ? 40 : dice.Next(1, 4); changes > 0; changes--)
             {
                 byte[] key = NextKey(Pick(Tags));
                 ExpiryKind kind = Pick(Enum.GetValues<ExpiryKind>());
@@ -68,7 +68,7 @@ internal sealed class RandomCommands(Random dice)
             rehearsal.EndCommand(out _);
         }
 
-        return rehearsal.End().SingleOrDefault() is { } entry && !Chance(4) ? entry : EffectsEntry.EncodeEmpty(now);
+        return rehearsal.End() is [_, ..] entries && !Chance(4) ? entries : [EffectsEntry.EncodeEmpty(now)];
     }
 
     private void ChangeCollection(Rehearsal rehearsal, byte[] key, Expiry expiry)

@@ -73,11 +73,18 @@ public sealed class RestartTests
             if (dice.Next(40) == 0) LetManyExpire(shard, commands, dice);
             if (dice.Next(4) == 0) shard.TimeMilliseconds += (ulong)dice.Next(dice.Next(60) == 0 ? 900_000 : 100);
             shard.Apply(dice.Next(100) == 0 ? OfOperators(dice) : commands.Next(shard.Running, shard.TimeMilliseconds));
+            if (i > EntriesOfASeed / 2 && dice.Next(20) == 0) ApplyGroup(shard, commands);
             if (commands.NextSlot() is var slot && shard.Running.IsServed(slot)) shard.Running.AssertWhole(slot);
         }
 
         foreach (TwinReplicas shard in shards) applied.UnionWith(shard.Applied);
         return (one.Restarts + other.Restarts, mover.Moved);
+    }
+
+    private static void ApplyGroup(TwinReplicas shard, RandomCommands commands)
+    {
+        shard.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
+        foreach (byte[] entry in commands.NextEffects(shard.Running, shard.TimeMilliseconds, isLarge: true)) shard.Apply(entry);
     }
 
     /// <summary>Lets more keys expire at once than one entry deletes.</summary>
