@@ -17,6 +17,7 @@ public class WholeWorkloadTests
         (WorldOptions Options, ulong Count)[] worlds =
         [
             (RedisSeedsTests.Options with { Duration = TimeSpan.FromSeconds(20) }, 1),
+            (RedisSeedsTests.OfLargeCommands, 1),
             (ManyKeysSeedsTests.Options with { Duration = TimeSpan.FromSeconds(5) }, 6), // about every second world proposes a recovery
             (ManyKeysSeedsTests.Options, ManyKeysSeedsTests.CountOfOneShard),
             (ManyKeysSeedsTests.OfShards, ManyKeysSeedsTests.CountOfShards),
