@@ -12,6 +12,7 @@ public sealed class HealthTests
     public async Task A_node_that_hears_its_leader_and_is_up_to_date_is_ready()
     {
         Assert.Equal((200, "ready\n"), await ReadyAsync(status => status));
+        Assert.Equal((200, "ready\n"), await ReadyAsync(status => status with { ShardCommitIndex = 9_000, IsStopped = true }));
         Assert.Equal((200, "ready\n"), await ReadyAsync(status => status with { ShardCommitIndex = 1_010, ShardCommitIndexSecondAgo = 1_000 }));
         Assert.Equal((200, "ready\n"), await ReadyAsync(status => status, "/readyz?scope=cluster"));
     }

@@ -73,6 +73,14 @@ internal sealed class RecoverSubcommand(Terminal terminal)
             string location = Path.GetFullPath(dir);
             var rule = RecoveryRule.Of(new DataFolder(RealFileSystem.Instance, location), picture, process: 0);
             (string Address, FolderReport Report)[] answers = await AskAsync(rule.Addresses, password, cancel).ConfigureAwait(false);
+            if (answers.FirstOrDefault(one => one.Report == FolderReport.NeedsPassword).Address is { } locked)
+            {
+                return Refuse(
+                    ServerExitCode.Usage,
+                    $"nothing was done: the node at {locked} needs its password to say whether the shard is alive. "
+                        + $"Put it into {Passwords.Variable}");
+            }
+
             foreach (string line in Lines(location, picture, answers)) output.WriteLine(line);
             if (rule.WhyNot(answers) is { } alive) return Refuse(ServerExitCode.FolderNotUsable, alive);
             bool needsOnlyStart = rule.NeedsOnlyStart(answers);

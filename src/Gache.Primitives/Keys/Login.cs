@@ -18,13 +18,12 @@ public sealed class Login
 
     private readonly ClusterKey? key;
     private readonly UserLogin? user;
-    private readonly bool isClearText;
 
     /// <summary>Logs in as an owner of the cluster's key.</summary>
     public Login(ClusterKey key) => this.key = key;
 
     /// <summary>Logs in with the password of <c>--requirepass</c>, in clear text.</summary>
-    public Login(string password) => (user, isClearText) = (new UserLogin($"{UserLogin.DefaultUser}:{password}", []), true);
+    public Login(string password) => (user, IsClearText) = (new UserLogin($"{UserLogin.DefaultUser}:{password}", []), true);
 
     private Login(UserLogin user) => this.user = user;
 
@@ -69,6 +68,9 @@ public sealed class Login
         return true;
     }
 
+    /// <summary>True if this is a password alone, which is sent without TLS.</summary>
+    public bool IsClearText { get; }
+
     /// <summary>The value of the header <c>Authorization</c>; null for an owner of the key, who shows a certificate instead.</summary>
     public string? Authorization => user?.Authorization;
 
@@ -79,7 +81,7 @@ public sealed class Login
     /// <exception cref="AuthenticationException">TLS failed. The message tells users why.</exception>
     public async Task<Stream> SecureAsync(Stream connection, string host, CancellationToken cancel)
     {
-        if (isClearText) return connection;
+        if (IsClearText) return connection;
         var tls = new SslStream(connection);
         PeerHandshake? handshake = key is null ? null : new PeerHandshake(key);
         string? refusal = null;

@@ -45,7 +45,7 @@ public sealed class Passwords
 
     /// <summary>Reads one password from an option or a variable. Blanks and one pair of quotes around it do not count.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out Passwords? passwords, [NotNullWhen(false)] out string? fault) =>
-        TryCreate([text], out passwords, out fault);
+        TryCreate([text], isFile: false, out passwords, out fault);
 
     /// <summary>Reads a file with one password a line. Empty lines do not count.</summary>
     public static bool TryRead(string path, [NotNullWhen(true)] out Passwords? passwords, [NotNullWhen(false)] out string? fault)
@@ -53,7 +53,8 @@ public sealed class Passwords
         try
         {
             const StringSplitOptions Filled = StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries;
-            if (TryCreate(UserFile.ReadText(path, MaxFileBytes).Split(['\r', '\n'], Filled), out passwords, out fault)) return true;
+            string[] lines = UserFile.ReadText(path, MaxFileBytes).Split(['\r', '\n'], Filled);
+            if (TryCreate(lines, isFile: true, out passwords, out fault)) return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -70,13 +71,15 @@ public sealed class Passwords
     private static bool IsOfConfiguration(string line) =>
         line.StartsWith("# ", StringComparison.Ordinal) || line.StartsWith("requirepass ", StringComparison.OrdinalIgnoreCase);
 
-    private static bool TryCreate(string[] lines, [NotNullWhen(true)] out Passwords? passwords, [NotNullWhen(false)] out string? fault)
+    private static bool TryCreate(
+        string[] lines, bool isFile, [NotNullWhen(true)] out Passwords? passwords, [NotNullWhen(false)] out string? fault)
     {
         List<string> all = [.. lines.Select(UserLogin.CleanPassword)];
         bool isOptional = !all.TrueForAll(IsNoPassword) && all.RemoveAll(IsNoPassword) > 0;
         fault = lines.Length == 0 ? "the file is empty"
             : lines.Length > MaxCount ? $"the file has {lines.Length} lines; write one password a line, and at most {MaxCount}"
-            : lines.Any(IsOfConfiguration) ? "a line looks like a comment or a setting; write only the password, or put it in quotes"
+            : lines.Any(line => IsOfConfiguration(line) || (isFile && line.StartsWith('#')))
+                ? "a line looks like a comment or a setting; write only the password, or put it in quotes"
             : all.Select(FaultOf).FirstOrDefault(one => one is not null);
         passwords = fault is null ? new Passwords([.. all], isOptional) : null;
         return fault is null;

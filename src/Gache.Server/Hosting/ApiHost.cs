@@ -167,8 +167,8 @@ internal sealed class ApiHost : IAsyncDisposable
     public async Task StopAsync(TimeSpan deadline)
     {
         AnnounceStop();
-        using var end = new CancellationTokenSource(deadline);
         await redis!.LetClientsMoveAsync().ConfigureAwait(false);
+        using var end = new CancellationTokenSource(deadline);
         Task closing = app.StopAsync(end.Token);
         dispatcher.BeginStop();
         await closing.ConfigureAwait(false);

@@ -48,13 +48,24 @@ internal static class SubscribeCommands
         Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Client.Abort, session.Client.Close);
         HashSet<byte[]> added = new(topics.Where(topic => !subscriber.Subscriptions.ContainsKey(topic)), ByteKeys.Instance);
         int count = CountOf(subscriber, kind);
-        using var gone = new CancellationTokenSource(session.Deadline.LeftToStart);
         string? error = session.Login.Identify(out Grant grant) ?? ErrorOf(topics, session.Server.ChannelGrantOf(grant).KeyRights);
-        if (error is null && added.Count > 0)
-            error = await session.Server.Channels.SubscribeAsync(subscriber, [.. added], gone.Token).ConfigureAwait(false);
+        if (error is null && added.Count > 0) error = await AddAsync(session, subscriber, [.. added]).ConfigureAwait(false);
 
         if (error is not null) reply.Error(error);
         else foreach (byte[] topic in topics) Confirm(args, topic, count += added.Remove(topic) ? 1 : 0, reply);
+    }
+
+    /// <summary>Subscribes, and tries again if the time ends while a large command stops the shard. Returns an error, or null.</summary>
+    private static async Task<string?> AddAsync(RedisSession session, Subscriber subscriber, byte[][] topics)
+    {
+        while (true)
+        {
+            TimeSpan left = session.Deadline.LeftToStart;
+            using var gone = new CancellationTokenSource(left);
+            string? error = await session.Server.Channels.SubscribeAsync(subscriber, topics, gone.Token).ConfigureAwait(false);
+            if (error is null || session.Deadline.LeftToStart > left / 2) return error; // an early error is no timeout
+            if (session.Server.Shard is not { Status.IsStopped: true } || !session.Deadline.TryRenew()) return error;
+        }
     }
 
     private static async Task UnsubscribeAsync(RedisSession session, RespArgs args, TopicKind kind, RespWriter reply)

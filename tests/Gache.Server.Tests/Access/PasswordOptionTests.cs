@@ -25,6 +25,7 @@ public sealed class PasswordOptionTests
     [InlineData("sesame\n\"\"", "the password is empty")]
     [InlineData("sesame\nb\nc", "has 3 lines")]
     [InlineData("nopass", "is no password")]
+    [InlineData("sesame\n#nopass", "comment")]
     [InlineData("# our password\nsesame", "comment")]
     [InlineData("requirepass sesame", "setting")]
     [InlineData("sesame\0", "control character")]

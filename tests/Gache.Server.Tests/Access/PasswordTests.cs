@@ -6,6 +6,7 @@ using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Sessions;
 using Gache.Primitives.Keys;
+using Gache.Replication.Node.Founding;
 using Gache.Server.Http;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Resp;
@@ -102,6 +103,17 @@ public sealed class PasswordTests
         Assert.Equal(expected, answer.StatusCode);
     }
 
+    [Theory]
+    [InlineData(null)]
+    [InlineData("other")]
+    public async Task A_refused_password_is_no_unclear_report(string? own)
+    {
+        await using TestNode node = await StartAsync("new");
+        using HttpClient http = JoinClient.CreateHttpClient(passwords: own is null ? null : PasswordOptionTests.ReadFile(own, out _));
+        FolderReport? report = await new JoinClient(http).ReportAsync(node.EndPoint.ToString(), TestContext.Current.CancellationToken);
+        Assert.Equal(FolderReport.NeedsPassword, report);
+    }
+
     [Fact]
     public async Task No_reply_shows_the_password()
     {
@@ -148,12 +160,13 @@ public sealed class PasswordTests
     {
         await using TestNode node = await SecuredNode.StartAsync(("ann", AccessUser.Nobody));
         AssertProblem.Is(await AddAsync(node, ""), 400, "body-malformed");
-        await AddAsync(node, "sesame");
-        await InForceAsync(node, await AddAsync(node, "sesame"));
+        RawAnswer first = await AddAsync(node, "sesame");
+        await InForceAsync(node, await AddAsync(node, "second"));
+        Assert.Equal(first.Text, (await AddAsync(node, "sesame")).Text); // it keeps its id
         Assert.Contains("has 2 passwords already", (await AddAsync(node, "third")).Text, StringComparison.Ordinal);
 
         string[] stored = [.. node.Host.Parts.Access!.Rules!.PasswordsOf("ann").Select(one => one.Hash).Distinct()];
-        Assert.Equal(2, stored.Length);
+        Assert.Equal(2, stored.Select(hash => hash.Split('$')[2]).Distinct().Count());
         Assert.All(stored, hash => Assert.Matches(@"^pbkdf2-sha256\$600000\$[0-9a-f]{32}\$[0-9a-f]{64}$", hash));
         RawAnswer list = await node.AskAsync("GET", "/access", SecuredNode.LoginOf("root"));
         Assert.DoesNotContain("pbkdf2", list.Text, StringComparison.Ordinal);

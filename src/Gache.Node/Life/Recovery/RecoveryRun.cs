@@ -101,14 +101,16 @@ internal sealed class RecoveryRun(
                     .Select(answer => (answer.Address, answer.Report!))];
             RecoveryDecision decision = rule.Decide(reports, Claim!);
             if (decision.Action == RecoveryAction.Refuse) throw new ForeignFolderException(decision.Text);
-            if (decision.Action == RecoveryAction.Wait) hasChecked = false; // the wait may be long, so look again after it
+            string? locked = reports.FirstOrDefault(one => one.Report == FolderReport.NeedsPassword).Address;
+            if (decision.Action == RecoveryAction.Wait || locked is not null) hasChecked = false; // look again after a long wait
 
             string? unclear = reports.FirstOrDefault(one => one.Report == FolderReport.Unclear).Address;
             bool mayBeStarting = unclear is not null && options.Time.GetElapsedTime(began) < LongestUnclear;
-            bool goesOn = decision.Action == RecoveryAction.GoOn && hasListened && !mayBeStarting;
+            bool goesOn = decision.Action == RecoveryAction.GoOn && hasListened && !mayBeStarting && locked is null;
             if (goesOn && hasChecked && Claim!.IsDecided) return;
             if (!goesOn || !hasChecked) Claim = Claim! with { IsDecided = false };
             report(decision.Action == RecoveryAction.Wait ? decision.Text
+                : locked is not null ? $"the node at {locked} needs its password (--requirepass) to say whether shard {old.Shard} is alive"
                 : mayBeStarting ? $"the node at {unclear} does not say yet whether shard {old.Shard} is alive"
                 : replaced ?? $"asking the members of shard {old.Shard} whether it is alive, before recovering it from this data folder");
             if (!goesOn)

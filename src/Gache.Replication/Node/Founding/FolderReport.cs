@@ -18,6 +18,9 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
     /// <summary>A connection was accepted, but no HTTP answer came. This is no consent either.</summary>
     public static FolderReport NoHttp { get; } = Unclear with { Objection = ConnectFaults.NoHttpAnswer };
 
+    /// <summary>The node asks for a password that the caller does not have. It is alive, and may belong to any shard.</summary>
+    public static FolderReport NeedsPassword { get; } = Unclear with { Objection = "it needs another password (--requirepass)" };
+
     /// <summary>Why the node agrees to no founding at the moment, without a full stop; null if nothing prevents it.</summary>
     public string? Objection { get; init; }
 

@@ -139,10 +139,12 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
         }
 
         string token = TokenPrefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(TokenBytes));
-        string id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(IdBytes));
+        (string Id, string Hash)? known = password is null ? null : await FindPasswordAsync(name, password).ConfigureAwait(false);
+        string id = known?.Id ?? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(IdBytes));
         string hash = password is null
             ? AccessRules.HashOf(token)
-            : await PasswordHash.CreateAsync(password, RandomNumberGenerator.GetBytes(PasswordHash.SaltBytes)).ConfigureAwait(false);
+            : known?.Hash
+                ?? await PasswordHash.CreateAsync(password, RandomNumberGenerator.GetBytes(PasswordHash.SaltBytes)).ConfigureAwait(false);
         DateTimeOffset now = time.GetUtcNow();
         var made = new AccessToken(hash, now + ttl, now);
         Declined? declined = await ChangeAsync(context, document =>
@@ -150,13 +152,14 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
             if (name == AccessDocument.Anyone)
                 return (null, new Declined(ProblemTable.BodyMalformed, "everybody without a login is 'anyone', who needs no token"));
             if (!document.Users.TryGetValue(name, out AccessUser? user)) return (null, UnknownUser);
-            if (user.Tokens.Count >= AccessDocument.MaxTokens)
+            bool isNew = !user.Tokens.ContainsKey(id);
+            if (isNew && user.Tokens.Count >= AccessDocument.MaxTokens)
             {
                 return (null, new Declined(
                     ProblemTable.ValueTooLarge, $"'{name}' has {AccessDocument.MaxTokens} tokens already: revoke one"));
             }
 
-            if (made.IsPassword && user.Tokens.Values.Count(one => one.IsPassword) >= Passwords.MaxCount)
+            if (isNew && made.IsPassword && user.Tokens.Values.Count(one => one.IsPassword) >= Passwords.MaxCount)
                 return (null, new Declined(ProblemTable.ValueTooLarge, $"'{name}' has {Passwords.MaxCount} passwords already: revoke one"));
 
             var tokens = new SortedDictionary<string, AccessToken>(user.Tokens.ToDictionary(), StringComparer.Ordinal) { [id] = made };
@@ -172,6 +175,18 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
             if (options.OwnHost() is { } host) json.WriteString("host"u8, host);
             json.WriteEndObject();
         }).ConfigureAwait(false);
+    }
+
+    /// <summary>Finds a password that a user has already. With a second id it would stay valid after the first is revoked.</summary>
+    private async Task<(string Id, string Hash)?> FindPasswordAsync(string name, string password)
+    {
+        AccessUser user = keeper.Rules?.Document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody;
+        foreach ((string id, AccessToken token) in user.Tokens)
+        {
+            if (token.IsPassword && await PasswordHash.MatchesAsync(password, token.Hash).ConfigureAwait(false)) return (id, token.Hash);
+        }
+
+        return null;
     }
 
     /// <summary>Revokes one token, or all tokens of a user.</summary>

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text.Json;
+using Gache.Node.Access;
 using Gache.Node.Json;
 using Gache.Node.Life;
 using Gache.Primitives;
@@ -100,6 +101,7 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
         {
             using HttpResponseMessage answer = await ask(limit.Token).ConfigureAwait(false);
             byte[] body = await answer.Content.ReadAsByteArrayAsync(limit.Token).ConfigureAwait(false);
+            if (answer.StatusCode != HttpStatusCode.OK && AsksForPassword(body)) return FolderReport.NeedsPassword;
             return answer.StatusCode == HttpStatusCode.OK ? FolderText.Read(body) : FolderReport.Unclear;
         }
         catch (HttpRequestException failure)
@@ -111,6 +113,10 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
             return null; // it took too long
         }
     }
+
+    /// <summary>A node with a key refuses in other words. They do not count, because <c>recover</c> never has the key.</summary>
+    private static bool AsksForPassword(byte[] body) => JsonText.Read(body, otherwise: false, root =>
+        Text(root, "detail") is { } detail && (detail == Refused.NoPassword.Detail || detail == Refused.WrongPassword.Detail));
 
     private static Uri FolderOf(string apiAddress) => new($"http://{apiAddress}/join/folder");
 

@@ -67,6 +67,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons, IReadOnlyList<st
     private static string? LagWords(ReplicaStatus status)
     {
         if (status.IsLoading) return "loading a snapshot from the leader";
+        if (status is { IsStopped: true, HasCaughtUp: true }) return null; // all members apply the same large command
         ulong behind = status.ShardCommitIndex - Math.Min(status.ShardCommitIndex, status.AppliedIndex);
         bool isSecondAgoApplied = status.AppliedIndex >= status.ShardCommitIndexSecondAgo; // false while that index is unknown
         if (behind > MaxLagEntries && !isSecondAgoApplied) return string.Create(CultureInfo.InvariantCulture, $"behind by {behind} entries");
