@@ -68,7 +68,9 @@ internal sealed class BenchLine
         if (Addresses.ReadList(list, out IReadOnlyList<HostPort> hosts) is { } unread) wrong ??= $"'{list}' is not valid: {unread}";
 
         string? unreadable = LoginOption.Read(parse, login, out Login? who);
-        wrong ??= unreadable;
+        string? asTyped = parse.GetValue(addresses)
+            ?? (parse.GetResult(at)?.Tokens is [var token] ? token.Value : Environment.GetEnvironmentVariable(Addresses.Variable));
+        wrong ??= unreadable ?? LoginOption.CheckScheme(who, asTyped);
         Distribution? order = Named<Distribution>(parse.GetValue(distribution) ?? nameof(Distribution.Sequential));
         Verification? look = Named<Verification>(parse.GetValue(verify) ?? nameof(Verification.Content));
         string? stale = parse.GetValue(level);

@@ -49,11 +49,7 @@ internal sealed class ClusterOptions(string defaultAddress = "127.0.0.1:8000")
         string? wrongLogin = LoginOption.Read(parse, As, out Login? login);
         target = new ClusterTarget(addresses, login);
         string? typed = parse.GetResult(At)?.Tokens is [var token] ? token.Value : Environment.GetEnvironmentVariable(Addresses.Variable);
-        if (login is { IsClearText: true } && typed is not null && typed.Contains("https://", StringComparison.OrdinalIgnoreCase))
-        {
-            wrongLogin = $"an address has https://, but the password in {Passwords.Variable} would be sent in clear text. "
-                + "For TLS log in with --as FILE; for clear text leave out https://";
-        }
+        wrongLogin ??= LoginOption.CheckScheme(login, typed);
 
         return wrongAddress ?? wrongLogin;
     }

@@ -33,6 +33,13 @@ internal static class LoginOption
         return wrong;
     }
 
+    /// <summary>Returns the reason why a login must not go to the addresses as they were typed, or null.</summary>
+    public static string? CheckScheme(Login? login, string? addresses) =>
+        login is { IsClearText: true } && addresses is not null && addresses.Contains("https://", StringComparison.OrdinalIgnoreCase)
+            ? $"an address has https://, but the password in {Passwords.Variable} would be sent in clear text. "
+                + "For TLS log in with --as FILE; for clear text leave out https://"
+            : null;
+
     /// <summary>Reads the password in the environment, if there is one. Returns the reason why it cannot be used, or null.</summary>
     public static string? ReadPassword(out Passwords? password)
     {
