@@ -45,6 +45,10 @@ public sealed class SecureTransportTests
     public async Task Probe_needs_the_key()
     {
         using Peer a = new(1, key: Key), b = new(2, key: Key), stranger = new(3, key: ClusterKey.Create()), clear = new(4);
+
+        // The first handshake of a process compiles and loads all of TLS. A probe has only a second, so it must not be that one.
+        a.Transport.SetPeers([b.Address]);
+        Peer.Until(() => a.Replica.IsConnected(b.Id), "a handshake has ended");
         Assert.Equal(b.Id, (await a.ProbeAsync(b)).Node);
         Assert.Null(await stranger.Transport.ProbeAsync(b.Identity.RaftAddress));
         Assert.Null(await clear.Transport.ProbeAsync(b.Identity.RaftAddress));
