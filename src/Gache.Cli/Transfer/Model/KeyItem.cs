@@ -31,6 +31,9 @@ internal readonly record struct KeyItem(KeyItemKind Kind, params byte[][] Values
     /// <summary>The cost of a value beside its bytes. It limits the number of values in a part.</summary>
     private const int BytesPerValue = 32;
 
+    /// <summary>The expiry of a hash's field in milliseconds since 1970; null if it has none.</summary>
+    public long? ExpiresAt { get; init; }
+
     /// <summary>About the memory that the item takes, in bytes.</summary>
     public long Bytes
     {
