@@ -46,6 +46,28 @@ public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
     public void Copy(ReadOnlyMemory<byte> source, DatabaseKeys targets, ReadOnlyMemory<byte> target, Expiry expiry, bool removesSource) =>
         Stored.Copy(Databases.KeyOf(Database, source), Databases.KeyOf(targets.Database, target), expiry, removesSource);
 
+    /// <inheritdoc cref="Keyspace.Notify"/>
+    public void Notify(KeyEvents kind, ReadOnlySpan<byte> name, ReadOnlyMemory<byte> key)
+    {
+        if (Stored.Events != KeyEvents.None) Stored.Notify(kind, name, Databases.KeyOf(Database, key));
+    }
+
+    /// <summary>Notifies of a result that has replaced a key. An empty result has removed the key, which is a <c>del</c>.</summary>
+    public void NotifyOfResult(KeyEvents kind, ReadOnlySpan<byte> name, ReadOnlyMemory<byte> key)
+    {
+        if (Stored.Events == KeyEvents.None) return;
+        if (Find(key).Exists) Notify(kind, name, key);
+        else Notify(KeyEvents.Generic, "del"u8, key);
+    }
+
+    /// <summary>Removes a key, and notifies of that with <c>del</c>. Returns true if it existed.</summary>
+    public bool Delete(ReadOnlyMemory<byte> key)
+    {
+        if (!Remove(key)) return false;
+        Notify(KeyEvents.Generic, "del"u8, key);
+        return true;
+    }
+
     /// <inheritdoc cref="Keyspace.Spend"/>
     public void Spend(long bytes) => Stored.Spend(bytes);
 }

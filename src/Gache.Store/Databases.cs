@@ -20,6 +20,15 @@ public static class Databases
     /// <summary>Returns the prefix of a database's keys. That of database 0 is empty.</summary>
     public static ReadOnlySpan<byte> PrefixOf(int database) => Prefixes[database];
 
+    /// <summary>Returns true if a prefix is that of a whole database.</summary>
+    public static bool IsPrefix(ReadOnlySpan<byte> prefix)
+    {
+        foreach (byte[] one in Prefixes)
+            if (prefix.SequenceEqual(one)) return true;
+
+        return false;
+    }
+
     /// <summary>Returns the length of the longest name in a database, in bytes.</summary>
     public static int MaxNameBytes(int database) => StoreLimits.MaxKeyBytes - Prefixes[database].Length;
 

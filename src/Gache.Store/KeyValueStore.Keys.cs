@@ -49,7 +49,7 @@ public sealed partial class KeyValueStore
             CommandKind.Touch when !exists => new ApplyResult(ApplyStatus.KeyNotFound, 0, false),
             CommandKind.Touch => Touch(slot, view.Key, present, newDue),
             CommandKind.Add => Add(slot, view.Key, exists, present, options.Counter!.Value, exists ? present.Due : newDue),
-            _ => Write(slot, view, newDue),
+            _ => Write(slot, view, newDue, setsTtl: options.Ttl != 0),
         };
     }
 
@@ -59,6 +59,7 @@ public sealed partial class KeyValueStore
         ulong revision = present.Revision;
         table.SetDue(slot, key, newDue);
         NoteChange(slot, key);
+        Notify(KeyEvents.Generic, "expire"u8, slot, key);
         return new ApplyResult(ApplyStatus.Done, revision, true);
     }
 
@@ -74,10 +75,12 @@ public sealed partial class KeyValueStore
         table.Set(slot, key, ++Revision, value, newDue);
         NoteChange(slot, key);
         Tell(KeyChangeKind.Put, slot, key, value);
-        return new ApplyResult(ApplyStatus.Done, Revision, exists, sum);
+        ulong revision = Revision;
+        if (Events != KeyEvents.None) NotifyOfString("incrby"u8, slot, key, exists, setsTtl: !exists && newDue != 0);
+        return new ApplyResult(ApplyStatus.Done, revision, exists, sum);
     }
 
-    private ApplyResult Write(int slot, in CommandView view, ulong newDue = 0)
+    private ApplyResult Write(int slot, in CommandView view, ulong newDue = 0, bool setsTtl = false, bool notifies = true)
     {
         bool existed;
         DropItemsOf(slot, view.Key);
@@ -94,6 +97,13 @@ public sealed partial class KeyValueStore
         NoteChange(slot, view.Key);
         if (view.Kind != CommandKind.Delete) Tell(KeyChangeKind.Put, slot, view.Key, view.Value);
         else if (existed) Tell(KeyChangeKind.Delete, slot, view.Key);
-        return new ApplyResult(ApplyStatus.Done, Revision, existed);
+        ulong revision = Revision;
+        if (Events != KeyEvents.None && notifies)
+        {
+            if (view.Kind != CommandKind.Delete) NotifyOfString("set"u8, slot, view.Key, existed, setsTtl);
+            else if (existed) Notify(KeyEvents.Generic, "del"u8, slot, view.Key);
+        }
+
+        return new ApplyResult(ApplyStatus.Done, revision, existed);
     }
 }

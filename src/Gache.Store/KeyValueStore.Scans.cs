@@ -176,6 +176,7 @@ public sealed partial class KeyValueStore
         int slotsLeft = command.MaxSlots;
         int left = command.MaxKeys; // expired keys count too, because deleting them is work as well
         int deleted = 0;
+        bool isFlush = Databases.IsPrefix(command.Prefix.Span); // Redis has no notification for that
         int slot = command.From.Slot;
         int afterLength = command.From.After.Length;
         command.From.After.Span.CopyTo(after);
@@ -206,7 +207,7 @@ public sealed partial class KeyValueStore
                     continue;
                 }
 
-                Write(slot, new CommandView(CommandKind.Delete, 0, after[..afterLength], default));
+                Write(slot, new CommandView(CommandKind.Delete, 0, after[..afterLength], default), notifies: !isFlush);
                 deleted++;
             }
 

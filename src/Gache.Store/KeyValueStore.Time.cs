@@ -177,6 +177,7 @@ public sealed partial class KeyValueStore
         Revision++;
         NoteChange(slot, key);
         Tell(KeyChangeKind.Expire, slot, key);
+        Notify(KeyEvents.Expired, "expired"u8, slot, key);
     }
 
     private const ulong PlantedEarly = 3_000;

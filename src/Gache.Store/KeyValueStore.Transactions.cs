@@ -196,7 +196,7 @@ public sealed partial class KeyValueStore
             TxnOperationKind.Touch => exists ? Touch(slot, key, present, newDue) : new ApplyResult(ApplyStatus.Done, 0, false),
             TxnOperationKind.Add => Add(slot, key, exists, present, one.Counter, exists ? present.Due : newDue),
             TxnOperationKind.Delete => Write(slot, new CommandView(CommandKind.Delete, 0, key, default)),
-            _ => Write(slot, new CommandView(CommandKind.Set, 0, key, txn.ValueOf(one)), newDue),
+            _ => Write(slot, new CommandView(CommandKind.Set, 0, key, txn.ValueOf(one)), newDue, setsTtl: one.Ttl != 0),
         };
         Invariant.Holds(done.Status == ApplyStatus.Done, $"an operation of the transaction at {AppliedIndex} was foreseen to be done, and came to {done.Status}");
         TxnAnswer.Write(answer, one.Kind, done.Existed, one.Kind == TxnOperationKind.Delete && !done.Existed ? 0 : done.Revision);

@@ -1,3 +1,4 @@
+using Gache.Store;
 using Gache.Store.Effects;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
@@ -37,7 +38,9 @@ internal static class BitCommands
         key.CopyTo((int)(offset / 8), one);
         long old = (long)Bits.Get(one, offset % 8);
         Bits.Set(one, offset % 8, width: 1, (ulong)bit);
-        if ((old != bit || offset / 8 >= key.Length) && !key.TryWrite(offset / 8, one)) return;
+        bool changes = old != bit || offset / 8 >= key.Length;
+        if (changes && !key.TryWrite(offset / 8, one)) return;
+        if (changes) context.Keys.Notify(KeyEvents.Strings, "setbit"u8, args[1]);
         context.Reply.Number(old);
     }
 
@@ -162,6 +165,7 @@ internal static class BitCommands
         if (how == BitOperator.Not) Bits.Combine(result, result, how);
         if (length == 0) context.Keys.Remove(args[2]);
         else if (!draft.TryStore(args[2], Expiry.Never)) return;
+        context.Keys.NotifyOfResult(KeyEvents.Strings, "set"u8, args[2]);
         context.Reply.Number(length);
     }
 

@@ -1,3 +1,4 @@
+using Gache.Store;
 using Gache.Store.Effects;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
@@ -55,19 +56,21 @@ internal static class BitFieldCommands
         if (!context.TryFindString(args[1], out StoredString key)) return;
         long length = writes ? operations.Max(static one => one.Verb == Verb.Get ? 0 : Bits.BytesFor(one.Offset, one.Width)) : 0;
         var results = new long?[operations.Count];
+        bool hasChanged = length > key.Length;
         if (writes && !key.TakesItems(length))
         {
             if (!StringDraft.TryBegin(context, key.Read(), length, out StringDraft draft)) return;
-            for (int i = 0; i < results.Length; i++) results[i] = operations[i].Apply(draft.Bytes);
+            for (int i = 0; i < results.Length; i++) results[i] = operations[i].Apply(draft.Bytes, ref hasChanged);
             if (!key.Read().SequenceEqual(draft.Bytes) && !draft.TryStore(args[1], Expiry.Keep)) return;
         }
         else
         {
             if (length > key.Length && !key.TryWrite(length - 1, [0])) return;
             for (int i = 0; i < results.Length; i++)
-                if (context.Keys.IsRefused || !operations[i].TryApply(ref key, out results[i])) return;
+                if (context.Keys.IsRefused || !operations[i].TryApply(ref key, ref hasChanged, out results[i])) return;
         }
 
+        if (hasChanged) context.Keys.Notify(KeyEvents.Strings, "setbit"u8, args[1]);
         context.Reply.Array(results.Length);
         foreach (long? result in results)
         {
@@ -125,18 +128,18 @@ internal static class BitFieldCommands
         }
 
         /// <summary>Executes the operation on a copy of its own bytes. Returns false if the change is refused.</summary>
-        public bool TryApply(ref StoredString text, out long? reply)
+        public bool TryApply(ref StoredString text, ref bool hasChanged, out long? reply)
         {
             Span<byte> field = stackalloc byte[(int)Bits.BytesFor(Offset % 8, Width)];
             text.CopyTo((int)(Offset / 8), field);
             Operation within = this with { Offset = Offset % 8 };
             long old = within.Get(field);
-            reply = within.Apply(field);
+            reply = within.Apply(field, ref hasChanged);
             return within.Get(field) == old || text.TryWrite(Offset / 8, field);
         }
 
         /// <summary>Executes the operation. Returns its reply, or null if it fails.</summary>
-        public long? Apply(Span<byte> bytes)
+        public long? Apply(Span<byte> bytes, ref bool hasChanged)
         {
             long old = Get(bytes);
             if (Verb == Verb.Get) return old;
@@ -147,7 +150,9 @@ internal static class BitFieldCommands
             var nearest = Int128.Clamp(wanted, IsSigned ? -max - 1 : 0, max);
             if (nearest != wanted && Overflow == Overflow.Fail) return null;
             Bits.Set(bytes, Offset, Width, (ulong)(Overflow == Overflow.Saturate ? nearest : wanted));
-            return Verb == Verb.Set ? old : Get(bytes);
+            long now = Get(bytes);
+            hasChanged |= now != old;
+            return Verb == Verb.Set ? old : now;
         }
     }
 }

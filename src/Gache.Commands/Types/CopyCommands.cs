@@ -1,3 +1,4 @@
+using Gache.Store;
 using Gache.Store.Effects;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
@@ -39,7 +40,11 @@ internal static class CopyCommands
         StoredKey source = sources.Find(args[1]);
         Expiry expiry = source.Expiry;
         if (!source.Exists || (!replaces && targets.Find(args[targetAt]).Exists)) return false;
-        sources.Copy(args[1], targets, args[targetAt], expiry, removesSource: !args.Is(0, "COPY"u8));
+        bool isCopy = args.Is(0, "COPY"u8), isMove = targetAt == 1;
+        sources.Copy(args[1], targets, args[targetAt], expiry, removesSource: !isCopy);
+        targets.Notify(KeyEvents.New, "new"u8, args[targetAt]); // also if it replaces a key, as in Redis
+        if (!isCopy) sources.Notify(KeyEvents.Generic, isMove ? "move_from"u8 : "rename_from"u8, args[1]);
+        targets.Notify(KeyEvents.Generic, isCopy ? "copy_to"u8 : isMove ? "move_to"u8 : "rename_to"u8, args[targetAt]);
         return true;
     }
 

@@ -63,6 +63,7 @@ internal static class CounterCommands
         else
         {
             context.Keys.Put(args[1], DecimalText.Format(sum, stackalloc byte[DecimalText.MaxBytes]), Expiry.Keep);
+            context.Keys.Notify(KeyEvents.Strings, "incrby"u8, args[1]);
             context.Reply.Number(sum);
         }
     }
@@ -93,6 +94,7 @@ internal static class CounterCommands
         byte[] text = Encoding.ASCII.GetBytes(sum.ToString());
         if (!context.Fits(text.Length)) return;
         context.Keys.Put(args[1], text, Expiry.Keep);
+        context.Keys.Notify(KeyEvents.Strings, "incrbyfloat"u8, args[1]);
         context.Reply.Bulk(text);
     }
 }

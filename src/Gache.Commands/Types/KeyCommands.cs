@@ -36,6 +36,19 @@ internal static class KeyCommands
         string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
         new(name, CommandGroup.Keys, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
+    /// <summary>Sets the expiry of a key that exists. One that has passed removes the key.</summary>
+    public static void SetExpiry(DatabaseKeys keys, ReadOnlyMemory<byte> key, Expiry expiry)
+    {
+        if (expiry.RemainingAt(keys.Date) == 0)
+        {
+            keys.Delete(key);
+            return;
+        }
+
+        keys.SetExpiry(key, expiry);
+        keys.Notify(KeyEvents.Generic, "expire"u8, key);
+    }
+
     /// <summary>Removes the expiry of a key. Returns false if it has none.</summary>
     /// <remarks>The key gets a new revision. Otherwise it would look unchanged to a client that watched it before the expiry.</remarks>
     public static bool TryPersist(CommandContext context, ReadOnlyMemory<byte> key)
@@ -43,6 +56,7 @@ internal static class KeyCommands
         StoredKey found = context.Keys.Find(key);
         if (found.ExpiresIn is null) return false;
         context.Keys.Copy(key, context.Keys, key, Expiry.Never, removesSource: false);
+        context.Keys.Notify(KeyEvents.Generic, "persist"u8, key);
         return true;
     }
 
@@ -58,7 +72,7 @@ internal static class KeyCommands
     private static void Remove(CommandContext context, in RespArgs args)
     {
         int count = 0;
-        for (int i = 1; i < args.Count; i++) count += context.Keys.Remove(args[i]) ? 1 : 0;
+        for (int i = 1; i < args.Count; i++) count += context.Keys.Delete(args[i]) ? 1 : 0;
         context.Reply.Number(count);
     }
 
@@ -114,8 +128,7 @@ internal static class KeyCommands
         StoredKey key = context.Keys.Find(args[1]);
         ulong? wanted = expiry.RemainingAt(context.Keys.Date), left = key.ExpiresIn;
         bool isChanged = key.Exists && (left is null ? !xx && !gt : !nx && !(gt && wanted <= left) && !(lt && wanted >= left));
-        if (isChanged && wanted == 0) context.Keys.Remove(args[1]);
-        else if (isChanged) context.Keys.SetExpiry(args[1], expiry);
+        if (isChanged) SetExpiry(context.Keys, args[1], expiry);
         context.Reply.Number(isChanged ? 1 : 0);
     }
 

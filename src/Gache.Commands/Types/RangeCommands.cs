@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store;
 using Gache.Store.Effects;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
@@ -48,6 +49,7 @@ internal static class RangeCommands
             context.Keys.Put(args[1], value.Written, Expiry.Keep);
         }
 
+        context.Keys.Notify(KeyEvents.Strings, "append"u8, args[1]);
         context.Reply.Number(length);
     }
 
@@ -81,6 +83,10 @@ internal static class RangeCommands
         if (!context.TryFindString(args[1], out StoredString key)) return;
         ReadOnlySpan<byte> part = args.Span(3);
         if (part.IsEmpty) context.Reply.Number(key.Length);
-        else if (key.TryWrite(offset, part)) context.Reply.Number(Math.Max(key.Length, offset + part.Length));
+        else if (key.TryWrite(offset, part))
+        {
+            context.Reply.Number(Math.Max(key.Length, offset + part.Length));
+            context.Keys.Notify(KeyEvents.Strings, "setrange"u8, args[1]);
+        }
     }
 }

@@ -63,6 +63,19 @@ public static class StringCommands
         string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
         new(name, CommandGroup.Strings, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
+    /// <summary>Sets a key as <c>SET</c> does, with its notifications. An expiry that has passed removes the key.</summary>
+    internal static void Assign(DatabaseKeys keys, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
+    {
+        ulong? remaining = expiry.Kind == ExpiryKind.Never ? null : expiry.RemainingAt(keys.Date);
+        if (remaining != 0) keys.Put(key, value, expiry);
+        else if (!keys.Remove(key)) keys.Notify(KeyEvents.New, "new"u8, key);
+
+        if (keys.Stored.Events == KeyEvents.None) return;
+        keys.Notify(KeyEvents.Strings, "set"u8, key);
+        if (remaining is not null) keys.Notify(KeyEvents.Generic, "expire"u8, key);
+        if (remaining == 0) keys.Notify(KeyEvents.Expired, "expired"u8, key);
+    }
+
     private static void Reply(CommandContext context, StoredString key)
     {
         if (key.Exists) key.Reply(0, key.Length);
@@ -110,9 +123,7 @@ public static class StringCommands
         else if (isSet) context.Reply.Ok();
         else context.Reply.Null();
 
-        if (!isSet) return;
-        if (expiry.RemainingAt(context.Keys.Date) == 0) context.Keys.Remove(args[1]);
-        else context.Keys.Put(args[1], args.Span(2), expiry);
+        if (isSet) Assign(context.Keys, args[1], args.Span(2), expiry);
     }
 
     private static byte[]? EncodeSet(in RespArgs args, in PlainOptions plain)
@@ -139,7 +150,7 @@ public static class StringCommands
     {
         if (!context.Fits(args.Span(2).Length)) return;
         bool exists = context.Keys.Find(args[1]).Exists;
-        if (!exists) context.Keys.Put(args[1], args.Span(2), Expiry.Never);
+        if (!exists) Assign(context.Keys, args[1], args.Span(2), Expiry.Never);
         context.Reply.Number(exists ? 0 : 1);
     }
 
@@ -158,7 +169,7 @@ public static class StringCommands
             }
             else if (context.Fits(args.Span(3).Length))
             {
-                context.Keys.Put(args[1], args.Span(3), expiry);
+                Assign(context.Keys, args[1], args.Span(3), expiry);
                 context.Reply.Ok();
             }
         }
@@ -173,14 +184,14 @@ public static class StringCommands
     {
         if (!context.Fits(args.Span(2).Length) || !context.TryFindString(args[1], out StoredString key)) return;
         Reply(context, key);
-        context.Keys.Put(args[1], args.Span(2), Expiry.Never);
+        Assign(context.Keys, args[1], args.Span(2), Expiry.Never);
     }
 
     private static void GetAndRemove(CommandContext context, in RespArgs args)
     {
         if (!context.TryFindString(args[1], out StoredString key)) return;
         Reply(context, key);
-        context.Keys.Remove(args[1]);
+        context.Keys.Delete(args[1]);
     }
 
     private static void GetAndExpire(CommandContext context, in RespArgs args)
@@ -200,8 +211,7 @@ public static class StringCommands
 
         Reply(context, key);
         if (!key.Exists) return;
-        if (expiry.RemainingAt(context.Keys.Date) == 0) context.Keys.Remove(args[1]);
-        else if (options.Unit is not null) context.Keys.SetExpiry(args[1], expiry);
+        if (options.Unit is not null) KeyCommands.SetExpiry(context.Keys, args[1], expiry);
         else if (options.Persists) KeyCommands.TryPersist(context, args[1]);
     }
 
@@ -220,7 +230,7 @@ public static class StringCommands
             if (onlyIfNoneExists) exists |= context.Keys.Find(args[i]).Exists;
         }
 
-        for (int i = 1; i < args.Count && !exists; i += 2) context.Keys.Put(args[i], args.Span(i + 1), Expiry.Never);
+        for (int i = 1; i < args.Count && !exists; i += 2) Assign(context.Keys, args[i], args.Span(i + 1), Expiry.Never);
         if (onlyIfNoneExists) context.Reply.Number(exists ? 0 : 1);
         else context.Reply.Ok();
     }

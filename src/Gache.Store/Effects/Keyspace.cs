@@ -31,6 +31,9 @@ public abstract class Keyspace
     /// <summary>True from feature level 4 on. Then only time and memory limit a long command, and a string may have items.</summary>
     public virtual bool TakesLargeCommands => false;
 
+    /// <summary>The keyspace notifications that are on. Only a <see cref="Rehearsal"/> has any.</summary>
+    public KeyEvents Events { get; protected set; }
+
     /// <summary>The work that the present command may still do (see <see cref="Spend"/>).</summary>
     public abstract long WorkLeft { get; }
 
@@ -108,6 +111,18 @@ public abstract class Keyspace
     /// <param name="topic">1 to <see cref="StoreLimits.MaxTopicBytes"/> bytes.</param>
     /// <param name="message">The message, which is copied.</param>
     public virtual void Publish(ReadOnlySpan<byte> topic, ReadOnlySpan<byte> message) => Refuse(CommandEnd.Failed);
+
+    /// <summary>Publishes a keyspace notification if its class is on. Call this after the change; found values become invalid.</summary>
+    /// <remarks>
+    /// It adds <c>new</c> before the event if the key was missing, and <c>del</c> after an event that has emptied a collection.
+    /// It leaves out a <c>del</c> of a key that was missing already.
+    /// </remarks>
+    /// <param name="kind">The class of the event.</param>
+    /// <param name="name">Its name in Redis, such as <c>hset</c>.</param>
+    /// <param name="key">The key.</param>
+    public virtual void Notify(KeyEvents kind, ReadOnlySpan<byte> name, ReadOnlyMemory<byte> key)
+    {
+    }
 
     /// <summary>Lists keys. Some may have expired: <see cref="Find"/> decides. Only the keys of a store can be listed.</summary>
     /// <returns>A page; null if the command is refused.</returns>

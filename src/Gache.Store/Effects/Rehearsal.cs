@@ -26,9 +26,6 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <summary>The work of a change: it is made, undone, and made again by apply.</summary>
     private const int WorkOfChange = 4_096;
 
-    private const int WorkOfMessage = 1_024;
-    private const int MaxMessagesBytes = 512 << 20;
-
     private readonly SlotTable table = store.Table;
     private readonly UndoLog undo = new(store.Table);
     private readonly ByteWriter effects = new();
@@ -85,6 +82,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (capture, table.Capture) = (table.Capture, null); // a running snapshot must see none of these changes
         (backups, table.Backups) = (table.Backups, []);
         unsettled.Clear();
+        Events = Store.Events;
         (restsOnPending, hasReplies) = (false, false);
         (checksum, hasMetExpired, reservedBytes, changes, HasMessages) = (table.Checksum, false, 0, 0, false);
     }
@@ -164,17 +162,6 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public override bool Remove(ReadOnlyMemory<byte> key) => TryReach(key, out int slot) && TryFind(slot, key, out _) && Clear(slot, key);
 
     /// <inheritdoc/>
-    public override void Publish(ReadOnlySpan<byte> topic, ReadOnlySpan<byte> message)
-    {
-        Spend(WorkOfMessage + (4L * (topic.Length + message.Length)));
-        if (!HasDiskSpace) Refuse(CommandEnd.NoSpace);
-        long bytes = (long)messages.Length + message.Length;
-        if (bytes > (mayFillGroup ? MaxMessagesBytes : maxEntryBytes)) Refuse(CommandEnd.TooLarge);
-        if (bytes > maxEntryBytes) MayAllocate(2 * bytes); // their buffer may double
-        if (!IsRefused) new KeyEffect(EffectKind.Publish, topic) { Slot = FirstSlot, Value = message }.WriteTo(messages);
-    }
-
-    /// <inheritdoc/>
     public override CommandEnd EndCommand(out bool hasChanged)
     {
         CloseAll();
@@ -192,6 +179,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         bool isLarge = changed.Count > KeptKeys;
         changed.Clear();
         if (isLarge) changed.TrimExcess();
+        existedAtLastEvent = null;
         hasChanged = effects.Length > before.Effects || (mayFillGroup && parts.Count > 0);
         hasReplies |= Verdict != CommandEnd.EntryFull;
         if (hasChanged) ChangingCommands++;
@@ -242,6 +230,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         Spend(WorkOfChange + (2L * (copiedBytes ?? valueBytes ?? 0)));
         if (Verdict != CommandEnd.Done) return false;
+        if (Events != KeyEvents.None) NoteExistence(slot, key);
         ref ChangedKey change = ref CollectionsMarshal.GetValueRefOrAddDefault(changed, key, out bool isKnown);
         if (!isKnown) change = new ChangedKey(slot, undo.Keep(slot, key.Span) is { } old ? SizeOf(old) : 0, null);
         if (valueBytes is { } bytes)

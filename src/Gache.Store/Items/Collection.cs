@@ -82,7 +82,8 @@ public sealed class Collection
 
     internal int Slot { get; }
 
-    internal ReadOnlyMemory<byte> Key { get; }
+    /// <summary>The key, with the prefix of its database.</summary>
+    public ReadOnlyMemory<byte> Key { get; }
 
     /// <summary>The id in the keys of the items. It has no meaning while there is none.</summary>
     internal ulong Id { get; set; }

@@ -1,3 +1,4 @@
+using Gache.Store;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 
@@ -45,13 +46,17 @@ internal static class HashCommands
         int added = 0;
         bool isKept = args.Is(0, "HSETNX"u8) && hash.TryGet(args.Span(2), out _);
         if (!isKept && !hash.TrySet(args, out added)) return;
+        if (!isKept) context.Keys.Notify(KeyEvents.Hashes, "hset"u8, args[1]);
         if (args.Is(0, "HMSET"u8)) context.Reply.Ok();
         else context.Reply.Number(added);
     }
 
     private static void Remove(CommandContext context, in RespArgs args)
     {
-        if (Hash.TryOpen(context, args[1], out Hash hash)) context.Reply.Number(hash.Remove(args));
+        if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
+        long removed = hash.Remove(args);
+        if (removed > 0) context.Keys.Notify(KeyEvents.Hashes, "hdel"u8, args[1]);
+        context.Reply.Number(removed);
     }
 
     private static void Get(CommandContext context, in RespArgs args)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Gache.Store;
 
 namespace Gache.Commands.Types.Hashes;
 
@@ -20,7 +21,11 @@ internal static class HashCounters
         Int128 sum = (Int128)number + delta;
         if (!isNumber) context.Fail("ERR hash value is not an integer");
         else if (sum != (long)sum) context.Fail(CommandErrors.Overflow);
-        else if (TrySet(hash, args, sum.ToString(CultureInfo.InvariantCulture))) context.Reply.Number((long)sum);
+        else if (TrySet(hash, args, sum.ToString(CultureInfo.InvariantCulture)))
+        {
+            context.Keys.Notify(KeyEvents.Hashes, "hincrby"u8, args[1]);
+            context.Reply.Number((long)sum);
+        }
     }
 
     /// <summary>Executes HINCRBYFLOAT.</summary>
@@ -36,7 +41,11 @@ internal static class HashCounters
         if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
         if (LongDouble.Parse(ValueOf(hash, args), context.Keys) is not { } number) context.Fail("ERR hash value is not a float");
         else if (number.Add(delta) is not { IsInfinite: false } sum) context.Fail("ERR increment would produce NaN or Infinity");
-        else if (sum.ToString() is var text && TrySet(hash, args, text)) context.Reply.Bulk(text);
+        else if (sum.ToString() is var text && TrySet(hash, args, text))
+        {
+            context.Keys.Notify(KeyEvents.Hashes, "hincrbyfloat"u8, args[1]);
+            context.Reply.Bulk(text);
+        }
     }
 
     private static ReadOnlySpan<byte> ValueOf(Hash hash, in RespArgs args) =>

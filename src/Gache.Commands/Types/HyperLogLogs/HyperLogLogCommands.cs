@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store;
 using Gache.Store.Effects;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
@@ -118,8 +119,9 @@ internal static class HyperLogLogCommands
         context.Keys.Spend(WorkOfPass);
         ByteWriter value = CommandContext.BeginValue();
         old.WriteNext(registers, mayBeSparse, value);
-        bool fits = context.Fits(value.Length);
-        if (fits) context.Keys.Put(key, value.Written, Expiry.Keep);
-        return fits;
+        if (!context.Fits(value.Length)) return false;
+        context.Keys.Put(key, value.Written, Expiry.Keep);
+        context.Keys.Notify(KeyEvents.Strings, "pfadd"u8, key);
+        return true;
     }
 }

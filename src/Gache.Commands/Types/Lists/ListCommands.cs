@@ -1,4 +1,5 @@
 using Gache.Commands.Scratch;
+using Gache.Store;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.Lists.ListEnd;
@@ -79,7 +80,9 @@ internal static class ListCommands
         for (int i = 2; i < args.Count; i++)
             if (!context.Fits(args.Span(i).Length)) return;
 
-        if (list.TryPush(end, new Elements(args, 2))) context.Reply.Number(count + args.Count - 2);
+        if (!list.TryPush(end, new Elements(args, 2))) return;
+        context.Keys.Notify(KeyEvents.Lists, end == Left ? "lpush"u8 : "rpush"u8, args[1]);
+        context.Reply.Number(count + args.Count - 2);
     }
 
     private static void Count(CommandContext context, in RespArgs args)
@@ -131,7 +134,11 @@ internal static class ListCommands
         if (list.Count == 0) context.Fail("ERR no such key");
         else if (!TryRead(context, args.Span(2), out long given)) return;
         else if (IndexIn(list.Count, given) is not { } index) context.Fail("ERR index out of range");
-        else if (context.Fits(args.Span(3).Length) && list.TrySet(index, args.Span(3))) context.Reply.Ok();
+        else if (context.Fits(args.Span(3).Length) && list.TrySet(index, args.Span(3)))
+        {
+            context.Keys.Notify(KeyEvents.Lists, "lset"u8, args[1]);
+            context.Reply.Ok();
+        }
     }
 
     private static void Insert(CommandContext context, in RespArgs args)
@@ -147,20 +154,27 @@ internal static class ListCommands
         long count = list.Count;
         if (list.IndexesOf(args.Span(3), Left, most: 1) is not [long pivot]) context.Reply.Number(count == 0 ? 0 : -1);
         else if (context.Fits(args.Span(4).Length) && list.TryInsert(isAfter ? pivot + 1 : pivot, args.Span(4)))
+        {
+            context.Keys.Notify(KeyEvents.Lists, "linsert"u8, args[1]);
             context.Reply.Number(count + 1);
+        }
     }
 
     private static void RemoveEqual(CommandContext context, in RespArgs args)
     {
         if (!TryReadDirected(context, args.Span(2), out long most) || !StoredList.TryOpen(context, args[1], out StoredList list)) return;
-        context.Reply.Number(list.RemoveEqual(args[3], most < 0 ? Right : Left, AllIfZero(Math.Abs(most))));
+        long removed = list.RemoveEqual(args[3], most < 0 ? Right : Left, AllIfZero(Math.Abs(most)));
+        if (removed > 0) context.Keys.Notify(KeyEvents.Lists, "lrem"u8, args[1]);
+        context.Reply.Number(removed);
     }
 
     private static void Trim(CommandContext context, in RespArgs args)
     {
         if (!TryOpenRange(context, args, out StoredList list, out long first, out long count)) return;
+        bool exists = list.Count > 0;
         if (count == 0) context.Keys.Remove(args[1]); // this costs O(1)
         else if (count < list.Count) list.Trim(first, count);
+        if (exists) context.Keys.Notify(KeyEvents.Lists, "ltrim"u8, args[1]);
         context.Reply.Ok();
     }
 }

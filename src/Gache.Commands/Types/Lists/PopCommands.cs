@@ -65,12 +65,14 @@ internal static class PopCommands
     }
 
     /// <summary>Pops from a list that has elements. The reply is an array if the command gives a count.</summary>
-    private static void Take(CommandContext context, in StoredList list, ListEnd end, long? most)
+    private static void Take(CommandContext context, ReadOnlyMemory<byte> key, in StoredList list, ListEnd end, long? most)
     {
         long count = Math.Min(most ?? 1, list.Count);
         if (most is null) context.Reply.Bulk(list.At(end == Left ? 0 : list.Count - 1));
         else list.Reply(end, 0, count);
-        if (count > 0) list.Remove(end, count);
+        if (count == 0) return;
+        list.Remove(end, count);
+        context.Keys.Notify(KeyEvents.Lists, end == Left ? "lpop"u8 : "rpop"u8, key);
     }
 
     /// <summary>Pops from the first list that has elements. The reply names its key.</summary>
@@ -83,7 +85,7 @@ internal static class PopCommands
             if (list.Count == 0) continue;
             context.Reply.Array(2);
             context.Reply.Bulk(args.Span(i));
-            Take(context, list, end, most);
+            Take(context, args[i], list, end, most);
             return;
         }
 
@@ -97,7 +99,7 @@ internal static class PopCommands
         bool isRight = args.Count > 3 ? context.Fail(CommandErrors.WrongCount(name))
             : !hasCount || TryRead(context, args.Span(2), 0, CommandErrors.NegativeCount, out count);
         if (!isRight || !StoredList.TryOpen(context, args[1], out StoredList list)) return;
-        if (list.Count > 0) Take(context, list, end, hasCount ? count : null);
+        if (list.Count > 0) Take(context, args[1], list, end, hasCount ? count : null);
         else if (hasCount) context.Reply.NullArray();
         else context.Reply.Null();
     }
@@ -130,6 +132,8 @@ internal static class PopCommands
         bool isSame = args.Span(1).SequenceEqual(args.Span(2));
         if (isSame && from != to) source.Rotate(to, element);
         else if (!isSame && !TryTransfer(context, args, from, to, element)) return;
+        context.Keys.Notify(KeyEvents.Lists, to == Left ? "lpush"u8 : "rpush"u8, args[2]);
+        context.Keys.Notify(KeyEvents.Lists, from == Left ? "lpop"u8 : "rpop"u8, args[1]);
         context.Reply.Bulk(element);
     }
 

@@ -1,3 +1,4 @@
+using System.Text;
 using Gache.Commands.Scratch;
 using Gache.Primitives;
 using Gache.Store;
@@ -40,6 +41,7 @@ internal static class SetAlgebra
 
     private static CommandRow Storing(string name, string summary, Func<CommandContext, Collection[], CopiedValues> combine)
     {
+        byte[] eventName = Encoding.ASCII.GetBytes(name.ToLowerInvariant());
         return SetCommands.Row(name, "target key…", -3, summary, ReadWrite, Run) with
         {
             Keys = KeyPositions.All,
@@ -55,6 +57,7 @@ internal static class SetAlgebra
             Weighed[] order = MergeSort.Sort(context.Stored, members.Count, i => Crc32C.Compute(members[i])); // as the items' keys
             for (int i = 0; i < order.Length && !context.Keys.IsRefused; i++) SetItems.Add(target, members[order[i].Index]);
             context.Reply.Number(target.Count);
+            context.Keys.NotifyOfResult(KeyEvents.Sets, eventName, args[1]);
         }
     }
 

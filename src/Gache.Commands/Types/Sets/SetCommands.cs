@@ -43,6 +43,7 @@ internal static class SetCommands
         long before = set.Count;
         for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++) SetItems.Add(set, args.Span(i));
         context.Reply.Number(set.Count - before);
+        if (set.Count > before) context.Keys.Notify(KeyEvents.Sets, "sadd"u8, args[1]);
     }
 
     private static void Remove(CommandContext context, in RespArgs args)
@@ -51,6 +52,7 @@ internal static class SetCommands
         long before = set.Count;
         for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++) SetItems.Remove(set, args.Span(i));
         context.Reply.Number(before - set.Count);
+        if (set.Count < before) context.Keys.Notify(KeyEvents.Sets, "srem"u8, args[1]);
     }
 
     private static void Test(CommandContext context, in RespArgs args)
@@ -110,6 +112,7 @@ internal static class SetCommands
         if (!context.TryOpen(args[1], ValueKind.Set, out Collection? set)) return;
         if (args.Count == 3) context.Reply.Set((int)Math.Min(count, set.Count));
         else if (!set.Exists) context.Reply.Null();
+        bool takesAny = set.Exists && count > 0;
         if (count >= set.Count)
         {
             SetReplies.WriteAll(context, set);
@@ -117,6 +120,8 @@ internal static class SetCommands
         }
         else if (RandomRanks.IsDense(set.Count, count)) PopMany(context, set, count);
         else PopFew(context, set, count);
+
+        if (takesAny) context.Keys.Notify(KeyEvents.Sets, "spop"u8, args[1]);
     }
 
     /// <summary>Holds one bit for each member, so that it also works when memory is full.</summary>
@@ -156,7 +161,11 @@ internal static class SetCommands
 
         if (!context.TryOpen(args[2], ValueKind.Set, out Collection? target)) return;
         bool isMoved = SetItems.Remove(source, args.Span(3));
-        if (isMoved) SetItems.Add(target, args.Span(3));
         context.Reply.Number(isMoved ? 1 : 0);
+        if (!isMoved) return;
+        long before = target.Count;
+        SetItems.Add(target, args.Span(3));
+        context.Keys.Notify(KeyEvents.Sets, "srem"u8, args[1]);
+        if (target.Count > before) context.Keys.Notify(KeyEvents.Sets, "sadd"u8, args[2]);
     }
 }

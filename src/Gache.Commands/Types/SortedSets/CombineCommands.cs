@@ -69,6 +69,9 @@ internal static class CombineCommands
             var writer = new SortedSetWriter(context.Keys, target);
             for (int i = 0; i < members.Count && !context.Keys.IsRefused; i++) writer.Add(members.NameAt(i), members.ScoreAt(i));
             writer.Finish();
+            ReadOnlySpan<byte> name =
+                operation == Combining.Union ? "zunionstore"u8 : operation == Combining.Difference ? "zdiffstore"u8 : "zinterstore"u8;
+            context.Keys.NotifyOfResult(KeyEvents.SortedSets, name, args[1]);
             context.Reply.Number(members.Count);
         }
     }

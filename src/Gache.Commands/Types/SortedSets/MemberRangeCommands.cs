@@ -1,3 +1,4 @@
+using Gache.Store;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.SortedSets.SortedSetCommands;
@@ -42,6 +43,9 @@ internal static class MemberRangeCommands
     {
         if (MemberRange.Find(context, args[1], kind, args.Span(2), args.Span(3)) is not { } range) return;
         RangeRemoval.Remove(context.Keys, args[1], range);
+        ReadOnlySpan<byte> name =
+            kind == RangeKind.Ranks ? "zremrangebyrank"u8 : kind == RangeKind.Scores ? "zremrangebyscore"u8 : "zremrangebylex"u8;
+        if (range.Count > 0) context.Keys.Notify(KeyEvents.SortedSets, name, args[1]);
         context.Reply.Number(range.Count);
     };
 
@@ -61,6 +65,7 @@ internal static class MemberRangeCommands
         var writer = new SortedSetWriter(context.Keys, target);
         writer.Add(range);
         writer.Finish();
+        context.Keys.NotifyOfResult(KeyEvents.SortedSets, "zrangestore"u8, args[1]);
         context.Reply.Number(range.Count);
     }
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Gache.Store;
 using Gache.Store.Items;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
@@ -60,6 +61,7 @@ internal static class SortedSetCommands
         if (!SortedSetItems.TryOpen(context, args[1], out SortedSetItems set)) return;
         Span<byte> buffer = stackalloc byte[SortedSetItems.KeyBytes];
         long counted = 0;
+        bool hasChanged = false;
         double? score = null;
         for (int i = 0; i < pairs && !context.Keys.IsRefused; i++)
         {
@@ -67,9 +69,11 @@ internal static class SortedSetCommands
             score = NewScore(member.Score, scores[i], options);
             if (score is null or double.NaN || score == member.Score) continue;
             set.Put(member, score.Value);
+            hasChanged = true;
             if (member.Score is null || options.HasFlag(AddOptions.CountsChanged)) counted++;
         }
 
+        if (hasChanged) context.Keys.Notify(KeyEvents.SortedSets, options.HasFlag(AddOptions.Increments) ? "zincr"u8 : "zadd"u8, args[1]);
         if (score is double.NaN) context.Fail("ERR resulting score is not a number (NaN)");
         else if (options.HasFlag(AddOptions.Increments)) MemberReplies.WriteScore(context, score);
         else context.Reply.Number(counted);
@@ -118,6 +122,7 @@ internal static class SortedSetCommands
         if (!SortedSetItems.TryOpen(context, args[1], out SortedSetItems set)) return;
         long removed = 0;
         for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++) removed += set.Remove(args.Span(i)) ? 1 : 0;
+        if (removed > 0) context.Keys.Notify(KeyEvents.SortedSets, "zrem"u8, args[1]);
         context.Reply.Number(removed);
     }
 

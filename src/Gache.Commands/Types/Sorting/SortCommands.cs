@@ -159,7 +159,9 @@ internal static class SortCommands
             values.Add(gets[i % gets.Count].TryFind(context, elements[i / gets.Count], out ReadOnlySpan<byte> value) ? value : default);
 
         if (context.Keys.IsRefused) return;
-        if (StoredList.TryReplace(context, target, count, i => gets.Count == 0 ? elements[i] : values[i])) context.Reply.Number(count);
+        if (!StoredList.TryReplace(context, target, count, i => gets.Count == 0 ? elements[i] : values[i])) return;
+        context.Keys.NotifyOfResult(KeyEvents.Lists, "sortstore"u8, target);
+        context.Reply.Number(count);
     }
 
     /// <summary>Returns the number of values in the result. Too many refuse the command at once.</summary>

@@ -113,6 +113,7 @@ internal sealed class ConsumerGroup
         var consumer = new Consumer(NextNumber(Stream), (long)Stream.Keys.Date, Consumer.Never);
         items.Put(Part(NamesTag).Number(consumer.Number).Bytes, name);
         Put(name, consumer);
+        Stream.Notify("xgroup-createconsumer"u8);
         return consumer;
     }
 
@@ -139,6 +140,7 @@ internal sealed class ConsumerGroup
 
         items.Remove(Part(NamesTag).Number(consumer.Number).Bytes);
         items.Remove(ConsumerKey(name).Bytes);
+        Stream.Notify("xgroup-delconsumer"u8);
         return count;
     }
 

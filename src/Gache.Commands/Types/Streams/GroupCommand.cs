@@ -30,6 +30,7 @@ internal static class GroupCommand
 
         if (!context.Passes(error)) return;
         ConsumerGroup.Create(stream, args.Span(3), id, entriesRead);
+        stream.Notify("xgroup-create"u8);
         context.Reply.Ok();
     }
 
@@ -44,6 +45,7 @@ internal static class GroupCommand
 
         if (!context.Passes(error)) return;
         group.MoveTo(id, entriesRead);
+        group.Stream.Notify("xgroup-setid"u8);
         context.Reply.Ok();
     }
 
@@ -52,6 +54,7 @@ internal static class GroupCommand
         if (!TryOpen(context, args, out StoredStream stream)) return;
         var group = ConsumerGroup.Find(stream, args.Span(3));
         group?.Destroy();
+        if (group is not null) stream.Notify("xgroup-destroy"u8);
         context.Reply.Number(group is null ? 0 : 1);
     }
 

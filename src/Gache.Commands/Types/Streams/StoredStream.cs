@@ -40,6 +40,9 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
 
     private long FirstRank => Items.Items - Items.Count;
 
+    /// <summary>Publishes a keyspace notification about this stream.</summary>
+    public void Notify(ReadOnlySpan<byte> name) => Keys.Stored.Notify(KeyEvents.Streams, name, Items.Key);
+
     /// <summary>Opens the stream of a key. If the key holds another type, writes the error and returns false.</summary>
     public static bool TryOpen(CommandContext context, ReadOnlyMemory<byte> key, out StoredStream stream)
     {

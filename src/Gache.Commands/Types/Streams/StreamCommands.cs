@@ -43,7 +43,8 @@ internal static class StreamCommands
         if (context.Fits(entry.Length))
         {
             stream.Append(id, entry);
-            options.Trim(stream);
+            stream.Notify("xadd"u8);
+            if (options.Trim(stream) > 0) stream.Notify("xtrim"u8);
             context.Reply.Id(id);
         }
     }
@@ -96,14 +97,17 @@ internal static class StreamCommands
         for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++)
             if (StreamIds.TryParse(args.Span(i), out UInt128 id) && stream.Remove(id)) removed++;
 
+        if (removed > 0) stream.Notify("xdel"u8);
         context.Reply.Number(removed);
     }
 
     private static void Trim(CommandContext context, in RespArgs args)
     {
         AddOptions options = default;
-        if (context.Passes(options.Read(args, adds: false)) && StoredStream.TryOpen(context, args[1], out StoredStream stream))
-            context.Reply.Number(options.Trim(stream));
+        if (!context.Passes(options.Read(args, adds: false)) || !StoredStream.TryOpen(context, args[1], out StoredStream stream)) return;
+        long removed = options.Trim(stream);
+        if (removed > 0) stream.Notify("xtrim"u8);
+        context.Reply.Number(removed);
     }
 
     private static void SetId(CommandContext context, in RespArgs args)
@@ -143,6 +147,7 @@ internal static class StreamCommands
             Added = added < 0 ? old.Added : added,
             MaxDeletedId = deleted == 0 ? old.MaxDeletedId : deleted,
         };
+        stream.Notify("xsetid"u8);
         context.Reply.Ok();
     }
 }

@@ -1,0 +1,51 @@
+namespace Gache.Store;
+
+/// <summary>The classes of keyspace notifications, and their two kinds of channels. The values are in the log.</summary>
+[Flags]
+public enum KeyEvents
+{
+    /// <summary>No notifications.</summary>
+    None = 0,
+
+    /// <summary><c>g</c>: events of any type, such as <c>del</c>, <c>expire</c> and <c>restore</c>.</summary>
+    Generic = 1 << 0,
+
+    /// <summary><c>$</c>: commands on strings.</summary>
+    Strings = 1 << 1,
+
+    /// <summary><c>l</c>: commands on lists.</summary>
+    Lists = 1 << 2,
+
+    /// <summary><c>s</c>: commands on sets.</summary>
+    Sets = 1 << 3,
+
+    /// <summary><c>h</c>: commands on hashes, and the expiry of fields.</summary>
+    Hashes = 1 << 4,
+
+    /// <summary><c>z</c>: commands on sorted sets.</summary>
+    SortedSets = 1 << 5,
+
+    /// <summary><c>x</c>: <c>expired</c>.</summary>
+    Expired = 1 << 6,
+
+    /// <summary><c>e</c>: <c>evicted</c>.</summary>
+    Evicted = 1 << 7,
+
+    /// <summary><c>t</c>: commands on streams.</summary>
+    Streams = 1 << 8,
+
+    /// <summary><c>d</c>: types of modules. No key has one.</summary>
+    Modules = 1 << 9,
+
+    /// <summary><c>n</c>: <c>new</c>.</summary>
+    New = 1 << 10,
+
+    /// <summary><c>K</c>: the channel names the key, and the message is the event.</summary>
+    ByKey = 1 << 11,
+
+    /// <summary><c>E</c>: the channel names the event, and the message is the key.</summary>
+    ByEvent = 1 << 12,
+
+    /// <summary><c>m</c>: reads of missing keys. They are never reported, because reads do not pass the log.</summary>
+    Misses = 1 << 13,
+}
