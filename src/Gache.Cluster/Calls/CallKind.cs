@@ -98,13 +98,16 @@ public enum CallKind : byte
 
     /// <summary>Like <see cref="Commands"/>, for a long request. Only memory limits it and its answer. It has its own connection.</summary>
     LongCommands = 32,
+
+    /// <summary>A question that the caller asks all nodes. The first byte of the body says which.</summary>
+    Question = 33,
 }
 
 /// <summary>Properties of call kinds.</summary>
 internal static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.LongCommands;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.Question;
 
     /// <summary>Returns the most bytes in the body of a request of this kind, and of its answer.</summary>
     public static int MaxBodyBytes(this CallKind kind) =>
@@ -126,5 +129,5 @@ internal static class CallKinds
         kind is CallKind.Forward or CallKind.ScanKeys or CallKind.ScanOwnKeys or CallKind.Steps or CallKind.JoinedReads
             or CallKind.Commands or CallKind.Subscribers or CallKind.WatchRead or CallKind.StepsOfLevel3 or CallKind.ScanWithTypes
             or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop or CallKind.ScanInOrder
-            or CallKind.StepsOfLevel4;
+            or CallKind.StepsOfLevel4 or CallKind.Question;
 }

@@ -36,7 +36,7 @@ internal static class NodeAnswer
         if (command.IsSubscription && args.Count > RedisLogin.MaxUnmeteredArguments) error ??= ReserveChannels(session, args.Count);
         bool isUnknown = false;
         if (error is null && session.Queue is { } queue && !command.IsNeverQueued) error = queue.Add(invocation, reply);
-        else if (error is null && command.Answer is { } answer) answer(session, args, reply);
+        else if (error is null && command.AnswersAtOnce(args)) command.Answer!(session, args, reply);
         else if (error is null) isUnknown = await AnswerLaterAsync(session, command, args, permit).ConfigureAwait(false);
 
         if (error is not null)
@@ -49,6 +49,7 @@ internal static class NodeAnswer
         CommandOutcome outcome = reply.Errors > errors ? CommandOutcome.OfError(reply.LastError!, isUnknown) : new(CommandOutcomeKind.Done);
         if (watchedBefore is { } kept && outcome.Error is not null) session.Watch.Lose(kept, outcome.Error);
         session.End(command, args, outcome, session.Host.Timer.Now - began);
+        session.IsEnding |= session.HasKilledItself;
         if (reply.Unflushed >= session.Host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);
         if (session.ReplyMemory.Bytes > 0) session.ReplyMemory.Become(0);
     }

@@ -1,3 +1,4 @@
+using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
 
@@ -6,7 +7,7 @@ namespace Gache.Node.Sessions;
 /// <summary>Answers a command that needs only the connection, or data that the node has in memory.</summary>
 internal delegate void AnswerAtOnce(RedisSession session, in RespArgs args, RespWriter reply);
 
-/// <summary>Answers a command that asks other parts of the node or other nodes. It cannot be part of a transaction.</summary>
+/// <summary>Answers a command that asks other parts of the node or other nodes.</summary>
 internal delegate Task AnswerLater(RedisSession session, RespArgs args, RespWriter reply);
 
 /// <summary>A command as a session sees it: one on keys, or one that the client's node answers itself.</summary>
@@ -37,8 +38,14 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>Answers the command at once.</summary>
     public AnswerAtOnce? Answer { get; init; }
 
-    /// <summary>Answers the command later.</summary>
+    /// <summary>Answers the command later. Without <see cref="Answer"/> it cannot be part of a transaction.</summary>
     public AnswerLater? Later { get; init; }
+
+    /// <summary>For a command with both kinds of answers: returns true if these arguments need <see cref="Later"/>.</summary>
+    public Func<RespArgs, bool>? WaitsIf { get; init; }
+
+    /// <summary>The names of the subcommands, such as <c>SLOWLOG|GET</c>.</summary>
+    public string[] SubcommandNames { get; init; } = [];
 
     /// <summary>True if the command goes to the shard of its keys, and its function's reply is for the client.</summary>
     public bool IsOnKeys => Run is not null && Later is null;
@@ -61,6 +68,18 @@ internal sealed record RedisCommand : CommandRow
 
     /// <summary>The place of the command in the table, for its counters.</summary>
     public int Index { get; init; }
+
+    /// <summary>Returns true if <see cref="Answer"/> answers the command with these arguments.</summary>
+    public bool AnswersAtOnce(in RespArgs args) => Answer is not null && WaitsIf?.Invoke(args) is not true;
+
+    /// <summary>Returns the name of the subcommand that the arguments choose, or else the command's own.</summary>
+    public string NameWith(in RespArgs args)
+    {
+        foreach (string name in SubcommandNames)
+            if (args.Count > 1 && Ascii.EqualsIgnoreCase(args.Span(1), name.AsSpan(Name.Length + 1))) return name;
+
+        return Name;
+    }
 
     /// <summary>Returns the rights that the command needs with these arguments.</summary>
     public Rights NeedsWith(in RespArgs args) => AccessOf is null ? Needs : (Rights)AccessOf(args);

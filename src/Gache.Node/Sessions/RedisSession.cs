@@ -65,6 +65,9 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         set;
     }
 
+    /// <summary>True if the session ends as soon as the reply of the running command is written.</summary>
+    public bool HasKilledItself { get; set; }
+
     /// <summary>The commands of the transaction; null if there is none.</summary>
     public CommandQueue? Queue { get; set; }
 

@@ -83,6 +83,9 @@ internal abstract class SessionHost : IDisposable
     /// <summary>The clock of deadlines. It must be cheap to read, and may be coarse.</summary>
     public abstract long NowMilliseconds { get; }
 
+    /// <summary>The number before the id of the first session.</summary>
+    protected long SessionIdBase { get; init; }
+
     /// <summary>Called once for each command, after its reply was written. The row is null for an unknown command.</summary>
     public abstract void Ended(RedisSession session, RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long microseconds);
 
@@ -93,7 +96,7 @@ internal abstract class SessionHost : IDisposable
     public abstract void FreeReplyMemory();
 
     /// <summary>Returns the id of a new session.</summary>
-    public long NextSessionId() => Interlocked.Increment(ref lastId);
+    public long NextSessionId() => SessionIdBase + Interlocked.Increment(ref lastId);
 
     /// <summary>Returns an empty run. Sessions share them, so that an idle one needs none.</summary>
     public CommandRun RentRun()

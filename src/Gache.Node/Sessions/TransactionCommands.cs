@@ -131,7 +131,7 @@ internal static class TransactionCommands
             }
         }
 
-        WriteReplies(session, queue, replies, reply);
+        await WriteRepliesAsync(session, queue, replies, reply).ConfigureAwait(false);
     }
 
     /// <summary>Checks the rights again, because they may have ended since the commands were queued.</summary>
@@ -153,21 +153,23 @@ internal static class TransactionCommands
     }
 
     /// <summary>Answers the commands that use no keys, and puts their replies between those of the shard.</summary>
-    private static void WriteReplies(RedisSession session, CommandQueue queue, ReadOnlyMemory<byte> ofShard, RespWriter reply)
+    private static async Task WriteRepliesAsync(RedisSession session, CommandQueue queue, ReadOnlyMemory<byte> ofShard, RespWriter reply)
     {
         long maxBytes = (long)ofShard.Length + session.Host.Settings.MaxHeldBytes;
         if (ofShard.Length > session.Host.FlushAt) reply.EnsureCapacity(ofShard.Length);
-        ReadOnlySpan<byte> rest = ofShard.Span;
-        Replies.TakeHead(ref rest);
+        ofShard = ofShard[(ofShard.Span.IndexOf((byte)'\n') + 1)..]; // the head of the array
         reply.Array(queue.Calls.Count);
         foreach (Invocation call in queue.Calls)
         {
-            ReadOnlyMemory<byte> next = ofShard.Slice(ofShard.Length - rest.Length, IsForShard(call) ? Replies.Take(ref rest).Length : 0);
-            int errors = reply.Errors;
+            ReadOnlySpan<byte> rest = ofShard.Span;
+            ReadOnlyMemory<byte> next = ofShard[..(IsForShard(call) ? Replies.Take(ref rest).Length : 0)];
+            ofShard = ofShard[next.Length..];
+            (RedisCommand command, int errors) = ((RedisCommand)call.Row, reply.Errors);
             if (IsForShard(call)) reply.Raw(next.Span);
             else if (call.Script?.Error is { } ofScript) reply.Error(ofScript);
             else if (reply.Unflushed > maxBytes) reply.Error("ERR the replies are too long; this command was left out");
-            else ((RedisCommand)call.Row).Answer!(session, call.Args, reply);
+            else if (command.AnswersAtOnce(call.Args)) command.Answer!(session, call.Args, reply);
+            else await command.Later!(session, call.Args, reply).ConfigureAwait(false);
             string? error = reply.Errors > errors ? reply.LastError : Replies.ErrorOf(next.Span);
             CommandOutcome outcome = error is null ? new(CommandOutcomeKind.Done, Reply: next) : CommandOutcome.OfError(error);
             session.Host.EndedInTransaction(call, outcome);

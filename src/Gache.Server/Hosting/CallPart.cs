@@ -106,6 +106,7 @@ internal sealed class CallPart : IAsyncDisposable
             [CallKind.SentinelAddress] = new SentinelAddressHandler(host.Settings.Sentinel),
             [CallKind.Commands] = commands,
             [CallKind.LongCommands] = commands,
+            [CallKind.Question] = host.Parts.AllNodes,
             [CallKind.KillScript] = new KillHandler(host.Parts.Commands.LongScript),
             [CallKind.AwaitItems] = new WaitHandler(() => host.Parts.Shard, router, host.Parts.Commands),
             [CallKind.Subscribers] = new RemoteSubscribers(router, host.Parts.Commands.Subscribers, memory.Part(memory.LimitBytes / 4)),

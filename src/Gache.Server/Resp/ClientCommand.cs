@@ -1,6 +1,6 @@
-using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Requests;
 using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
@@ -18,10 +18,15 @@ internal static class ClientCommand
         "CLIENT", CommandGroup.Connection,
         "SETNAME name \\| GETNAME \\| SETINFO attribute value \\| ID \\| INFO \\| LIST [TYPE type] [ID id…] \\| KILL filter… "
             + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF) \\| STANDALONE",
-        -2, "names the connection, or describes or ends connections of this node; LIST needs `--observe`, "
+        -2, "names the connection, or describes or ends connections; LIST needs `--observe`, "
             + "KILL and UNBLOCK need `--operate`")
     {
         Answer = Answer, AdminSubcommands = ["LIST", "KILL", "UNBLOCK", "NO-EVICT"],
+        WaitsIf = static args =>
+            args.Is(1, "LIST"u8) || (args.Is(1, "KILL"u8) && args.Count > 2) || (args.Is(1, "UNBLOCK"u8) && args.Count is 3 or 4),
+        Later = static (session, args, reply) => args.Is(1, "LIST"u8) ? ListAsync(session, args, reply)
+            : args.Is(1, "KILL"u8) ? KillAsync(session, args, reply)
+            : UnblockAsync(session, args, reply),
     };
 
     /// <summary>Returns the error if a connection cannot have a name, or null. CLIENT LIST shows all names, each in one line.</summary>
@@ -36,10 +41,7 @@ internal static class ClientCommand
         else if (args.Is(1, "GETNAME"u8) && args.Count == 2) GetName(session, reply);
         else if (args.Is(1, "SETINFO"u8) && args.Count == 4) OkOr(SetInfo(session, args), reply);
         else if (args.Is(1, "ID"u8) && args.Count == 2) reply.Number(session.Id);
-        else if (args.Is(1, "INFO"u8) && args.Count == 2) reply.Bulk(session.Details.Describe() + "\n");
-        else if (args.Is(1, "LIST"u8)) List(session, args, reply);
-        else if (args.Is(1, "KILL"u8) && args.Count > 2) Kill(session, args, reply);
-        else if (args.Is(1, "UNBLOCK"u8) && args.Count is 3 or 4) Unblock(session, args, reply);
+        else if (args.Is(1, "INFO"u8) && args.Count == 2) Describe(session, reply);
         else if ((args.Is(1, "NO-EVICT"u8) || args.Is(1, "NO-TOUCH"u8)) && args.Count == 3) OkOr(ErrorOfSwitch(args), reply);
         else if (args.Is(1, "STANDALONE"u8) && args.Count == 2) BecomeStandalone(session, reply);
         else if (args.Is(1, "TRACKING"u8)) reply.Error(NoTracking);
@@ -88,21 +90,37 @@ internal static class ClientCommand
         return null;
     }
 
-    private static void List(RedisSession session, in RespArgs args, RespWriter reply)
+    private static void Describe(RedisSession session, RespWriter reply)
     {
-        var filter = new ClientFilter(session);
+        session.Details.LastCommand = "CLIENT|INFO";
+        reply.Bulk(session.Details.Describe() + "\n");
+    }
+
+    private static async Task ListAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        var filter = new ClientFilter();
         if ((session.Login.ErrorOfRole(Rights.Observe) ?? filter.ReadList(args)) is { } error)
         {
             reply.Error(error);
             return;
         }
 
-        var text = new StringBuilder();
-        foreach (RedisSession one in filter.Find()) text.Append(one.Details.Describe()).Append('\n');
-        reply.Bulk(text.ToString());
+        session.Details.LastCommand = "CLIENT|LIST";
+        NodeReply[] lists = await session.Server.AllNodes
+            .AskAsync(NodeQuestion.ListClients, filter.Encode(), session.TimeForOtherNodes()).ConfigureAwait(false);
+        long bytes = lists.Sum(static list => (long)list.Body.Length);
+        if (session.ReserveReply(bytes) is { } full)
+        {
+            reply.Error(full);
+            return;
+        }
+
+        reply.BeginBulk((int)bytes);
+        foreach (NodeReply list in lists) reply.Raw(list.Body.Span);
+        reply.Raw("\r\n"u8);
     }
 
-    private static void Unblock(RedisSession session, in RespArgs args, RespWriter reply)
+    private static async Task UnblockAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         bool withError = args.Is(3, "ERROR"u8), isKnown = args.Count == 3 || withError || args.Is(3, "TIMEOUT"u8);
         bool isNumber = Numbers.TryParse(args.Span(2), out long id);
@@ -115,12 +133,12 @@ internal static class ClientCommand
         }
 
         session.LogOperation("CLIENT", "UNBLOCK");
-        reply.Number(session.Server.Sessions.GetValueOrDefault(id)?.Blocked?.TryUnblock(withError) is true ? 1 : 0);
+        reply.Number(await ConnectedClients.UnblockAsync(session, id, withError).ConfigureAwait(false));
     }
 
-    private static void Kill(RedisSession session, in RespArgs args, RespWriter reply)
+    private static async Task KillAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
-        var filter = new ClientFilter(session);
+        var filter = new ClientFilter(session.Id);
         if ((session.Login.ErrorOfRole(Rights.Operate) ?? filter.ReadKill(args)) is { } error)
         {
             reply.Error(error);
@@ -128,14 +146,8 @@ internal static class ClientCommand
         }
 
         session.LogOperation("CLIENT", "KILL");
-        RedisSession[] found = filter.Find();
-        foreach (RedisSession one in found)
-        {
-            if (one == session) one.IsEnding = true; // it still gets this reply
-            else one.Client.Abort();
-        }
-
-        if (args.Count > 3) reply.Number(found.Length);
-        else OkOr(found.Length > 0 ? null : "ERR No such client", reply);
+        long killed = await ConnectedClients.KillAsync(session, filter).ConfigureAwait(false);
+        if (args.Count > 3) reply.Number(killed);
+        else OkOr(killed > 0 ? null : "ERR No such client", reply);
     }
 }

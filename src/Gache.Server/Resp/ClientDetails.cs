@@ -3,6 +3,7 @@ using Gache.Commands.Channels;
 using Gache.Node.Access;
 using Gache.Node.Channels;
 using Gache.Node.Commands;
+using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -23,8 +24,8 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
     /// <summary>The version of the client's library.</summary>
     public string LibraryVersion { get; set; } = "";
 
-    /// <summary>The name of the last command.</summary>
-    public string LastCommand { get; set; } = "";
+    /// <summary>The name of the last command, with its subcommand; null before the first.</summary>
+    public string? LastCommand { get; set; }
 
     /// <summary>When the last command came.</summary>
     public long LastAt { get; set; } = Environment.TickCount64;
@@ -59,7 +60,7 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
             + $"psub={subscriber?.CountOf(TopicKind.Pattern) ?? 0} ssub={subscriber?.CountOf(TopicKind.Shard) ?? 0} "
             + $"multi={session.Queue?.Calls.Count ?? -1} "
             + $"watch={session.Watch.Count} qbuf={used} qbuf-free={free} argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 "
-            + $"tot-mem={used + free} events=r cmd={LastCommand} user={session.Login.User} redir=-1 "
+            + $"tot-mem={used + free} events=r cmd={LastCommand?.ToLowerInvariant() ?? "NULL"} user={session.Login.User} redir=-1 "
             + $"resp={(session.Reply.IsVersion3 ? 3 : 2)} lib-name={Library} lib-ver={LibraryVersion}";
     }
 }
@@ -90,7 +91,7 @@ internal static class ServerSession
     public static (bool IsCluster, bool IsReplica) SeenAs(this RedisSession session, Grant grant)
     {
         RedisServer server = session.Server;
-        bool isCluster = server.Settings.ShowsRedisCluster && !session.IsStandalone && grant.For(Rights.Observe) is not null;
+        bool isCluster = session.SeesCluster(grant);
         if (server.Outage.IsLong)
         {
             session.Details.WasToldOfOutage = true;
@@ -98,6 +99,15 @@ internal static class ServerSession
         }
 
         return (isCluster, isCluster && !server.OnlyForwards && server.Shard?.Status is { Role: not ReplicaRole.Leader });
+    }
+
+    /// <summary>Returns how long the running command may wait for other nodes; zero if it is only about this node.</summary>
+    /// <remarks>A client that sees a cluster asks each node itself.</remarks>
+    public static TimeSpan TimeForOtherNodes(this RedisSession session)
+    {
+        session.Login.Identify(out Grant grant);
+        if (session.Server.Sentinel is not null || session.SeesCluster(grant)) return TimeSpan.Zero;
+        return TimeSpan.FromTicks(Math.Min(AllNodes.Timeout.Ticks, session.Deadline.LeftToStart.Ticks));
     }
 
     /// <summary>Finds the keys that commands on a whole database cover.</summary>
@@ -111,4 +121,7 @@ internal static class ServerSession
         (isOfAllShards, error) = (session.Server.Router.Cluster is not null && !session.SeenAs(grant).IsCluster, RedisErrors.Starting);
         return isOfAllShards ? session.Server.Shard : session.Server.FindShard(out error);
     }
+
+    private static bool SeesCluster(this RedisSession session, Grant grant) =>
+        session.Server.Settings.ShowsRedisCluster && !session.IsStandalone && grant.For(Rights.Observe) is not null;
 }

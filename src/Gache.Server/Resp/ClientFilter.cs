@@ -1,12 +1,16 @@
 using Gache.Commands;
 using Gache.Node.Sessions;
+using Gache.Primitives;
 
 namespace Gache.Server.Resp;
 
 /// <summary>The connections that CLIENT LIST or CLIENT KILL names. A connection must meet all conditions.</summary>
-/// <param name="caller">The connection that sent the command.</param>
-internal sealed class ClientFilter(RedisSession caller)
+/// <param name="callerId">The connection that sent the command; 0 for none.</param>
+internal sealed class ClientFilter(long callerId = 0)
 {
+    /// <summary>No address or user is this long. So a condition that is cut here still matches nothing.</summary>
+    private const int LongestText = 1_024;
+
     private HashSet<long>? ids;
     private string? type;
     private string? address;
@@ -14,6 +18,46 @@ internal sealed class ClientFilter(RedisSession caller)
     private string? user;
     private long leastAgeSeconds;
     private bool skipsCaller;
+
+    /// <summary>The connection that sent the command; 0 for none.</summary>
+    public long CallerId => callerId;
+
+    /// <summary>Reads what <see cref="Encode"/> wrote. Returns null for other bytes, which may have conditions that are unknown.</summary>
+    public static ClientFilter? Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        var filter = new ClientFilter((long)reader.ReadUInt64())
+        {
+            skipsCaller = reader.ReadBoolean(),
+            leastAgeSeconds = (long)reader.ReadUInt64(),
+            type = ReadText(ref reader),
+            address = ReadText(ref reader),
+            localAddress = ReadText(ref reader),
+            user = ReadText(ref reader),
+        };
+        for (uint left = reader.ReadUInt32(); left > 0 && reader.IsValid; left--) (filter.ids ??= []).Add((long)reader.ReadUInt64());
+        return reader is { IsValid: true, Remaining: 0 } ? filter : null;
+
+        static string? ReadText(ref ByteReader reader) => reader.ReadBoolean() ? reader.ReadText() : null;
+    }
+
+    /// <summary>Encodes the filter for other nodes.</summary>
+    public ReadOnlyMemory<byte> Encode()
+    {
+        var writer = new ByteWriter();
+        writer.WriteUInt64((ulong)callerId);
+        writer.WriteBoolean(skipsCaller);
+        writer.WriteUInt64((ulong)leastAgeSeconds);
+        foreach (string? text in (ReadOnlySpan<string?>)[type, address, localAddress, user])
+        {
+            writer.WriteBoolean(text is not null);
+            if (text is not null) writer.WriteText(text[..Math.Min(text.Length, LongestText)]);
+        }
+
+        writer.WriteUInt32((uint)(ids?.Count ?? 0));
+        foreach (long id in ids ?? []) writer.WriteUInt64((ulong)id);
+        return writer.WrittenMemory;
+    }
 
     /// <summary>Reads the arguments of CLIENT LIST. Returns the error, or null.</summary>
     public string? ReadList(in RespArgs args)
@@ -49,11 +93,11 @@ internal sealed class ClientFilter(RedisSession caller)
     }
 
     /// <summary>Returns the connections in the order of their ids, without those that are about to close.</summary>
-    public RedisSession[] Find() => [.. caller.Server.Sessions.Values.Where(Matches).OrderBy(static one => one.Id)];
+    public RedisSession[] Find(RedisServer server) => [.. server.Sessions.Values.Where(Matches).OrderBy(static one => one.Id)];
 
     private bool Matches(RedisSession one) =>
         (!one.IsEnding || one.Client.WaitsForClient)
-        && !(skipsCaller && one == caller)
+        && !(skipsCaller && one.Id == callerId)
         && (ids is null || ids.Contains(one.Id))
         && (type is null || type == one.Details.Type)
         && (address is null || address == one.Details.Address)

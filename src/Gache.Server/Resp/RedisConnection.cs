@@ -216,6 +216,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         try
         {
             if (blocked.IsCompleted) return;
+            Details.LastCommand = session.RowAt(session.Next)!.Name;
             Task<bool> receiving = received.ReceiveUntilAsync(blocked);
             if (session.Subscriber is { Count: > 0 }) await SendMessagesUntilAsync(receiving).ConfigureAwait(false);
             if (!await receiving.ConfigureAwait(false)) Abort();

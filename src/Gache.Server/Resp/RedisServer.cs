@@ -6,6 +6,7 @@ using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Primitives;
 using Gache.Replication.Node;
@@ -18,6 +19,9 @@ namespace Gache.Server.Resp;
 /// <summary>Answers clients that speak the Redis protocol on one port, with the same parts of the node that answer HTTP.</summary>
 internal sealed class RedisServer : SessionHost
 {
+    /// <summary>Ids have at most 14 digits, which Lua and PHP print exactly.</summary>
+    private const long MaxSessionIdBase = 90_000_000_000_000;
+
     private readonly NodeParts node;
     private readonly CommandLog log;
     private readonly long began = Environment.TickCount64;
@@ -49,6 +53,12 @@ internal sealed class RedisServer : SessionHost
         (this.node, log, Arriving, Unread, Outage) = (node, new CommandLog(node), NewBudget(), NewBudget(), outage);
         Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
         Refusals = new RefusalLog(node.Log, () => Timer.Now);
+
+        // A Sentinel port speaks only for itself, so other nodes cannot ask it.
+        AllNodes = rows == RedisCommands.ByName ? node.AllNodes : new AllNodes(Router, settings.AdvertisedApi);
+        SlowLog = new SlowLog(AllNodes, Router.Time, hasPeers: settings.IsJoinable);
+        ConnectedClients.Serve(this);
+        if (settings.IsJoinable) SessionIdBase = node.Commands.Random.NextInt64(MaxSessionIdBase); // no other process has these ids
     }
 
     /// <summary>The Sentinel that this server speaks for; null at the API port.</summary>
@@ -106,7 +116,10 @@ internal sealed class RedisServer : SessionHost
     public KeyLookups Lookups { get; } = new();
 
     /// <summary>The last slow commands.</summary>
-    public SlowLog SlowLog { get; } = new(TimeProvider.System);
+    public SlowLog SlowLog { get; }
+
+    /// <summary>Asks all living nodes.</summary>
+    public AllNodes AllNodes { get; }
 
     /// <summary>The time since the node began to listen.</summary>
     public long UptimeMilliseconds => Environment.TickCount64 - began;
@@ -164,7 +177,7 @@ internal sealed class RedisServer : SessionHost
     /// <inheritdoc/>
     public override void Ended(RedisSession session, RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long microseconds)
     {
-        if (command is not null) session.Details.LastCommand = command.Name;
+        if (command is not null) session.Details.LastCommand = command.NameWith(args);
         Counters.Count(command, outcome.Error, microseconds);
         if (Sentinel is null) CountOutcome(command, args, outcome);
         bool isSlow = Timer.IsSlow(microseconds);

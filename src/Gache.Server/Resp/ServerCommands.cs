@@ -22,9 +22,12 @@ internal static class ServerCommands
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) => reply.Bulk(InfoText.Write(session, args)),
         },
-        Of("SLOWLOG", "GET [count] \\| LEN \\| RESET", -2, "shows the node's last slow commands; RESET also needs `--operate`", Admin) with
+        Of("SLOWLOG", "GET [count] \\| LEN \\| RESET", -2, "shows the last slow commands; RESET also needs `--operate`", Admin) with
         {
-            Needs = Rights.Observe, Answer = SlowLog.Answer,
+            Needs = Rights.Observe, Later = SlowLog.AnswerAsync,
+            WaitsIf = static args =>
+                args.Is(1, "GET"u8) ? args.Count <= 3 : args.Count == 2 && (args.Is(1, "LEN"u8) || args.Is(1, "RESET"u8)),
+            Answer = static (RedisSession _, in RespArgs args, RespWriter reply) => reply.Error(RedisCommands.UnknownSubcommand(args)),
         },
         Of("LATENCY", "LATEST \\| HISTOGRAM [name…]", -2, "returns nothing, as Redis does with its latency monitor off", Admin) with
         {

@@ -1,7 +1,9 @@
 using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Requests;
 using Gache.Node.Sessions;
+using Gache.Primitives;
 
 namespace Gache.Server.Resp;
 
@@ -10,8 +12,7 @@ namespace Gache.Server.Resp;
 /// Only a client that may read all keys sees arguments (P13). A token is never kept: commands on the connection keep only their name, and
 /// unknown commands, such as a misspelt AUTH, are left out.
 /// </remarks>
-/// <param name="time">Gives entries their time.</param>
-internal sealed class SlowLog(TimeProvider time)
+internal sealed class SlowLog
 {
     /// <summary>The most entries (P10). The oldest one makes room.</summary>
     public const int MaxEntries = 128;
@@ -21,20 +22,46 @@ internal sealed class SlowLog(TimeProvider time)
     private const int MaxEntryBytes = (MaxArguments * (MaxArgumentBytes + 48)) + 512; // as a reply
     private const int DefaultCount = 10;
 
-    private readonly Queue<Entry> entries = new();
+    private readonly Queue<SlowCommand> entries = new();
+    private readonly TimeProvider time;
+    private readonly bool hasPeers;
     private long nextId;
 
-    /// <summary>Answers the command.</summary>
-    public static void Answer(RedisSession session, in RespArgs args, RespWriter reply)
+    /// <summary>Creates the log.</summary>
+    /// <param name="nodes">Brings the questions about it.</param>
+    /// <param name="time">Gives entries their time.</param>
+    /// <param name="hasPeers">True if there may be other nodes. An entry's id is its time then, so that ids rise across nodes.</param>
+    public SlowLog(AllNodes nodes, TimeProvider time, bool hasPeers)
     {
-        SlowLog log = session.Server.SlowLog;
+        (this.time, this.hasPeers) = (time, hasPeers);
+        nodes.ReplyTo(NodeQuestion.ReadSlowLog, body => EncodeNewest((int)new ByteReader(body.Span).ReadUInt32()));
+        nodes.ReplyTo(NodeQuestion.ResetSlowLog, _ =>
+        {
+            lock (entries) entries.Clear();
+            return default;
+        });
+    }
+
+    /// <summary>Returns the newest entries of the nodes that reply, the newest first. The caller checks the rights.</summary>
+    public static async Task<SlowCommand[]> NewestAsync(AllNodes nodes, int count, TimeSpan? timeout = null)
+    {
+        var body = new ByteWriter();
+        body.WriteUInt32((uint)count);
+        NodeReply[] replies = await nodes.AskAsync(NodeQuestion.ReadSlowLog, body.WrittenMemory, timeout).ConfigureAwait(false);
+        return [.. replies.SelectMany(SlowCommand.ReadAll).OrderByDescending(static entry => entry.Id).Take(count)];
+    }
+
+    /// <summary>Answers GET, LEN and RESET.</summary>
+    public static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
         long count = DefaultCount;
-        if (args.Is(1, "LEN"u8) && args.Count == 2) reply.Number(log.Newest(MaxEntries).Length);
-        else if (args.Is(1, "RESET"u8) && args.Count == 2) log.Reset(session, reply);
-        else if (!args.Is(1, "GET"u8) || args.Count > 3) reply.Error(RedisCommands.UnknownSubcommand(args));
+        if (args.Is(1, "LEN"u8)) reply.Number((await AskAsync(MaxEntries).ConfigureAwait(false)).Length);
+        else if (args.Is(1, "RESET"u8)) await ResetAsync(session, reply).ConfigureAwait(false);
         else if (args.Count == 3 && (!Numbers.TryParse(args.Span(2), out count) || count < -1))
             reply.Error("ERR count should be greater than or equal to -1");
-        else Write(session, log.Newest(count is -1 or > MaxEntries ? MaxEntries : (int)count), reply);
+        else Write(session, await AskAsync(count is -1 or > MaxEntries ? MaxEntries : (int)count).ConfigureAwait(false), reply);
+
+        Task<SlowCommand[]> AskAsync(int most) => NewestAsync(session.Server.AllNodes, most, session.TimeForOtherNodes());
     }
 
     /// <summary>Adds a slow command.</summary>
@@ -50,16 +77,16 @@ internal sealed class SlowLog(TimeProvider time)
         }
 
         ClientDetails client = session.Details;
-        var entry = new Entry(time.GetUtcNow().ToUnixTimeSeconds(), microseconds, words, args.Count, client.Address, client.Name);
+        DateTimeOffset now = time.GetUtcNow();
         lock (entries)
         {
             if (entries.Count == MaxEntries) entries.Dequeue();
-            entry.Id = nextId++;
-            entries.Enqueue(entry);
+            if (hasPeers) nextId = Math.Max(nextId, (now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+            entries.Enqueue(new(nextId++, now.ToUnixTimeSeconds(), microseconds, words, args.Count, client.Address, client.Name));
         }
     }
 
-    private static void Write(RedisSession session, Entry[] newest, RespWriter reply)
+    private static void Write(RedisSession session, SlowCommand[] newest, RespWriter reply)
     {
         if (session.ReserveReply(newest.Length * MaxEntryBytes) is { } full)
         {
@@ -69,7 +96,7 @@ internal sealed class SlowLog(TimeProvider time)
 
         bool showsArguments = session.Login.Identify(out Grant grant) is null && grant.ForAll(Rights.Read, []) is not null;
         reply.Array(newest.Length);
-        foreach (Entry entry in newest)
+        foreach (SlowCommand entry in newest)
         {
             int shown = showsArguments ? entry.Words.Length : 1;
             reply.Array(6);
@@ -84,12 +111,7 @@ internal sealed class SlowLog(TimeProvider time)
         }
     }
 
-    private Entry[] Newest(int count)
-    {
-        lock (entries) return [.. entries.Reverse().Take(count)];
-    }
-
-    private void Reset(RedisSession session, RespWriter reply)
+    private static async Task ResetAsync(RedisSession session, RespWriter reply)
     {
         if (session.Login.ErrorOfRole(Rights.Operate) is { } refused)
         {
@@ -98,12 +120,16 @@ internal sealed class SlowLog(TimeProvider time)
         }
 
         session.LogOperation("SLOWLOG", "RESET");
-        lock (entries) entries.Clear();
+        await session.Server.AllNodes.AskAsync(NodeQuestion.ResetSlowLog, default, session.TimeForOtherNodes()).ConfigureAwait(false);
         reply.Ok();
     }
 
-    private sealed record Entry(long UnixSeconds, long Microseconds, byte[][] Words, int WordCount, string Address, string ClientName)
+    private ReadOnlyMemory<byte> EncodeNewest(int count)
     {
-        public long Id { get; set; }
+        SlowCommand[] newest;
+        lock (entries) newest = [.. entries.Reverse().Take(Math.Min(count, AllNodes.MaxReplyBytes / MaxEntryBytes))];
+        var writer = new ByteWriter();
+        foreach (SlowCommand entry in newest) entry.WriteTo(writer);
+        return writer.WrittenMemory;
     }
 }

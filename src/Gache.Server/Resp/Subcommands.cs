@@ -21,8 +21,10 @@ internal static class Subcommands
     /// <summary>Returns the row of a command that also answers HELP, if it has subcommands.</summary>
     public static RedisCommand WithHelp(RedisCommand command)
     {
-        if (command.Run is not null || Of(command) is not { Length: > 0 } all) return command;
-        if (command.Later is { } later)
+        if (Of(command) is not { Length: > 0 } all) return command;
+        command = command with { SubcommandNames = [.. all.Select(static one => one.Name)] };
+        if (command.Run is not null) return command;
+        if (command is { Answer: null, Later: { } later })
             return command with { Later = (session, args, reply) => Helps(args, reply) ? Task.CompletedTask : later(session, args, reply) };
 
         return command with

@@ -127,7 +127,7 @@ public sealed class GoneClientTests
         string id = (await client.AskLineAsync("CLIENT ID"))[1..];
         await client.SendAllAsync([.. Enumerable.Repeat(RespClient.Encode("GET", "large"), 32), RespClient.Encode("QUIT")]);
         await UntilAsync(() => socket.Available > 0);
-        await UntilReplyAsync(observer, $"CLIENT LIST ID {id}", "cmd=QUIT");
+        await UntilReplyAsync(observer, $"CLIENT LIST ID {id}", "cmd=quit");
         Assert.Equal(":1", await observer.AskLineAsync($"CLIENT KILL ID {id}"));
         await UntilAloneAsync(observer);
     }

@@ -26,6 +26,7 @@ internal sealed class NodeParts
         {
             LeaderTimeout = settings.LeaderTimeout, MaxValueBytes = () => settings.MaxValueBytes,
         };
+        AllNodes = new AllNodes(Router, settings.AdvertisedApi);
         Clients = new SlowClients(TimeProvider.System, settings.BufferBytes);
         Commands = new CommandParts(settings.Memory, log)
         {
@@ -59,6 +60,9 @@ internal sealed class NodeParts
 
     /// <summary>Finds and calls the leaders of slots.</summary>
     public Router Router { get; }
+
+    /// <summary>Asks all living nodes.</summary>
+    public AllNodes AllNodes { get; }
 
     /// <summary>Returns the node's watches; null while the node starts. Call it only when a request needs them.</summary>
     public Func<NodeWatches>? Watches

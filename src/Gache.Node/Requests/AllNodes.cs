@@ -1,0 +1,107 @@
+using Gache.Cluster.Calls;
+using Gache.Cluster.Slots;
+
+namespace Gache.Node.Requests;
+
+/// <summary>The questions that a node can ask all nodes. The numbers travel between nodes.</summary>
+internal enum NodeQuestion : byte
+{
+    /// <summary>Lists the Redis clients that pass a filter.</summary>
+    ListClients = 1,
+
+    /// <summary>Disconnects the Redis clients that pass a filter.</summary>
+    KillClients = 2,
+
+    /// <summary>Ends the wait of a blocked Redis client.</summary>
+    UnblockClient = 3,
+
+    /// <summary>Returns the newest slow commands.</summary>
+    ReadSlowLog = 4,
+
+    /// <summary>Forgets the slow commands.</summary>
+    ResetSlowLog = 5,
+
+    /// <summary>Returns the next lines for MONITOR.</summary>
+    ReadMonitor = 6,
+}
+
+/// <summary>One node's reply to a question.</summary>
+/// <param name="Node">The node's API address.</param>
+/// <param name="Body">The reply; empty if there is none.</param>
+/// <param name="Fault">Why the node has not replied; null if it has.</param>
+internal readonly record struct NodeReply(string Node, ReadOnlyMemory<byte> Body, string? Fault = null);
+
+/// <summary>Asks all living nodes at once, and replies to their questions (<see cref="CallKind.Question"/>).</summary>
+/// <remarks>The asking node checks its client's rights (P13). An answer begins with the byte 1; it is empty if there is no reply.</remarks>
+/// <param name="router">Finds and calls the other nodes.</param>
+/// <param name="ownAddress">This node's API address.</param>
+internal sealed class AllNodes(Router router, string ownAddress) : ICallHandler
+{
+    /// <summary>The most bytes of a reply.</summary>
+    public const int MaxReplyBytes = CallLimits.MaxBodyBytes - 1;
+
+    /// <summary>How long a silent node delays a question, unless the caller names another time.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<NodeQuestion, Func<ReadOnlyMemory<byte>, Task<ReadOnlyMemory<byte>>>> handlers = [];
+
+    /// <summary>Sets the function that replies to a question. Call it before the node serves calls.</summary>
+    /// <remarks>The function runs on the thread pool, and must not throw for bad bytes.</remarks>
+    public void ReplyTo(NodeQuestion question, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> reply) =>
+        ReplyLaterTo(question, body => Task.FromResult(reply(body)));
+
+    /// <summary>Like <see cref="ReplyTo"/>, for a function that waits. It must limit its own time.</summary>
+    public void ReplyLaterTo(NodeQuestion question, Func<ReadOnlyMemory<byte>, Task<ReadOnlyMemory<byte>>> reply) =>
+        handlers[question] = reply;
+
+    /// <summary>Returns the other members of this node's shard, and all other nodes that gossip takes to be alive.</summary>
+    public IEnumerable<ClusterPeer> Others() => router.OtherMembers().Select(static one => one.Peer)
+        .Concat((router.Cluster?.View.Nodes ?? [])
+            .Where(one => one.IsAlive && one.Record.Shard.IsNone && one.Record.ApiAddress != ownAddress)
+            .Select(static one => new ClusterPeer(one.Record.Node, one.Record.ApiAddress, one.Record.ClusterAddress)))
+        .DistinctBy(static peer => peer.Node);
+
+    /// <summary>Asks this node and all others. Returns a reply for each, with that of this node first.</summary>
+    /// <param name="question">The question.</param>
+    /// <param name="body">Its details.</param>
+    /// <param name="timeout">How long the other nodes may take; null for <see cref="Timeout"/>. With zero they are not asked.</param>
+    public Task<NodeReply[]> AskAsync(NodeQuestion question, ReadOnlyMemory<byte> body = default, TimeSpan? timeout = null)
+    {
+        IEnumerable<ClusterPeer?> others = timeout == TimeSpan.Zero ? [] : Others();
+        return Task.WhenAll(others.Prepend(null).Select(peer => AskAsync(peer, question, body, timeout ?? Timeout)));
+    }
+
+    /// <summary>Asks one node. A null peer stands for this one.</summary>
+    public async Task<NodeReply> AskAsync(ClusterPeer? peer, NodeQuestion question, ReadOnlyMemory<byte> body, TimeSpan timeout)
+    {
+        if (peer is null) return new NodeReply(ownAddress, await ReplyAsync(question, body).ConfigureAwait(false));
+        byte[] request = [(byte)question, .. body.Span];
+        CallResult result = await router
+            .CallAsync(peer, Router.NoSlot, CallKind.Question, request, isRead: false, CancellationToken.None, timeout)
+            .ConfigureAwait(false);
+        bool isAnswered = result.Outcome == CallOutcome.Answered;
+        return isAnswered && result.Body.Span is [1, ..]
+            ? new NodeReply(peer.ApiAddress, result.Body[1..])
+            : new NodeReply(peer.ApiAddress, default, isAnswered || result.IsOfUnknownKind ? "it runs an earlier version" : result.Detail);
+    }
+
+    /// <inheritdoc/>
+    public void Handle(
+        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
+    {
+        if (body.IsEmpty || !handlers.ContainsKey((NodeQuestion)body.Span[0])) answer(default);
+        else _ = AnswerAsync();
+
+        async Task AnswerAsync()
+        {
+            ReadOnlyMemory<byte> reply = await ReplyAsync((NodeQuestion)body.Span[0], body[1..]).ConfigureAwait(false);
+            answer((byte[])[1, .. reply.Span]);
+        }
+    }
+
+    private async Task<ReadOnlyMemory<byte>> ReplyAsync(NodeQuestion question, ReadOnlyMemory<byte> body)
+    {
+        await router.Yield(); // the caller's thread serves sockets
+        return await handlers[question](body).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,66 @@
+using Gache.EndToEnd.Harness;
+using Gache.Node.Clients;
+using Gache.Node.Requests;
+using Gache.Server.Resp;
+using Xunit;
+
+namespace Gache.Server.Tests.Redis;
+
+/// <summary>A client that sees one server sees the clients and the slow commands of all nodes.</summary>
+public sealed class AllNodesTests
+{
+    [Fact]
+    public async Task A_client_of_another_node_is_listed_and_killed_by_its_id()
+    {
+        await using PeerNodes nodes = await PeerNodes.StartAsync();
+        using RespClient here = await nodes.ConnectAsync(0), there = await nodes.ConnectAsync(1);
+        string id = (await there.AskLinesAsync("CLIENT SETNAME worker", "client id"))[1][1..];
+        Assert.NotEqual($":{id}", await here.AskLineAsync("CLIENT ID"));
+        Assert.Matches($@"cmd=client\|list .*\nid={id} .* name=worker .* cmd=client\|id ", await here.AskLineAsync("CLIENT LIST"));
+        string[] replies = await here.AskLinesAsync("MULTI", "INCR a", $"CLIENT LIST ID {id}", "INCR a", "EXEC");
+        Assert.Matches($@"^\[:1 ""id={id} .*\n"" :2\]$", replies[^1]);
+        ListedClient listed = (await ConnectedClients.ListAsync(nodes[0].Host.Parts.AllNodes))[1];
+        Assert.Equal($"n1:1 {id} worker", $"{listed.Node} {listed.Number("id")} {listed.Text("name")}");
+
+        Assert.Equal([":0", ":1", "PONG"], await here.AskLinesAsync($"CLIENT KILL ID {id} USER other", $"CLIENT KILL ID {id}", "PING"));
+        Assert.True(await there.IsClosedAsync());
+    }
+
+    [Fact]
+    public async Task A_client_that_sees_a_cluster_means_only_its_node()
+    {
+        await using PeerNodes nodes = await PeerNodes.StartAsync(RedisMode.Cluster);
+        using RespClient here = await nodes.ConnectAsync(0), there = await nodes.ConnectAsync(1);
+        await there.AskAsync("PING");
+        string[] replies = await here.AskLinesAsync("CLIENT KILL TYPE normal", "CLIENT STANDALONE", "CLIENT KILL TYPE normal");
+        Assert.Equal([":0", "OK", ":1"], replies);
+    }
+
+    [Fact]
+    public async Task The_slow_logs_of_all_nodes_are_one_list()
+    {
+        long now = 0, step = 2_000_000;
+        await using PeerNodes nodes = await PeerNodes.StartAsync(microseconds: () => Interlocked.Add(ref now, step));
+        using RespClient here = await nodes.ConnectAsync(0), there = await nodes.ConnectAsync(1);
+        await there.AskLineAsync("GET first");
+        await there.AskLineAsync("GET second");
+        await here.AskLineAsync("GET third");
+        await there.AskLineAsync("GET fourth");
+        step = 0;
+        Assert.Matches(@"fourth.*third.*second[^\[]*$", await here.AskLineAsync("SLOWLOG GET 3"));
+        Assert.Equal([":4", "OK"], await here.AskLinesAsync("SLOWLOG LEN", "SLOWLOG RESET"));
+        Assert.Equal(":0", await there.AskLineAsync("SLOWLOG LEN"));
+    }
+
+    [Fact]
+    public async Task Silent_and_older_nodes_are_named_and_a_malformed_filter_kills_nobody()
+    {
+        await using PeerNodes nodes = await PeerNodes.StartAsync();
+        using RespClient there = await nodes.ConnectAsync(1);
+        await there.AskAsync("PING");
+        nodes.IsDeadOneSilent = true;
+        NodeReply[] replies = await nodes[0].Host.Parts.AllNodes.AskAsync(NodeQuestion.KillClients, new byte[3]);
+        Assert.Equal([null, null, "no answer", "it runs an earlier version"], replies.Select(static reply => reply.Fault));
+        Assert.Equal("PONG", await there.AskAsync("PING"));
+    }
+}
