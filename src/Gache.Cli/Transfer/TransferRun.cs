@@ -43,8 +43,12 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     public void Move(Stream file, TimeSpan? leaseTtl, RespEndpoint to)
     {
         using RespSession target = RespSession.Open(to, clock);
-        var reader = new KeyFileReader(file, report, (clock.GetUtcNow() + leaseTtl)?.ToUnixTimeMilliseconds());
-        Deliver(reader.ReadAll().Where(selection.Has), null, target);
+        var reader = new KeyFile(file, report)
+        {
+            LeaseExpiresAt = (clock.GetUtcNow() + leaseTtl)?.ToUnixTimeMilliseconds(),
+            IsCompared = mode == TransferMode.Verify,
+        };
+        Deliver(reader.Read(selection), null, target);
     }
 
     private IEnumerable<SourceKey> KeysOf(RespSession source) =>

@@ -93,7 +93,7 @@ public sealed class ImportedFilesTests
             (Encoding.UTF8.GetBytes(Consul[..Consul.LastIndexOf(']')]), "line 12: the JSON is not valid: the input ends too early"),
             (Encoding.UTF8.GetBytes(Etcd.Replace("\"count\"", "\"more\":true,\"count\"", StringComparison.Ordinal)), "without --limit"),
             (Encoding.UTF8.GetBytes(Etcd.Replace("\"count\":2", "\"count\":3", StringComparison.Ordinal)), "etcd has more keys"),
-            ("REDIS0010"u8.ToArray(), "a dump of Redis"),
+            ("REDIS0010"u8.ToArray(), "the RDB file cannot be read at byte 9: it ends too early"),
         ];
         foreach ((byte[] file, string cause) in cases)
         {

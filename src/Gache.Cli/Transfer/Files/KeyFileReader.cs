@@ -6,7 +6,7 @@ using Gache.Cli.Transfer.Model;
 namespace Gache.Cli.Transfer.Files;
 
 /// <summary>Reads the keys of a file: gache's JSON lines, or the JSON of etcdctl or Consul. Each record's fields show its format.</summary>
-/// <param name="file">The file.</param>
+/// <param name="file">The text of the file, in UTF-8.</param>
 /// <param name="report">Gets the bad lines.</param>
 /// <param name="leaseExpiresAt">The expiry for keys with a lease of etcd, in milliseconds since 1970; null leaves them out.</param>
 internal sealed class KeyFileReader(Stream file, TransferReport report, long? leaseExpiresAt)
@@ -81,17 +81,13 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
     {
         try
         {
-            records ??= new JsonRecords(TextBytes.Open(file), report).Read().GetEnumerator();
+            records ??= new JsonRecords(file, report).Read().GetEnumerator();
             return records.MoveNext();
         }
         catch (Exception failure) when (failure is IOException or InvalidDataException or DecoderFallbackException)
         {
-            string reason = failure switch
-            {
-                InvalidDataException => "the gzip archive is damaged or cut off",
-                DecoderFallbackException => "its UTF-16 or UTF-32 is damaged or cut off",
-                _ => failure.Message,
-            };
+            string reason =
+                failure is DecoderFallbackException ? "its UTF-16 or UTF-32 is damaged or cut off" : FileStart.ReasonOf(failure);
             throw new TransferException($"the input cannot be read after line {records?.Current.Line ?? 0}: {reason}");
         }
     }

@@ -1,23 +1,16 @@
-using System.IO.Compression;
 using System.Text;
 using Gache.Cli.Transfer.Model;
-using Gache.Primitives;
 
 namespace Gache.Cli.Transfer.Files;
 
-/// <summary>Turns a file as people save it into UTF-8: unpacks gzip, and converts UTF-16 and UTF-32.</summary>
+/// <summary>Turns a file as people save it into UTF-8: converts UTF-16 and UTF-32.</summary>
 internal static class TextBytes
 {
-    private const int HeadBytes = 8;
-
-    /// <summary>Returns the text of a stream in UTF-8. A byte order mark stays. The stream need not seek.</summary>
+    /// <summary>Returns the text of a file in UTF-8. A byte order mark stays.</summary>
     /// <exception cref="TransferException">The file is of a kind that cannot be imported.</exception>
-    public static Stream Open(Stream file)
+    public static Stream Open(FileStart file)
     {
-        byte[] head = new byte[HeadBytes];
-        head = head[..file.ReadAtLeast(head, HeadBytes, throwOnEndOfStream: false)];
-        var whole = new Rejoined(head, file);
-        if (head is [0x1F, 0x8B, ..]) return Open(new GZipStream(whole, CompressionMode.Decompress));
+        (byte[] head, Stream whole) = file;
         if (AdviceFor(head) is { } advice) throw new TransferException(advice);
         Encoding? encoding = head switch
         {
@@ -32,25 +25,10 @@ internal static class TextBytes
 
     private static string? AdviceFor(ReadOnlySpan<byte> head) => head switch
     {
-        _ when head.StartsWith("REDIS0"u8) || head.StartsWith("VALKEY0"u8) =>
-            "the input is a dump of Redis: start a redis-server on it, and import with --from",
         [(byte)'P', (byte)'K', 3, 4, ..] or [0x28, 0xB5, 0x2F, 0xFD, ..] or [0xFD, (byte)'7', (byte)'z', ..]
             or [(byte)'B', (byte)'Z', (byte)'h', ..] =>
             "the input is compressed, but not by gzip: unpack it first",
         [0, 0, 0, 0, ..] => "the input is not text. For a snapshot of etcd, restore it and use: etcdctl get '' --prefix -w json",
         _ => null,
     };
-
-    /// <summary>A stream whose first bytes were read already.</summary>
-    private sealed class Rejoined(ReadOnlyMemory<byte> head, Stream rest) : SequentialStream(FileAccess.Read)
-    {
-        public override int Read(byte[] buffer, int offset, int count)
-        {
-            if (head.IsEmpty) return rest.Read(buffer, offset, count);
-            count = Math.Min(count, head.Length);
-            head[..count].CopyTo(buffer.AsMemory(offset));
-            head = head[count..];
-            return count;
-        }
-    }
 }

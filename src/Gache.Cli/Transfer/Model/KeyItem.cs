@@ -53,7 +53,13 @@ internal readonly record struct KeyItem(KeyItemKind Kind, params byte[][] Values
             return new KeyItem(KeyItemKind.Plain, member, Encoding.ASCII.GetBytes(score.TrimStart('+')));
         if (!double.TryParse(score, NumberStyles.Float, CultureInfo.InvariantCulture, out double number) || !double.IsFinite(number))
             throw new BadKeyException("a score is not a number: write it as in 1.5, \"inf\" or \"-inf\"");
-        string text = number == 0 ? "0" : number.ToString(CultureInfo.InvariantCulture);
+        return Scored(member, number);
+    }
+
+    /// <summary>Returns a member of a sorted set. The score must not be NaN.</summary>
+    public static KeyItem Scored(byte[] member, double score)
+    {
+        string text = score == 0 ? "0" : double.IsFinite(score) ? score.ToString(CultureInfo.InvariantCulture) : score > 0 ? "inf" : "-inf";
         return new KeyItem(KeyItemKind.Plain, member, Encoding.ASCII.GetBytes(text));
     }
 

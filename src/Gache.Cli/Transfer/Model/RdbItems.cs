@@ -1,0 +1,63 @@
+using System.Globalization;
+using Gache.Rdb;
+
+namespace Gache.Cli.Transfer.Model;
+
+/// <summary>Converts between the keys of a transfer and those of RDB.</summary>
+internal static class RdbItems
+{
+    /// <summary>The kind of each <see cref="KeyType"/>.</summary>
+    private static readonly RdbKind[] Kinds = [RdbKind.Bytes, RdbKind.Hash, RdbKind.List, RdbKind.Set, RdbKind.SortedSet, RdbKind.Stream];
+
+    /// <summary>Returns a key of RDB as one of a transfer.</summary>
+    public static SourceKey ToKey(RdbKey key) => key.Value.OtherType is { } type
+        ? SourceKey.Bad(key.Database, key.Name, $"gache does not have the type {type}") with { ExpiresAt = key.ExpiresAt }
+        : new(key.Database, key.Name, (KeyType)Array.IndexOf(Kinds, key.Value.Kind), key.ExpiresAt, key.Value.Items.Select(ToKeyItem));
+
+    /// <summary>Returns items as a value of RDB.</summary>
+    /// <param name="type">The type of their key.</param>
+    /// <param name="items">The items.</param>
+    /// <param name="now">The date at which consumers count as last seen, in milliseconds since 1970.</param>
+    public static RdbValue ToValue(KeyType type, IEnumerable<KeyItem> items, long now) =>
+        new(Kinds[(int)type], items.Select(item => ToRdbItem(type, item, now)));
+
+    private static KeyItem ToKeyItem(RdbItem item) => item switch
+    {
+        RdbElement one => new(KeyItemKind.Plain, one.Bytes),
+        RdbField one => new(KeyItemKind.Plain, one.Name, one.Value) { ExpiresAt = one.ExpiresAt },
+        RdbMember one => KeyItem.Scored(one.Name, one.Score),
+        RdbEntry one => new(KeyItemKind.Entry, [EntryId.Format(one.Id), .. one.Fields]),
+        RdbCounters one => new(KeyItemKind.Counters, EntryId.Format(one.LastId), Digits(one.Added), EntryId.Format(one.MaxDeletedId)),
+        RdbGroup one => new(KeyItemKind.Group, one.Name, EntryId.Format(one.LastId), Digits(one.EntriesRead)),
+        RdbConsumer one => new(KeyItemKind.Consumer, one.Group, one.Name),
+        RdbPending one =>
+            new(KeyItemKind.Pending, one.Group, EntryId.Format(one.Id), one.Consumer, Digits(one.DeliveredAt), Digits(one.Deliveries)),
+        _ => throw new ArgumentOutOfRangeException(nameof(item)),
+    };
+
+    private static RdbItem ToRdbItem(KeyType type, KeyItem item, long now)
+    {
+        byte[][] values = item.Values;
+        return item.Kind switch
+        {
+            KeyItemKind.Plain when type == KeyType.Hash => new RdbField(values[0], values[1], item.ExpiresAt),
+            KeyItemKind.Plain when type == KeyType.SortedSet => new RdbMember(values[0], ScoreOf(values[1])),
+            KeyItemKind.Plain => new RdbElement(values[0]),
+            KeyItemKind.Entry => new RdbEntry(IdOf(values[0]), values[1..]),
+            KeyItemKind.Counters => new RdbCounters(IdOf(values[0]), NumberOf(values[1]) ?? 0, IdOf(values[2])),
+            KeyItemKind.Group => new RdbGroup(values[0], IdOf(values[1]), NumberOf(values[2])),
+            KeyItemKind.Consumer => new RdbConsumer(values[0], values[1], now, now),
+            _ => new RdbPending(values[0], values[2], IdOf(values[1]), NumberOf(values[3]) ?? now, NumberOf(values[4]) ?? 1),
+        };
+    }
+
+    private static byte[] Digits(long? number) => number is { } known ? KeyItem.Digits(known) : [];
+
+    private static long? NumberOf(byte[] text) => long.TryParse(text, CultureInfo.InvariantCulture, out long number) ? number : null;
+
+    private static UInt128 IdOf(byte[] text) => text.Length == 0 ? 0 : EntryId.Parse(text);
+
+    private static double ScoreOf(byte[] text) => text[^1] != 'f' ? double.Parse(text, CultureInfo.InvariantCulture)
+        : text[0] == '-' ? double.NegativeInfinity
+        : double.PositiveInfinity;
+}

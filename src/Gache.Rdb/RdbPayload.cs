@@ -1,0 +1,102 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using Gache.Rdb.Reading;
+using Gache.Rdb.Writing;
+
+namespace Gache.Rdb;
+
+/// <summary>Reads and writes the replies of <c>DUMP</c> and <c>FUNCTION DUMP</c>. Each ends with a version and a checksum.</summary>
+public static class RdbPayload
+{
+    private const int FootBytes = sizeof(ushort) + sizeof(ulong);
+
+    /// <summary>Returns true if a payload has a known version and the right checksum. Call it before reading one.</summary>
+    public static bool IsIntact(ReadOnlySpan<byte> payload) => payload.Length >= FootBytes
+        && VersionOf(payload) is <= RdbVersions.LatestOfRedis or RdbVersions.OfValkey
+        && RdbChecksum.Of(payload) == 0;
+
+    /// <summary>Begins to read the value of a key. Like a server, it ignores bytes behind the value.</summary>
+    /// <param name="payload">The payload. It must not change until the items are read.</param>
+    /// <param name="mayUse">
+    /// Is asked before each number and string, with the bytes that it takes when unpacked. False causes an <see cref="RdbException"/>.
+    /// </param>
+    /// <exception cref="RdbException">The payload is damaged.</exception>
+    public static RdbValue Read(ReadOnlyMemory<byte> payload, Func<long, bool>? mayUse = null)
+    {
+        RdbInput input = Open(payload, mayUse);
+        var code = (RdbCode)input.ReadByte();
+        if (code == RdbCode.Attachment)
+        {
+            ForeignValues.SkipAttachments(input);
+            code = (RdbCode)input.ReadByte();
+        }
+
+        // Migration tools label every payload with an old version. No released Redis writes the encoding that both families have.
+        int version = VersionOf(payload.Span);
+        bool isValkey = version == RdbVersions.OfValkey || (code == RdbCode.HashWithWholeDates && version < RdbVersions.WithFieldExpiry);
+        return new ValueDecoder(input, isValkey).Open(code) ?? throw input.Fault($"the value has the unknown type {(int)code}");
+    }
+
+    /// <summary>Returns the code of each library in a payload of functions.</summary>
+    /// <param name="payload">The payload.</param>
+    /// <param name="maxBytes">The most memory that all libraries may take when unpacked.</param>
+    /// <exception cref="RdbException">The payload is damaged, too large, or holds something else.</exception>
+    public static List<byte[]> ReadLibraries(ReadOnlyMemory<byte> payload, long maxBytes)
+    {
+        RdbInput input = Open(payload, bytes => (maxBytes -= bytes) >= 0);
+        List<byte[]> libraries = [];
+        while (input.HasMore())
+            libraries.Add((RdbCode)input.ReadByte() == RdbCode.Library ? input.ReadString() : throw input.Fault("it is no library"));
+
+        return libraries;
+    }
+
+    /// <summary>Returns the payload of a value, in the oldest version that holds its counters and the expiry of its fields.</summary>
+    /// <param name="value">The value. The items of a hash are enumerated twice.</param>
+    public static byte[] Write(RdbValue value)
+    {
+        long? earliest = value.Kind == RdbKind.Hash ? value.Items.Min(static item => ((RdbField)item).ExpiresAt) : null;
+        RdbOutput head = new(), body = new();
+        var encoder = new ValueEncoder(value.Kind, body, earliest);
+        foreach (RdbItem item in value.Items) encoder.Add(item);
+        RdbCode code = encoder.Finish(keepsCounters: true);
+        head.Write(code);
+        encoder.WriteHead(head);
+        int version = code == RdbCode.HashWithDates ? RdbVersions.WithFieldExpiry
+            : code == RdbCode.StreamWithCounters ? RdbVersions.WithFunctions
+            : RdbVersions.Common;
+        return Seal(head.Written, body.Written, version);
+    }
+
+    /// <summary>Returns the payload that holds the code of these libraries.</summary>
+    public static byte[] WriteLibraries(IEnumerable<byte[]> libraries)
+    {
+        var body = new RdbOutput();
+        foreach (byte[] code in libraries)
+        {
+            body.Write(RdbCode.Library);
+            body.WriteString(code);
+        }
+
+        return Seal([], body.Written, RdbVersions.WithFunctions);
+    }
+
+    private static int VersionOf(ReadOnlySpan<byte> payload) => BinaryPrimitives.ReadUInt16LittleEndian(payload[^FootBytes..]);
+
+    private static RdbInput Open(ReadOnlyMemory<byte> payload, Func<long, bool>? mayUse)
+    {
+        if (payload.Length < FootBytes) throw new RdbException(payload.Length, "it ends too early");
+        if (!MemoryMarshal.TryGetArray(payload, out ArraySegment<byte> bytes)) bytes = payload.ToArray();
+        return new RdbInput(bytes[..^FootBytes], mayUse);
+    }
+
+    private static byte[] Seal(ReadOnlySpan<byte> head, ReadOnlySpan<byte> body, int version)
+    {
+        byte[] payload = new byte[head.Length + body.Length + FootBytes];
+        head.CopyTo(payload);
+        body.CopyTo(payload.AsSpan(head.Length));
+        BinaryPrimitives.WriteUInt16LittleEndian(payload.AsSpan(^FootBytes), (ushort)version);
+        BinaryPrimitives.WriteUInt64LittleEndian(payload.AsSpan(^sizeof(ulong)), RdbChecksum.Of(payload.AsSpan(..^sizeof(ulong))));
+        return payload;
+    }
+}

@@ -1,0 +1,98 @@
+using System.Globalization;
+
+namespace Gache.Rdb.Reading;
+
+/// <summary>Turns each encoding of a value into items.</summary>
+/// <param name="input">The file or the payload.</param>
+/// <param name="isValkey">True if the encodings from 22 on have Valkey's meaning.</param>
+internal sealed class ValueDecoder(RdbInput input, bool isValkey)
+{
+    private const int PlainNode = 1, PackedNode = 2;
+
+    /// <summary>Decodes hashes, and knows the file's templates.</summary>
+    public HashDecoder Hashes => field ??= new HashDecoder(input);
+
+    /// <summary>Returns the score that a text stands for, or NaN.</summary>
+    public static double ParseScore(ReadOnlySpan<byte> text) =>
+        text.SequenceEqual("inf"u8) ? double.PositiveInfinity
+        : text.SequenceEqual("-inf"u8) ? double.NegativeInfinity
+        : double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double score) ? score
+        : double.NaN;
+
+    /// <summary>Begins the value that follows. Returns null if its encoding is unknown.</summary>
+    public RdbValue? Open(RdbCode code) => code switch
+    {
+        RdbCode.HashWithWholeDates when isValkey => new(RdbKind.Hash, Hashes.ReadPlain(endsWithDates: true)),
+        > RdbCode.HashWithWholeDates when isValkey => null,
+        RdbCode.String => new(RdbKind.Bytes, ReadPieces()),
+        RdbCode.List => new(RdbKind.List, ReadElements()),
+        RdbCode.ListZiplist => new(RdbKind.List, ReadElements(PackedForm.Ziplist)),
+        RdbCode.ListOfZiplists => new(RdbKind.List, ReadNodes(PackedForm.Ziplist)),
+        RdbCode.ListOfListpacks => new(RdbKind.List, ReadNodes(PackedForm.Listpack)),
+        RdbCode.Set => new(RdbKind.Set, ReadElements()),
+        RdbCode.SetOfIntegers => new(RdbKind.Set, ReadElements(PackedForm.Intset)),
+        RdbCode.SetListpack => new(RdbKind.Set, ReadElements(PackedForm.Listpack)),
+        RdbCode.SortedSet or RdbCode.SortedSetWithTextScores => new(RdbKind.SortedSet, ReadMembers(isText: code != RdbCode.SortedSet)),
+        RdbCode.SortedSetZiplist => new(RdbKind.SortedSet, ReadMembers(PackedForm.Ziplist)),
+        RdbCode.SortedSetListpack => new(RdbKind.SortedSet, ReadMembers(PackedForm.Listpack)),
+        RdbCode.Hash => new(RdbKind.Hash, Hashes.ReadPlain(endsWithDates: false)),
+        RdbCode.HashZipmap => new(RdbKind.Hash, Hashes.ReadPacked(PackedForm.Zipmap, code)),
+        RdbCode.HashZiplist => new(RdbKind.Hash, Hashes.ReadPacked(PackedForm.Ziplist, code)),
+        RdbCode.HashListpack or RdbCode.EarlyHashListpackWithDates or RdbCode.HashListpackWithDates =>
+            new(RdbKind.Hash, Hashes.ReadPacked(PackedForm.Listpack, code)),
+        RdbCode.HashWithWholeDates or RdbCode.HashWithDates => new(RdbKind.Hash, Hashes.ReadWithDates(code)),
+        >= RdbCode.HashListpackWithTemplate and <= RdbCode.HashOfTemplate => new(RdbKind.Hash, Hashes.ReadByTemplate(code)),
+        RdbCode.Stream or RdbCode.StreamWithCounters or RdbCode.StreamWithActiveDates or RdbCode.StreamWithProducers
+            or RdbCode.StreamWithReleases => new(RdbKind.Stream, new StreamDecoder(input, code).Read()),
+        RdbCode.Module => new(RdbKind.Other, [], ForeignValues.SkipModule(input)),
+        RdbCode.Array => new(RdbKind.Other, [], ForeignValues.SkipArray(input)),
+        _ => null,
+    };
+
+    private IEnumerable<RdbItem> ReadPieces()
+    {
+        foreach (byte[] piece in input.ReadPieces()) yield return new RdbElement(piece);
+    }
+
+    private IEnumerable<RdbItem> ReadElements()
+    {
+        for (long left = input.ReadCount(); left > 0; left--) yield return new RdbElement(input.ReadString());
+    }
+
+    private IEnumerable<RdbItem> ReadElements(PackedForm form)
+    {
+        for (var list = new PackedList(input, form); list.HasMore();) yield return new RdbElement(list.ReadBytes());
+    }
+
+    private IEnumerable<RdbItem> ReadNodes(PackedForm form)
+    {
+        for (long left = input.ReadCount(); left > 0; left--)
+        {
+            long node = form == PackedForm.Ziplist ? PackedNode : input.ReadCount();
+            if (node == PlainNode) yield return new RdbElement(input.ReadString());
+            else if (node != PackedNode) throw input.Damaged("a list");
+            else foreach (RdbItem element in ReadElements(form)) yield return element;
+        }
+    }
+
+    private IEnumerable<RdbItem> ReadMembers(bool isText)
+    {
+        for (long left = input.ReadCount(); left > 0; left--)
+            yield return Member(input.ReadString(), isText ? ReadTextScore() : BitConverter.Int64BitsToDouble(input.ReadInt64()));
+    }
+
+    private IEnumerable<RdbItem> ReadMembers(PackedForm form)
+    {
+        for (var list = new PackedList(input, form); list.HasMore();) yield return Member(list.ReadBytes(), list.ReadScore());
+    }
+
+    private double ReadTextScore() => input.ReadByte() switch
+    {
+        253 => double.NaN,
+        254 => double.PositiveInfinity,
+        255 => double.NegativeInfinity,
+        var length => ParseScore(input.Take(length)),
+    };
+
+    private RdbMember Member(byte[] name, double score) => double.IsNaN(score) ? throw input.Damaged("a score") : new(name, score);
+}

@@ -1,0 +1,75 @@
+namespace Gache.Rdb.Writing;
+
+/// <summary>Encodes one value. Its head is known last, and belongs before the body.</summary>
+/// <param name="kind">The type.</param>
+/// <param name="body">Takes the items. The caller may empty it between them.</param>
+/// <param name="earliestFieldExpiry">The earliest expiry among the fields of a hash; null writes none of them.</param>
+internal sealed class ValueEncoder(RdbKind kind, RdbOutput body, long? earliestFieldExpiry)
+{
+    private readonly StreamEncoder? stream = kind == RdbKind.Stream ? new StreamEncoder(body) : null;
+    private long count; // of the items, or of a string's bytes
+
+    /// <summary>The part of the value that was left out.</summary>
+    public RdbLoss Loss { get; private set; }
+
+    /// <summary>Adds the next item.</summary>
+    public void Add(RdbItem item)
+    {
+        switch (kind, item)
+        {
+            case (RdbKind.Bytes, RdbElement piece):
+                body.Write(piece.Bytes);
+                count += piece.Bytes.Length;
+                return;
+            case (RdbKind.List or RdbKind.Set, RdbElement element):
+                body.WriteString(element.Bytes);
+                break;
+            case (RdbKind.Hash, RdbField field):
+                if (earliestFieldExpiry is { } earliest) body.WriteNumber((field.ExpiresAt - earliest + 1) ?? 0);
+                else if (field.ExpiresAt is not null) Loss = RdbLoss.FieldExpiry;
+                body.WriteString(field.Name);
+                body.WriteString(field.Value);
+                break;
+            case (RdbKind.SortedSet, RdbMember member):
+                body.WriteString(member.Name);
+                body.WriteInt64(BitConverter.DoubleToInt64Bits(member.Score));
+                break;
+            case (RdbKind.Stream, _):
+                stream!.Add(item);
+                break;
+            default:
+                throw new ArgumentException($"The item does not belong to a value of the kind {kind}.", nameof(item));
+        }
+
+        count++;
+    }
+
+    /// <summary>Ends the body, and returns the encoding.</summary>
+    /// <param name="keepsCounters">True if a stream may have the encoding of Redis 7.0.</param>
+    public RdbCode Finish(bool keepsCounters)
+    {
+        if (stream is null)
+        {
+            return kind switch
+            {
+                RdbKind.Bytes => RdbCode.String,
+                RdbKind.List => RdbCode.List,
+                RdbKind.Set => RdbCode.Set,
+                RdbKind.SortedSet => RdbCode.SortedSet,
+                _ => earliestFieldExpiry is null ? RdbCode.Hash : RdbCode.HashWithDates,
+            };
+        }
+
+        if (stream.NeedsCounters && !keepsCounters) Loss = RdbLoss.StreamCounters;
+        bool hasCounters = stream.NeedsCounters && keepsCounters;
+        count = stream.Finish(hasCounters);
+        return hasCounters ? RdbCode.StreamWithCounters : RdbCode.Stream;
+    }
+
+    /// <summary>Writes the bytes before the body. Call it after <see cref="Finish"/>.</summary>
+    public void WriteHead(RdbOutput head)
+    {
+        if (earliestFieldExpiry is { } earliest) head.WriteInt64(earliest);
+        head.WriteNumber(count);
+    }
+}
