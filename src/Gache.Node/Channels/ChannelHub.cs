@@ -130,6 +130,19 @@ internal sealed partial class ChannelHub
         Notify(changed);
     }
 
+    /// <summary>Gives a notice of this node to its own subscribers of exactly that channel. No pattern matches it.</summary>
+    public void Announce(ReadOnlySpan<byte> channel, byte[] payload)
+    {
+        Subscriber[] changed;
+        lock (gate)
+        {
+            queues.Announce(new ChannelMessage(Topics.Of(TopicKind.Channel, channel), payload, key: null));
+            changed = TakeChanged();
+        }
+
+        Notify(changed);
+    }
+
     /// <summary>Releases the message that a client took last, and returns the number of those that wait.</summary>
     public int ReleaseAndCount(Subscriber subscriber)
     {

@@ -78,6 +78,14 @@ internal sealed class MessageQueues(ByteBudget budget)
         }
     }
 
+    /// <summary>Queues a message that is in no log, for the subscribers of exactly its channel.</summary>
+    public void Announce(ChannelMessage message)
+    {
+        if (!channels.TryGetValue(message.Topic, out Dictionary<Subscriber, Subscription>? exact)) return;
+        foreach (Subscription one in exact.Values)
+            if (!one.Subscriber.IsCutOff) Enqueue(new Delivery(message, one));
+    }
+
     /// <summary>Releases the last message of a subscriber, and takes the next one. Returns false if none waits.</summary>
     public bool TryTake(Subscriber subscriber, out Delivery delivery)
     {

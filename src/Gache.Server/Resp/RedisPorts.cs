@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using System.Net;
 using Gache.Node.Clients;
 using Gache.Node.Sessions;
 using Gache.Server.Hosting.Clients;
@@ -9,6 +10,9 @@ namespace Gache.Server.Resp;
 /// <summary>The servers of the Redis protocol at a node's ports, and the one timer that tells their clients of a lost leader.</summary>
 internal sealed class RedisPorts : IDisposable
 {
+    /// <summary>A client ignores the request to check its servers while it is checking them.</summary>
+    private const int RequestsToMove = 3;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan SentinelPollInterval = TimeSpan.FromMilliseconds(50);
 
@@ -23,7 +27,10 @@ internal sealed class RedisPorts : IDisposable
     {
         Api = new RedisServer(settings, node, meter) { MaxClients = maxClients };
         if (settings.Sentinel is { } options)
-            Sentinel = new RedisServer(settings, node, new NodeSentinel(options, settings, node, Api.Outage)) { MaxClients = maxClients };
+        {
+            var sentinel = new NodeSentinel(options, settings, node, Api.Outage, AskClientsToCheckServers);
+            Sentinel = new RedisServer(settings, node, sentinel) { MaxClients = maxClients };
+        }
 
         if (Sentinel is null && settings.CloseClientsAfter == TimeSpan.Zero) return;
         timer = new PeriodicTimer(Sentinel is null ? PollInterval : SentinelPollInterval, node.Router.Time);
@@ -37,8 +44,22 @@ internal sealed class RedisPorts : IDisposable
     public RedisServer? Sentinel { get; }
 
     /// <summary>Waits while clients follow the last announcement. Call it before the ports close.</summary>
-    public Task LetClientsMoveAsync() =>
-        Sentinel is not null && Sessions().Any() ? Task.Delay(TimeToMove, Api.Router.Time) : Task.CompletedTask;
+    public async Task LetClientsMoveAsync()
+    {
+        if (Sentinel is null || !Sessions().Any()) return;
+
+        // Other clients, such as those of a balancer, know no second master. They would stop writing too early.
+        bool hasOtherMaster = Api.Shard?.Status is { IsLeaderHeard: true } status && status.Leader != status.Node;
+        HashSet<IPAddress?> hosts = [.. Sentinel.Sessions.Values.Select(static session => session.Details.Host)];
+        foreach (RedisSession session in Api.Sessions.Values)
+            session.Details.MustMove = hasOtherMaster && hosts.Contains(session.Details.Host);
+
+        for (int i = 0; i < RequestsToMove; i++)
+        {
+            AskClientsToCheckServers();
+            await Task.Delay(TimeToMove / RequestsToMove, Api.Router.Time).ConfigureAwait(false);
+        }
+    }
 
     /// <inheritdoc/>
     public void Dispose()
@@ -47,6 +68,9 @@ internal sealed class RedisPorts : IDisposable
         Api.Dispose();
         Sentinel?.Dispose();
     }
+
+    /// <summary>Uses the channel that StackExchange.Redis has for this purpose. See Sentinel/DESIGN.md.</summary>
+    private void AskClientsToCheckServers() => Api.Channels.Announce("__Booksleeve_MasterChanged"u8, [(byte)'*']);
 
     private async Task PollAsync(PeriodicTimer ticks)
     {

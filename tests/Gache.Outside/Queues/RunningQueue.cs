@@ -29,7 +29,9 @@ internal sealed class RunningQueue : IAsyncDisposable
     /// <param name="addresses">One server, or several Sentinels.</param>
     /// <param name="pauseMilliseconds">The pause of a producer after each job.</param>
     /// <param name="password">The password of the servers and the Sentinels; empty for none.</param>
-    public static async Task<RunningQueue[]> StartAllAsync(IEnumerable<string> addresses, int pauseMilliseconds, string password = "")
+    /// <param name="celeryOptions">Further options of Celery's worker.</param>
+    public static async Task<RunningQueue[]> StartAllAsync(
+        IEnumerable<string> addresses, int pauseMilliseconds, string password = "", params string[] celeryOptions)
     {
         var environment = new Dictionary<string, string>(VariablesOf(addresses, pauseMilliseconds, password))
         {
@@ -43,7 +45,7 @@ internal sealed class RunningQueue : IAsyncDisposable
         return
         [
             new("Sidekiq", environment, ["/usr/bin/sidekiq", "-r", ruby], ["/usr/bin/ruby", ruby]),
-            new("Celery", environment, [Python, "-m", "celery", "-A", "jobs", "worker"], [Python, "-m", "jobs"]),
+            new("Celery", environment, [Python, "-m", "celery", "-A", "jobs", "worker", .. celeryOptions], [Python, "-m", "jobs"]),
             new("BullMQ", environment, ["node", Path.Combine(Sources, "bullmq/jobs.js")]),
             new("Hangfire", environment, [dotnet, "hangfire"]),
         ];

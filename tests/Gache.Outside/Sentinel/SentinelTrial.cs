@@ -42,6 +42,9 @@ internal sealed class SentinelTrial(SentinelStore store) : IAsyncDisposable
 
     private static readonly TimeSpan BetweenRestarts = TimeSpan.FromSeconds(8);
 
+    /// <summary>The manual advises these. Without them a worker of Celery 5.2 may stand still after it has connected anew.</summary>
+    private static readonly string[] CeleryOptions = ["--without-gossip", "--without-mingle", "--without-heartbeat"];
+
     private RunningQueue[] writers = [];
     private RunningQueue[] queues = [];
 
@@ -55,7 +58,7 @@ internal sealed class SentinelTrial(SentinelStore store) : IAsyncDisposable
         int master = await store.MasterAmongAsync(Machines.All);
         string[] addresses = balancer is null ? [.. Machines.All.Select(one => $"{store.Sentinels[(master + one) % 3]}")] : [balancer];
         writers = await RunningQueue.StartWritersAsync(addresses, PauseMilliseconds, SentinelStore.Password, isLongForm ? 1 : 3);
-        if (isLongForm) queues = await RunningQueue.StartAllAsync(addresses, PauseMilliseconds, SentinelStore.Password);
+        if (isLongForm) queues = await RunningQueue.StartAllAsync(addresses, PauseMilliseconds, SentinelStore.Password, CeleryOptions);
         await WorkAsync(isLongForm ? 50 : 3);
     }
 

@@ -34,7 +34,6 @@ public sealed class SentinelTests
     [Theory]
     [InlineData("ROLE", "[\"sentinel\" [\"jobs\"]]")]
     [InlineData("PING", "PONG")]
-    [InlineData("SENTINEL REPLICAS jobs", "[]")]
     [InlineData("SENTINEL CKQUORUM jobs", "OK ")]
     [InlineData("SENTINEL HELP", "[SENTINEL <subcommand>")]
     [InlineData("SENTINEL GET-MASTER-ADDR-BY-NAME Jobs", "nil")]
@@ -49,6 +48,19 @@ public sealed class SentinelTests
         using RespClient client = await RespClient.OpenAsync(port);
 
         Assert.StartsWith(expected, await client.AskLineAsync(line), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Only_the_newer_name_of_the_question_lists_the_other_members()
+    {
+        await using TestNode node = await StartAsync();
+        using RespClient client = await RespClient.OpenAsync(port);
+        var own = new MemberStatus(node.Shard.Status.Node, "", "node1.test:8001", "leader", null, null);
+        node.Shard.Status = node.Shard.Status with { Members = [own, own with { Node = new NodeId(99), ApiAddress = "node2.test:8002" }] };
+
+        string replicas = await client.AskLineAsync("SENTINEL REPLICAS jobs");
+        Assert.Matches(@"^\[\[.name. .node2.test:8002.[^\]]* .flags. .slave.[^\]]*]]$", replicas);
+        Assert.Equal("[]", await client.AskLineAsync("SENTINEL SLAVES jobs"));
     }
 
     [Fact]

@@ -15,7 +15,7 @@ internal static class HangfireJobs
     public static void Run()
     {
         string addresses = Environment.GetEnvironmentVariable("ADDRESSES")!;
-        string sentinel = addresses.Contains(',') ? ",serviceName=queues" : "";
+        string sentinel = addresses.Contains(',') ? ",serviceName=queues,connectTimeout=1000" : "";
         GlobalConfiguration.Configuration
             .SetDataCompatibilityLevel(CompatibilityLevel.Version_180)
             .UseColouredConsoleLogProvider(LogLevel.Error)

@@ -2,12 +2,13 @@ using System.Text;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Primitives;
+using Gache.Replication;
 using Gache.Server.Hosting.Clients;
 
 namespace Gache.Server.Resp.Sentinel;
 
 /// <summary>Names the leader of this node's shard as the master, and announces each change. See DESIGN.md.</summary>
-internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings, NodeParts node, Outage outage)
+internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings, NodeParts node, Outage outage, Action masterChanged)
 {
     /// <summary>How long <c>+switch-master</c> waits for clients that are connecting anew. It would end those of ioredis.</summary>
     public static readonly TimeSpan SwitchDelay = TimeSpan.FromMilliseconds(500);
@@ -58,6 +59,19 @@ internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings
         }
     }
 
+    /// <summary>Returns the other members of the master's shard, with their API addresses.</summary>
+    public List<SentinelPeer> MembersBeside(SentinelPeer? master)
+    {
+        List<SentinelPeer> members = [];
+        foreach (MemberStatus member in node.Shard?.Status.Members ?? [])
+        {
+            if (member.Node == master?.Node || !HostPort.TryParse(member.ApiAddress, out HostPort address)) continue;
+            members.Add(new SentinelPeer(member.Node, address, Others.Any(other => other.Node == member.Node && other.IsDown)));
+        }
+
+        return members;
+    }
+
     /// <summary>Announces the changes since the last call. Only one thread may call it.</summary>
     public void Poll()
     {
@@ -78,7 +92,12 @@ internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings
     {
         if (seenMaster is not { } seen || seen.Address != master)
         {
-            if (seenMaster?.Address is { } lost) Publish("+sdown", $"master {Name} {lost.Host} {lost.Port}");
+            if (seenMaster?.Address is { } lost)
+            {
+                Publish("+sdown", $"master {Name} {lost.Host} {lost.Port}");
+                masterChanged();
+            }
+
             (seenMaster, announcedMaster) = ((master, node.Router.Time.GetTimestamp()), announcedMaster ?? master);
         }
         else if (announcedMaster is { } former && former != master && node.Router.Time.GetElapsedTime(seen.Since) >= SwitchDelay)

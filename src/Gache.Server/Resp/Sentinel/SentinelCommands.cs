@@ -62,7 +62,10 @@ internal static class SentinelCommands
                 if (master is null) reply.Error($"ERR {NoMaster}");
                 else WriteMaster(sentinel, master, status!, reply);
                 break;
-            case ("REPLICAS" or "SLAVES", 3):
+            case ("REPLICAS", 3):
+                WriteReplicas(sentinel, master, reply);
+                break;
+            case ("SLAVES", 3):
                 reply.Array(0); // DESIGN.md says why
                 break;
             case ("SENTINELS", 3):
@@ -105,11 +108,21 @@ internal static class SentinelCommands
         [
             ("role-reported", "master"),
             ("config-epoch", $"{status.Term}"),
-            ("num-slaves", "0"),
+            ("num-slaves", $"{sentinel.MembersBeside(master).Count}"),
             ("num-other-sentinels", $"{sentinel.Others.Count}"),
             ("quorum", $"{(status.Members.Count(static member => member.Role != "learner") / 2) + 1}"),
         ];
         WriteRecord(master, sentinel.Name, "master", more, reply);
+    }
+
+    private static void WriteReplicas(NodeSentinel sentinel, SentinelPeer? master, RespWriter reply)
+    {
+        List<SentinelPeer> replicas = sentinel.MembersBeside(master);
+        (string, string)[] more = master is null
+            ? [("master-link-status", "err")]
+            : [("master-link-status", "ok"), ("master-host", master.Address.Host), ("master-port", $"{master.Address.Port}")];
+        reply.Array(replicas.Count);
+        foreach (SentinelPeer replica in replicas) WriteRecord(replica, $"{replica.Address}", "slave", more, reply);
     }
 
     private static void WriteRecord(SentinelPeer peer, string name, string role, (string, string)[] more, RespWriter reply)
