@@ -1,6 +1,5 @@
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
-using Gache.Store.Commands;
 
 namespace Gache.Replication.Requests;
 
@@ -14,8 +13,7 @@ internal sealed class StoppedRequests(
     private readonly long earlyTicks = ReplicaOptions.InTicks(state.Options.RequestTimeout * 2 / 5);
     private readonly List<Operation> afterLoan = [];
 
-    /// <summary>Below level 4 a request may come from a released version, which would take an unknown code for a fault.</summary>
-    private Refusal Busy => state.Store.FeatureLevel >= FeatureLevels.Fourth ? Refusals.Busy : Refusals.DeadlineInQueue;
+    private Refusal Busy => Refusals.BusyAt(state.Store.FeatureLevel);
 
     /// <summary>Refuses the requests that have waited for three fifths of their time.</summary>
     /// <param name="isLent">True if the store is lent.</param>
