@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Raft.Membership;
+using Gache.Store.Eviction;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Replication;
@@ -114,6 +115,14 @@ internal static partial class Events
 
     [LoggerMessage(EventId = 149, Level = LogLevel.Information, Message = "no other shard looks for a member at this address any more, so this node serves again")]
     public static partial void ServesAgain(this ILogger log);
+
+    [LoggerMessage(EventId = 191, Level = LogLevel.Information,
+        Message = "the store has reached 80 % of --max-memory, so the least recently used keys of {Keys} are evicted (--evict)")]
+    public static partial void Evicts(this ILogger log, CacheKeys keys);
+
+    [LoggerMessage(EventId = 192, Level = LogLevel.Warning,
+        Message = "memory is short, but --evict needs feature level 3. Run gache cluster upgrade")]
+    public static partial void CannotEvict(this ILogger log);
 
     [LoggerMessage(EventId = 147, Level = LogLevel.Critical, Message = "{Words}")]
     public static partial void StandsApart(this ILogger log, string words);

@@ -74,6 +74,7 @@ public sealed class Replica : ITransportEvents
     private readonly Applier applier;
     private readonly StateComparison comparison;
     private readonly SpaceWatch space;
+    private readonly Evictor? evictor;
     private readonly MissingFiles missing;
     private readonly KeptFiles files;
     private readonly SnapshotTaker taker;
@@ -149,6 +150,7 @@ public sealed class Replica : ITransportEvents
         proposer = new WriteProposer(state, writes, answers, waits, space, levels, parts.Pacer);
         overdueLoan = new OverdueLoan(state, loan);
         rehearser = new Rehearser(state, answers, reads, space, levels, loan);
+        if (parts.Options.Evict is { } cache) evictor = new Evictor(state, space, rehearser, cache);
         stoppedRequests = new StoppedRequests(state, incoming, writes, rehearser, reads, answers);
         receipts = new Receipts(parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, answers.AfterStep);
         applier = new Applier(
@@ -612,7 +614,7 @@ public sealed class Replica : ITransportEvents
     /// <returns>True if there is more to do at once.</returns>
     private bool Step()
     {
-        (bool more, bool isLent, bool mayLend) = (false, loan.IsOut, false);
+        (bool more, bool isLent) = (false, loan.IsOut);
         try
         {
             if (isLent)
@@ -636,17 +638,17 @@ public sealed class Replica : ITransportEvents
                 transfer.Continue();
                 CheckFollowerReads();
                 TakeRequests();
-                bool awaitsApply = !Propose(out mayLend);
+                NextProposal proposal = Propose();
                 DrainCore();
                 PerformOutputs();
                 ulong applied = state.AppliedIndex;
-                more = Apply() || (awaitsApply && state.AppliedIndex != applied);
+                more = Apply() || proposal == NextProposal.AtOnce || (proposal == NextProposal.AfterApply && state.AppliedIndex != applied);
                 more |= waits.SeeChanges() && (writes.Count > 0 || reads.Count > 0);
                 ItemWaits.SeeChanges();
                 if (!expiry.HoldsReads) more |= reads.ServeConfirmed();
                 while (inspections.TryDequeue(out Action<bool>? look)) look(!state.IsLoading);
                 Observe();
-                isLent = !state.HasEnded && (applier.TryLend() || (mayLend && rehearser.TryLend()));
+                isLent = !state.HasEnded && (applier.TryLend() || (proposal == NextProposal.LongRequest && rehearser.TryLend()));
                 NoteStop(isLent || applier.AwaitsGroup || rehearser.IsLongPending);
             }
         }
@@ -760,6 +762,7 @@ public sealed class Replica : ITransportEvents
         reads.Freshness.Tick(now);
         if (now / StatusEveryTicks == before / StatusEveryTicks) return;
         files.Tick(now);
+        if (!state.IsLoading) evictor?.Report();
         snapshots.Look(isNeededNow: supply.NeedSnapshotNow());
         if (now / DiskEveryTicks != before / DiskEveryTicks) LookAtTheDisk();
         outgoing.Report = new MemberReport(state.AppliedIndex, comparison.Latest.Index, comparison.Latest.Checksum, parts.Options.MaxStoreBytes, space.IsOwnLow)
@@ -786,6 +789,7 @@ public sealed class Replica : ITransportEvents
                 case CoreMessage message: Take(message, arrival.From, arrival.Order); break;
                 case SnapshotChunk chunk when !members.Own.IsMute && !isLent: installer.Take(chunk); break; // it is sent again
                 case SnapshotChunkAnswer answer: sender.Take(answer, state.NowTick); break;
+                case KeysRead read when state.IsLeader && !isLent: evictor?.Take(read); break;
                 case LostDataNotice notice: Take(notice); break;
                 case SpeedTestMessage test when members.Own.NotServing is null: slow.Take(test, arrival.From); break;
             }
@@ -925,28 +929,40 @@ public sealed class Replica : ITransportEvents
     }
 
     /// <summary>Proposes what waits.</summary>
-    /// <param name="mayLend">True if a long request may begin at the end of this step.</param>
-    /// <returns>False if proposals must wait until more of the log is applied.</returns>
-    private bool Propose(out bool mayLend)
+    private NextProposal Propose()
     {
-        mayLend = false;
-        if (!state.IsLeader || core.IsWriting || state.IsLoading || taker.IsFull || transfer.HoldsProposals) return true;
-        if (rehearser.IsLongPending) return false;
+        if (!state.IsLeader || core.IsWriting || state.IsLoading || taker.IsFull || transfer.HoldsProposals) return NextProposal.AfterInput;
+        if (rehearser.IsLongPending) return NextProposal.AfterApply;
         if (snapshots.WantsFixedIndex) snapshots.LeadToFixedIndex();
-        if (!expiry.TryBeginTerm()) return false;
-        if (rehearser.IsLongDue) return mayLend = rehearser.IsLogApplied;
+        if (!expiry.TryBeginTerm()) return NextProposal.AfterApply;
+        if (evictor is not null && Evict(evictor) is { } held) return held;
+        if (rehearser.IsLongDue) return rehearser.IsLogApplied ? NextProposal.LongRequest : NextProposal.AfterApply;
         (int Commands, long Bytes) rehearsed = default;
         if (rehearser.IsWaiting)
         {
-            if (parts.Pacer.IsPacing || !core.TakesProposals) return true;
-            if (!rehearser.CanFollowLog()) return false;
+            if (parts.Pacer.IsPacing || !core.TakesProposals) return NextProposal.AfterInput;
+            if (!rehearser.CanFollowLog()) return NextProposal.AfterApply;
             rehearsed = rehearser.Rehearse();
         }
 
         if (rehearsed.Commands == 0 && writes.Count > 0 && !parts.Pacer.IsPacing) expiry.PassDates();
         proposer.ProposeBatch(rehearsed.Commands, rehearsed.Bytes);
         expiry.ProposeIfDue();
-        return true;
+        return NextProposal.AfterInput;
+    }
+
+    /// <summary>Frees memory if that is due. Returns null if other proposals may follow.</summary>
+    private NextProposal? Evict(Evictor cache)
+    {
+        if (cache.IsDue)
+        {
+            if (!rehearser.CanFollowLog()) return NextProposal.AfterApply;
+            cache.Evict();
+        }
+
+        if (!cache.HoldsWrites) return null;
+        expiry.ProposeIfDue();
+        return cache.IsDue ? NextProposal.AtOnce : NextProposal.AfterApply;
     }
 
     private void DrainCore()
@@ -1144,5 +1160,16 @@ public sealed class Replica : ITransportEvents
         events.Clear();
         arrivals.Clear();
         outgoing.Clear();
+    }
+
+    /// <summary>Says when the step can propose again.</summary>
+    private enum NextProposal
+    {
+        AfterInput,
+        AfterApply,
+        AtOnce,
+
+        /// <summary>A long request may begin at the end of this step.</summary>
+        LongRequest,
     }
 }

@@ -9,6 +9,9 @@ public sealed class ReplicaCounters
     /// <summary>Commands on keys of several slots that this node carried out as the leader. A move of slots can part such keys.</summary>
     public long CommandsAcrossSlots { get; internal set; }
 
+    /// <summary>The keys whose eviction this replica has proposed.</summary>
+    public long EvictedKeys { get; internal set; }
+
     /// <summary>Entries applied.</summary>
     public long Applied { get; internal set; }
 

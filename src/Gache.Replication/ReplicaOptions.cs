@@ -1,5 +1,6 @@
 using Gache.Replication.History;
 using Gache.Store.Effects;
+using Gache.Store.Eviction;
 using Gache.Store.Snapshots;
 
 namespace Gache.Replication;
@@ -56,6 +57,9 @@ public sealed record ReplicaOptions
 
     /// <summary>The store's memory above which this node accepts no puts, in bytes.</summary>
     public long MaxStoreBytes { get; init; } = long.MaxValue;
+
+    /// <summary>The keys that may go when memory is short; null for none.</summary>
+    public CacheKeys? Evict { get; init; }
 
     /// <summary>The bytes of old records that a running snapshot may keep (<see cref="SnapshotCapture.IsFull"/>).</summary>
     public long MaxPreimageBytes { get; init; } = SnapshotCapture.DefaultPreimageBytesMax;

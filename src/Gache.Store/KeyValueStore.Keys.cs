@@ -58,6 +58,7 @@ public sealed partial class KeyValueStore
     {
         ulong revision = present.Revision;
         table.SetDue(slot, key, newDue);
+        Reads?.Note(key, Revision);
         NoteChange(slot, key);
         Notify(KeyEvents.Generic, "expire"u8, slot, key);
         return new ApplyResult(ApplyStatus.Done, revision, true);

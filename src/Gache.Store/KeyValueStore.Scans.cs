@@ -143,7 +143,7 @@ public sealed partial class KeyValueStore
     }
 
     /// <summary>Moves the cursor past the reserved keys that a prefix does not match. Returns true if it then is at a match.</summary>
-    private bool FindMatch(ref BlockCursor cursor, int slot, ReadOnlySpan<byte> prefix)
+    internal bool FindMatch(ref BlockCursor cursor, int slot, ReadOnlySpan<byte> prefix)
     {
         if (cursor.IsAtEnd) return false;
         if (ReservedKeys.IsReserved(cursor.Record.Key) && FeatureLevel >= FeatureLevels.Third && !ReservedKeys.IsReserved(prefix))
@@ -153,7 +153,7 @@ public sealed partial class KeyValueStore
     }
 
     /// <summary>Moves the cursor to the first key of a slot that has the prefix and comes after <paramref name="after"/>.</summary>
-    private void SeekNext(ref BlockCursor cursor, int slot, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> after)
+    internal void SeekNext(ref BlockCursor cursor, int slot, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> after)
     {
         if (!after.IsEmpty && after.SequenceCompareTo(prefix) >= 0) cursor.SeekBehind(table.Blocks, slot, after);
         else cursor.SeekFrom(table.Blocks, slot, prefix);

@@ -25,6 +25,9 @@ public sealed partial class KeyValueStore
     /// <remarks>The items of a removed collection are due at once.</remarks>
     public ulong NextDueMilliseconds => sweeping.Count > 0 ? 0 : due.NextAt;
 
+    /// <summary>True while items of removed collections still take memory.</summary>
+    public bool HasDroppedItems => sweeping.Count > 0;
+
     /// <summary>True if records wait for their deletion, so that a leader should propose the next time entry at once.</summary>
     /// <remarks>Removed collections are not hurried beside a snapshot or a backup. It would have to keep each deleted item.</remarks>
     public bool IsBehind => due.NextAt <= time.Applied || (sweeping.Count > 0 && table.Capture is null && table.Backups.Length == 0);

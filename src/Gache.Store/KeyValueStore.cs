@@ -3,6 +3,7 @@ using System.IO.Hashing;
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
+using Gache.Store.Eviction;
 using Gache.Store.Memory;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
@@ -76,6 +77,9 @@ public sealed partial class KeyValueStore : IDisposable
             return XxHash128.HashToUInt128(state);
         }
     }
+
+    /// <summary>Gets the reads of keys; null if no key may be evicted.</summary>
+    public RecentReads? Reads { get; set; }
 
     /// <summary>The native memory that is allocated and not yet freed, in bytes.</summary>
     internal long NativeBytes => ledger.SlabBytes + ledger.Values.Bytes;
@@ -231,8 +235,12 @@ public sealed partial class KeyValueStore : IDisposable
     public void Dispose() => Clear();
 
     /// <summary>Finds the record of a key that has not expired.</summary>
-    internal bool TryFind(int slot, ReadOnlySpan<byte> key, out BlockRecord record) =>
-        table.Blocks.TryFind(slot, key, out record) && !(record.Expires && IsHidden(slot, record));
+    internal bool TryFind(int slot, ReadOnlySpan<byte> key, out BlockRecord record)
+    {
+        if (!table.Blocks.TryFind(slot, key, out record)) return false;
+        Reads?.Note(key, Revision);
+        return !(record.Expires && IsHidden(slot, record));
+    }
 
     private void MoveTo(ulong index)
     {

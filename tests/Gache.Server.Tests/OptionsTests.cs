@@ -113,6 +113,7 @@ public sealed class OptionsTests
             ["access-log"] = "true", ["slow-request"] = "2s", ["log-keys"] = "none", ["otlp-endpoint"] = "http://127.0.0.1:4318",
             ["cluster-key"] = "/keys/cluster.key", ["api-certificate"] = "/keys/api.pem", ["insecure-api"] = "true", ["requirepass"] = "a",
             ["sentinel-port"] = "26379", ["sentinel-name"] = "Jobs", ["sentinel-advertise"] = "out.test:36379",
+            ["evict"] = "cache:*,DB2",
             ["close-clients-after"] = "3s",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
@@ -128,6 +129,7 @@ public sealed class OptionsTests
         {
             Assert.Equal([IPAddress.Any], options.Listen);
             Assert.Equal(new SentinelOptions(26379, "Jobs", new HostPort("out.test", 36379)), options.Sentinel);
+            Assert.Equal("db0/cache:*,db2/*", options.Evict?.ToString());
             Assert.Equal(TimeSpan.FromSeconds(3), options.CloseClientsAfter);
             Assert.Equal((RedisMode.Standalone, true), (options.RedisMode, options.AllowsRedisFlush));
             Assert.Equal((new HostPort("node7.test", 8007), new HostPort("node7.test", 7007)), (options.AdvertisedApi, options.AdvertisedRaft));

@@ -45,6 +45,12 @@ public class RedisSeedsTests
     public void No_seed_tears_loses_or_doubles_a_large_transaction(bool hasShards) =>
         Play(hasShards ? OfShards : Options, RedisPlot.LargeCommands, count: 2);
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void No_seed_evicts_a_key_outside_the_cache(bool hasShards) =>
+        Play((hasShards ? OfShards : Options) with { Replica = CacheWrites.SmallReplica() }, RedisPlot.FullCache, count: 1);
+
     [Fact]
     public void No_seed_breaks_a_Redis_command_in_one_shard()
     {
@@ -88,6 +94,7 @@ public class RedisSeedsTests
         int worlds = PlayedSeeds.Play(options, count, test).Count;
         TestContext.Current.TestOutputHelper?.WriteLine($"{counts}");
         string[] checks = plot == RedisPlot.CalmQueues ? [RedisCounts.Jobs, RedisCounts.Wakings] :
+            plot == RedisPlot.FullCache ? [RedisCounts.Evictions, RedisCounts.Tallies, RedisCounts.Jobs] :
             plot == RedisPlot.LargeCommands ? [RedisCounts.Groups, RedisCounts.Tallies] :
         [
             RedisCounts.Tallies, RedisCounts.Conflicts, RedisCounts.SumsAcrossSlots, RedisCounts.Orders, RedisCounts.Expiries,

@@ -112,6 +112,9 @@ public sealed class World
     /// <summary>True if there are several shards. Nodes then gossip, and slots move.</summary>
     internal bool IsCluster => options.Shards > 1;
 
+    /// <summary>The options of all replicas.</summary>
+    internal ReplicaOptions ReplicaOptions => options.Replica;
+
     internal History History { get; }
 
     /// <summary>Causes the faults. Clients may ask for more, to hit their requests under way.</summary>

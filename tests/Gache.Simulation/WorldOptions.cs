@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Raft.Log;
+using Gache.Replication;
 using Gache.Simulation.Faults;
 using Gache.Simulation.Nodes;
 using Gache.Simulation.Workload;
@@ -9,6 +10,9 @@ namespace Gache.Simulation;
 /// <summary>The options of a world. Options that are not set are drawn from the seed.</summary>
 public sealed record WorldOptions
 {
+    /// <summary>The options of all replicas.</summary>
+    public ReplicaOptions Replica { get; init; } = NodeSizes.Replica;
+
     /// <summary>How long faults happen, in the world's time.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromMinutes(10);
 

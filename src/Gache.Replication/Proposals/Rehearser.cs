@@ -106,13 +106,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     public (int Commands, long Bytes) Rehearse()
     {
         Refusal? noSpace = Begin(isLong: false);
-        for (ulong index = state.AppliedIndex + 1; index <= core.LastIndex; index++)
-        {
-            Invariant.Holds(core.TryGetCached(index, out Entry entry), $"a rehearsal follows entry {index}, which is not in memory");
-            if (entry.Kind == EntryKind.Command) rehearsal.Follow(entry.Payload.Span);
-        }
-
-        (rehearsedTick, awaitsApply) = (state.NowTick, false);
+        FollowLog();
         while (!rehearsal.IsFull && waiting.TryPeek(out RequestOperation? next))
         {
             if (RefusalOf(next.Request) is { } refusal)
@@ -132,6 +126,17 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         }
 
         return Propose(rehearsal.End());
+    }
+
+    /// <summary>Rehearses changes that no client waits for, and proposes them. Call this only if <see cref="CanFollowLog"/>.</summary>
+    /// <returns>True if there is an entry.</returns>
+    public bool ProposeOwn(Action<Rehearsal> change)
+    {
+        Begin(isLong: false);
+        FollowLog();
+        rehearsal.Limits = null;
+        change(rehearsal);
+        return Propose(rehearsal.End()).Commands > 0;
     }
 
     /// <summary>Lends the store for the next long request, if it is due and the store has the state that its entry would meet.</summary>
@@ -196,7 +201,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     public void Expire()
     {
         while (TakeExpired(state.NowTick) is { } first)
-            answers.Refuse(first, first.Request.IsLong ? Refusals.Busy : Refusals.DeadlineInQueue);
+            answers.Refuse(first, first.Request.IsLong ? Refusals.BusyAt(state.Store.FeatureLevel) : Refusals.DeadlineInQueue);
 
         for (; proposed.TryPeek(out var late) && late.Request.DeadlineTick <= state.NowTick; TakeProposed())
             answers.Refuse(late.Request, late.Request.HasChanged ? Refusals.TimedOut : Refusals.NoQuorum);
@@ -238,6 +243,17 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         (rehearsal.UsedReserve, acrossSlots) = (space.UsedReserve, rehearsal.CommandsAcrossSlots);
         rehearsal.Begin(state.Now);
         return noSpace;
+    }
+
+    private void FollowLog()
+    {
+        for (ulong index = state.AppliedIndex + 1; index <= core.LastIndex; index++)
+        {
+            Invariant.Holds(core.TryGetCached(index, out Entry entry), $"a rehearsal follows entry {index}, which is not in memory");
+            if (entry.Kind == EntryKind.Command) rehearsal.Follow(entry.Payload.Span);
+        }
+
+        (rehearsedTick, awaitsApply) = (state.NowTick, false);
     }
 
     private bool TryRun(RequestOperation operation, Refusal? noSpace)

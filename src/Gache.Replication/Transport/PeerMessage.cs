@@ -11,8 +11,8 @@ public abstract record PeerMessage
     public required NodeId To { get; init; }
 
     /// <summary>True if the message uses the bulk connection. An empty append does, because it must not overtake earlier entries.</summary>
-    public bool IsBulk =>
-        this is SnapshotChunk or CoreMessage { Message.Kind: MessageKind.Append } or SpeedTestMessage { Kind: SpeedTestKind.Probe };
+    public bool IsBulk => this is SnapshotChunk or KeysRead
+        or CoreMessage { Message.Kind: MessageKind.Append } or SpeedTestMessage { Kind: SpeedTestKind.Probe };
 }
 
 /// <summary>A message of the consensus core, together with what the replicas tell each other.</summary>
@@ -123,6 +123,13 @@ public sealed record LostDataNotice : PeerMessage
 
     /// <summary>The API addresses of members at which to rejoin.</summary>
     public required IReadOnlyList<string> ApiAddresses { get; init; }
+}
+
+/// <summary>Tells the leader which keys of a cache a follower has read. It is sent from feature level 4 on, and may be lost.</summary>
+public sealed record KeysRead : PeerMessage
+{
+    /// <summary>The CRC-32C of each key.</summary>
+    public required IReadOnlyList<uint> Hashes { get; init; }
 }
 
 /// <summary>The four messages of a speed test, in their order. The test finds out how fast a follower would be as the leader.</summary>

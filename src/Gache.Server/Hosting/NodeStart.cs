@@ -33,6 +33,7 @@ internal static class NodeStart
                 RequestTimeout = options.RequestTimeout,
                 MaxCommandTime = options.MaxCommandTime,
                 MaxGroupBytes = memory.LargeCommandHeapBytes,
+                Evict = options.Evict,
             },
             Raft = memory.Raft.WithElectionTicks((int)(options.ElectionTimeout / ReplicaOptions.Tick)),
             Transport = (identity, events) => Connect(options, keys, identity, events, calls, log),
@@ -71,6 +72,7 @@ internal static class NodeStart
 
     /// <summary>Returns the options by which clients would notice a change of their node. No value may depend on a secret.</summary>
     private static SharedOptions SharedOptionsOf(ServerOptions options, MemoryPlan memory) => SharedOptions.Of(
+        ("--evict", options.Evict?.ToString() ?? "not set"),
         ("--max-value", ByteSize.Format(memory.MaxValueBytes)),
         ("--max-command-time", $"{(long)options.MaxCommandTime.TotalMilliseconds}ms"),
         ("--redis-mode", options.RedisMode == RedisMode.Standalone ? "standalone" : "cluster"),

@@ -73,6 +73,7 @@ internal sealed class NodeMetrics
         Counter("gache.server.elections_won", "times this node was elected", counters => counters.ElectionsWon);
         Counter("gache.server.commands_across_slots", "commands on keys of several slots that this node carried out as the leader",
             counters => counters.CommandsAcrossSlots);
+        Counter("gache.store.evicted_keys", "keys that this node evicted as the leader", counters => counters.EvictedKeys);
         Counter("gache.server.slow_leader_handovers", "times this node handed leadership over because it was slow",
             counters => counters.SlowLeaderHandovers);
         Counter("gache.server.proposals", "commands proposed here as leader", counters => counters.Proposals);

@@ -3,6 +3,7 @@ using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Store.Eviction;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Options;
@@ -40,6 +41,9 @@ internal abstract record GivenOptions
 
     /// <summary>The limit of the store's memory in bytes; null for a quarter of the available memory.</summary>
     public long? MaxMemoryBytes { get; set; }
+
+    /// <summary>The keys that may go when memory is short; null for none.</summary>
+    public CacheKeys? Evict { get; set; }
 
     /// <summary>How long a request may take before it is answered 503 or 504.</summary>
     public TimeSpan RequestTimeout { get; set; } = OptionTable.DefaultRequestTimeout;

@@ -118,6 +118,12 @@ internal static class OptionTable
     [
         new("max-value", "SIZE", "8MiB if memory allows", "largest value, at most 8MiB", OptionValues.MaxValue),
         new("max-memory", "SIZE", "a quarter of the machine's or container's memory", "limit of the store's memory; at the limit puts get 507", OptionValues.MaxMemory),
+        new("evict", "LIST", "none",
+            "keys that may go when memory is short, least recently used first: prefixes and databases, as in cache:,db2",
+            OptionValues.Evict)
+        {
+            MayRepeat = true,
+        },
         new("request-timeout", "TIME", "5s", "a request that takes longer is answered 503 or 504; 100ms to 5m, a plain number is seconds", OptionValues.RequestTimeout),
         new("max-command-time", "TIME", "5s",
             "a Redis command or script that runs longer is undone and refused; its shard waits meanwhile; 100ms to 5m",

@@ -4,6 +4,7 @@ using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Store.Eviction;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Options;
@@ -219,6 +220,15 @@ internal static class OptionValues
             return $"use a size from 1 to 8MiB, as in 512KiB{ByteSize.WhyNot(value)}";
         draft.MaxValueBytes = (int)bytes;
         return null;
+    }
+
+    public static string? Evict(OptionsDraft draft, string value)
+    {
+        // Only commas separate: a split at a blank would leave a shorter prefix, and evict more than the operator has named.
+        string[] items = [.. TypedText.Clean(value).Split(',').Select(TypedText.Clean).Where(static item => item.Length > 0)];
+        if (items.Any(static item => TypedText.Split(item).Count > 1)) return "separate the prefixes and databases by commas";
+        draft.Evict = CacheKeys.Parse(items, out string? error);
+        return error;
     }
 
     public static string? MaxMemory(OptionsDraft draft, string value)

@@ -209,6 +209,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         if (open.Count > 0 && open.TryGetValue(key, out Collection? collection)) Save(collection);
         if (!table.Blocks.TryFind(slot, key.Span, out record)) return false;
+        Store.Reads?.Note(key.Span, Store.Revision);
         bool isOver = record.Expires && Store.Remaining(slot, record.Due, Now) == 0;
         hasMetExpired |= isOver;
         return !isOver;

@@ -17,7 +17,7 @@ public sealed class KeyedWritesTests
     [Fact]
     public void Over_the_limit_of_kept_answers_only_new_keyed_writes_are_refused_until_old_answers_expire()
     {
-        using Room room = Limited(3, Room.ReplicaSizes with { MaxIdempotencyRecords = Most });
+        using Room room = Room.With(3, Room.ReplicaSizes with { MaxIdempotencyRecords = Most });
 
         // All are sent at once, so that writes under way are counted, too.
         Task<WriteAnswer>[] asked = [.. Enumerable.Range(0, Most + 5).Select(i => room.Leader.Replica.WriteAsync(Keyed(i)).AsTask())];
@@ -37,7 +37,7 @@ public sealed class KeyedWritesTests
     [Fact]
     public void A_client_with_numbered_keys_writes_for_fifteen_minutes_and_each_write_counts_once()
     {
-        using Room room = Limited(3, Room.ReplicaSizes with { MaxIdempotencyRecords = Most });
+        using Room room = Room.With(3, Room.ReplicaSizes with { MaxIdempotencyRecords = Most });
         for (int number = 1; number <= 15 * 20; number++)
         {
             WriteAnswer answer = Write(room, Numbered(number));
@@ -69,7 +69,7 @@ public sealed class KeyedWritesTests
     [Fact]
     public void All_members_warn_before_the_limit_and_locks_and_releasing_writes_pass_it()
     {
-        using Room room = Limited(3, Room.ReplicaSizes with { MaxIdempotencyRecords = Most });
+        using Room room = Room.With(3, Room.ReplicaSizes with { MaxIdempotencyRecords = Most });
         Write(room, Numbered(1));
         for (int i = 1; i < Most * 7 / 10; i++) Write(room, i);
         room.Until("all warn", () => room.Seats.TrueForAll(seat => seat.Replica.Status.Has(AlarmCode.IdempotencyLow)));
@@ -89,7 +89,7 @@ public sealed class KeyedWritesTests
     public void Answers_leave_memory_for_locks_in_a_small_store()
     {
         using var empty = new Store.KeyValueStore();
-        using Room room = Limited(1, Room.ReplicaSizes with { MaxStoreBytes = empty.Bytes + (512 << 10) });
+        using Room room = Room.With(1, Room.ReplicaSizes with { MaxStoreBytes = empty.Bytes + (512 << 10) });
         Refusal? refusal = null;
         for (int i = 0; refusal is null; i++) refusal = Write(room, i).Refusal;
         Assert.Equal(RefusalCode.IdempotencyFull, refusal.Code);
@@ -100,7 +100,7 @@ public sealed class KeyedWritesTests
     public void Large_answers_of_transactions_raise_the_alarm_and_leave_memory_for_locks()
     {
         using var empty = new Store.KeyValueStore();
-        using Room room = Limited(1, Room.ReplicaSizes with { MaxStoreBytes = empty.Bytes + (2 << 20) });
+        using Room room = Room.With(1, Room.ReplicaSizes with { MaxStoreBytes = empty.Bytes + (2 << 20) });
         room.Write("large", valueBytes: 6_000);
         TxnOperation[] operations =
         [
@@ -138,20 +138,6 @@ public sealed class KeyedWritesTests
         room.Time.Advance(TimeSpan.FromMinutes(9));
         room.Tick(500);
         Assert.Equal(last, room.Leader.Core.LastIndex);
-    }
-
-    private static Room Limited(int voters, ReplicaOptions options)
-    {
-        Room room = Room.OfVoters(voters);
-        foreach (Seat seat in room.Seats.ToList())
-        {
-            seat.Options = options;
-            seat.Kill();
-            seat.Start();
-        }
-
-        room.Until("one leads", () => room.Seats.Any(seat => seat.Leads && seat.Core.HasCommittedInTerm));
-        return room;
     }
 
     private static WriteAnswer Write(Room room, int number) => Write(room, Keyed(number));

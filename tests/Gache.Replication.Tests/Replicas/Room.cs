@@ -63,6 +63,21 @@ internal sealed class Room : IDisposable
         return room;
     }
 
+    /// <summary>Returns a room whose voters have other options.</summary>
+    public static Room With(int voters, ReplicaOptions options)
+    {
+        Room room = OfVoters(voters);
+        foreach (Seat seat in room.Seats.ToList())
+        {
+            seat.Options = options;
+            seat.Kill();
+            seat.Start();
+        }
+
+        room.Until("one leads", () => room.Seats.Any(seat => seat.Leads && seat.Core.HasCommittedInTerm));
+        return room;
+    }
+
     public Seat AddSeat()
     {
         Seats.Add(new Seat(this, $"n{Seats.Count + 1}"));

@@ -44,6 +44,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
         var queues = new Queues(this, random.Fork());
         modelled = new ModelledKeys(this, random.Fork());
         workloads = plot == RedisPlot.CalmQueues ? [queues] :
+            plot == RedisPlot.FullCache ? [new CacheWrites(this), tallies, queues] :
             plot == RedisPlot.LargeCommands ? [new LargeTransactions(this, random.Fork()), tallies] :
         [
             tallies, tallies, tallies, new Transfers(this, random.Fork()), new OrderedPairs(this, random.Fork()), modelled, modelled,
@@ -198,6 +199,9 @@ internal enum RedisPlot
 
     /// <summary>A world without faults has only queues. Workers must be woken in time while slots move and leaders change.</summary>
     CalmQueues,
+
+    /// <summary>All faults of the world meet a cache that is larger than the memory.</summary>
+    FullCache,
 
     /// <summary>All faults of the world meet transactions that fill groups of entries.</summary>
     LargeCommands,

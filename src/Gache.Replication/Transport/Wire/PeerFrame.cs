@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store.Eviction;
 
 namespace Gache.Replication.Transport.Wire;
 
@@ -41,6 +42,7 @@ internal static class PeerFrame
         SnapshotChunkAnswer = 3,
         LostDataNotice = 4,
         SpeedTest = 5,
+        KeysRead = 6,
     }
 
     /// <summary>Returns the number of bytes that <see cref="Write"/> will write for this message.</summary>
@@ -54,6 +56,7 @@ internal static class PeerFrame
             SnapshotChunkAnswer => SnapshotBody.AnswerSize,
             LostDataNotice notice => LostDataNoticeBody.SizeOf(notice),
             SpeedTestMessage test => SpeedTestBody.SizeOf(test),
+            KeysRead read => read.Hashes.Count * sizeof(uint),
             _ => throw new InvariantBrokenException($"{message.GetType()} has no frame"),
         };
         Invariant.Holds(size <= MaxLength, $"a frame of {size} bytes would exceed {MaxLength}");
@@ -85,6 +88,10 @@ internal static class PeerFrame
             case SpeedTestMessage test:
                 Begin(writer, FrameType.SpeedTest);
                 SpeedTestBody.Write(writer, test);
+                break;
+            case KeysRead read:
+                Begin(writer, FrameType.KeysRead);
+                foreach (uint hash in read.Hashes) writer.WriteUInt32(hash);
                 break;
             default:
                 throw new InvariantBrokenException($"{message.GetType()} has no frame");
@@ -126,7 +133,7 @@ internal static class PeerFrame
             return PeerFrameRead.Bad;
         }
 
-        if (type > (byte)FrameType.SpeedTest)
+        if (type > (byte)FrameType.KeysRead)
         {
             fault = $"a frame has the unknown type {type}";
             return PeerFrameRead.Bad;
@@ -152,12 +159,20 @@ internal static class PeerFrame
             case FrameType.SnapshotChunkAnswer: isWhole = SnapshotBody.TryReadAnswer(ref reader, from, to, out message); break;
             case FrameType.LostDataNotice: isWhole = LostDataNoticeBody.TryRead(ref reader, from, to, out message); break;
             case FrameType.SpeedTest: isWhole = SpeedTestBody.TryRead(ref reader, to, out message); break;
+            case FrameType.KeysRead: message = new KeysRead { To = to, Hashes = ReadHashes(ref reader) }; break;
         }
 
         if (isWhole && reader.IsValid && reader.Remaining == 0) return message is null ? PeerFrameRead.KeepAlive : PeerFrameRead.Message;
         message = null;
         fault = $"the fields of a {(FrameType)type} frame of {length} bytes are not valid";
         return PeerFrameRead.Bad;
+    }
+
+    private static uint[] ReadHashes(ref ByteReader reader)
+    {
+        uint[] hashes = new uint[Math.Min(reader.Remaining / sizeof(uint), RecentReads.MaxUnreported)];
+        foreach (ref uint hash in hashes.AsSpan()) hash = reader.ReadUInt32();
+        return hashes;
     }
 
     private static void Begin(ByteWriter writer, FrameType type)

@@ -1,0 +1,70 @@
+using System.Globalization;
+using System.Text;
+
+namespace Gache.Store.Eviction;
+
+/// <summary>The keys that may be evicted: prefixes, and whole databases.</summary>
+public sealed class CacheKeys
+{
+    /// <summary>The most prefixes. Each read and write is compared with all of them.</summary>
+    public const int MaxPrefixes = 32;
+
+    private readonly string text;
+
+    private CacheKeys(IEnumerable<(int Database, string Prefix)> parts)
+    {
+        Prefixes = [.. parts.Select(static part => Databases.KeyOf(part.Database, Encoding.UTF8.GetBytes(part.Prefix)).ToArray())];
+        text = string.Join(',', parts.Select(static part => $"db{part.Database}/{part.Prefix}*").Order(StringComparer.Ordinal));
+    }
+
+    /// <summary>The prefixes of the stored keys. That of database 0 is empty.</summary>
+    internal byte[][] Prefixes { get; }
+
+    /// <summary>Reads a list of the forms <c>cache:</c>, <c>db2</c> and <c>db2/cache:</c>. A prefix may end with a star.</summary>
+    /// <param name="texts">The items of the list.</param>
+    /// <param name="error">Says what to write instead; null if the list is valid.</param>
+    /// <returns>Null if the list is not valid.</returns>
+    public static CacheKeys? Parse(IReadOnlyList<string> texts, out string? error)
+    {
+        (int Database, string Prefix)[] parts = [.. texts.Select(Split).Distinct()];
+        error = parts.Length is 0 or > MaxPrefixes ? $"give 1 to {MaxPrefixes} prefixes or databases, as in cache:,db2"
+            : texts.Select(ErrorOf).FirstOrDefault(static one => one is not null);
+        return error is null ? new CacheKeys(parts) : null;
+    }
+
+    /// <summary>Returns true if a stored key may be evicted.</summary>
+    public bool Contains(ReadOnlySpan<byte> key)
+    {
+        foreach (byte[] prefix in Prefixes)
+            if (prefix.Length == 0 ? !ReservedKeys.IsReserved(key) : key.StartsWith(prefix)) return true;
+
+        return false;
+    }
+
+    /// <summary>Returns the list in a form that is the same for all its spellings.</summary>
+    public override string ToString() => text;
+
+    private static (int Database, string Prefix) Split(string item)
+    {
+        string[] halves = item.Split('/', 2);
+        return item.StartsWith("db", StringComparison.OrdinalIgnoreCase)
+            && int.TryParse(halves[0].AsSpan(2), NumberStyles.None, CultureInfo.InvariantCulture, out int database)
+            ? (database, halves.Length == 2 ? halves[1].TrimEnd('*') : "")
+            : (0, item.TrimEnd('*'));
+    }
+
+    private static string? ErrorOf(string item)
+    {
+        (int database, string prefix) = Split(item);
+        string word = item.ToLowerInvariant();
+        bool isSetting = word is "on" or "off" or "yes" or "no" or "true" or "false" or "none" or "noeviction" or "db"
+            || word.Split('-') is ["allkeys" or "volatile", "lru" or "lfu" or "random" or "ttl"];
+        return database >= Databases.Count ? $"the databases are db0 to db{Databases.Count - 1}"
+            : item.TrimEnd('*').Length == 0 ? "write db0 for all keys of database 0, with its locks and jobs"
+            : item.All(char.IsAsciiDigit) ? $"write db{item} for the database, or {item}* for the prefix"
+            : isSetting ? "name the keys that may go, as in cache:,db2. Without the option no key is evicted"
+            : prefix.AsSpan().ContainsAny('*', '?', '\0') ? "give the beginning of the keys, as in cache:; patterns are not supported"
+            : Encoding.UTF8.GetByteCount(prefix) > Databases.MaxNameBytes(database) ? "a prefix is longer than any key"
+            : null;
+    }
+}

@@ -1,0 +1,111 @@
+using Gache.Store.Blocks;
+using Gache.Store.Changes;
+using Gache.Store.Items;
+using Gache.Store.Slots;
+
+namespace Gache.Store.Eviction;
+
+/// <summary>Walks around the keys of a cache in laps, and finds those least recently used. See DESIGN.md, "Eviction".</summary>
+/// <param name="store">The store. Its owner must make this object an observer.</param>
+/// <param name="keys">The keys that may be evicted.</param>
+/// <param name="reads">Their last reads.</param>
+public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads reads) : IChangeObserver
+{
+    private const int MaxFound = 1_024;
+    private const int MaxSamples = 1_024;
+
+    /// <summary>The work of one search, in passed records: about a millisecond.</summary>
+    private const int MaxWork = 8_192;
+
+    private const int WorkOfSeek = 4;
+
+    private readonly List<ulong> samples = []; // last uses of the keys that this lap has spared
+    private long spared;
+    private long sampleEvery = 1;
+    private ulong coldUpTo;
+    private int lapsWithoutFind;
+    private bool hasLapMetKeys;
+    private (int Slot, int Prefix, byte[] After) hand = (0, 0, []);
+
+    /// <summary>False if a whole lap has met no key, and none has come since.</summary>
+    public bool MayExist { get; private set; } = true;
+
+    /// <summary>Continues the lap until the found keys have this many bytes, or until the work of one search is done.</summary>
+    public List<byte[]> Search(long wantedBytes)
+    {
+        List<byte[]> found = [];
+        var cursor = default(BlockCursor);
+        for (int work = 0; work < MaxWork && hand.Slot < Slot.Count; work++, MoveHand())
+        {
+            if (store.Table.Blocks.IsEmpty(hand.Slot) || !store.IsServed(hand.Slot)) continue;
+            work += WorkOfSeek;
+            byte[] prefix = keys.Prefixes[hand.Prefix];
+            for (store.SeekNext(ref cursor, hand.Slot, prefix, hand.After); store.FindMatch(ref cursor, hand.Slot, prefix);)
+            {
+                BlockRecord record = cursor.Record;
+                if (IsCold(record))
+                {
+                    found.Add(record.Key.ToArray());
+                    wantedBytes -= BytesOf(record);
+                }
+
+                if (++work >= MaxWork || wantedBytes <= 0 || found.Count == MaxFound)
+                {
+                    hand.After = record.Key.ToArray();
+                    return found;
+                }
+
+                cursor.MoveNext();
+            }
+        }
+
+        if (hand.Slot == Slot.Count) EndLap();
+        return found;
+    }
+
+    /// <inheritdoc/>
+    public void KeyChanged(in KeyChange change)
+    {
+        if (!hasLapMetKeys && change.Kind == KeyChangeKind.Put && keys.Contains(change.Key)) MayExist = hasLapMetKeys = true;
+    }
+
+    /// <inheritdoc/>
+    public void SlotChanged(int slot, in SlotState before, in SlotState after) => StateReplaced();
+
+    /// <inheritdoc/>
+    public void StateReplaced() => MayExist = hasLapMetKeys = true;
+
+    private static long BytesOf(BlockRecord record) =>
+        record.Length + (record.IsHead ? CollectionHead.Parse(record.Value).Bytes : record.IsLarge ? record.Large.Length : 0);
+
+    private void MoveHand() => hand = hand.Prefix + 1 < keys.Prefixes.Length ? (hand.Slot, hand.Prefix + 1, []) : (hand.Slot + 1, 0, []);
+
+    private bool IsCold(BlockRecord record)
+    {
+        hasLapMetKeys = true;
+        ulong lastUse = Math.Max(Math.Min(record.Revision, store.Revision), reads.LastReadOf(record.Key, store.Revision));
+        if (lastUse <= coldUpTo) lapsWithoutFind = 0;
+        else if (spared++ % sampleEvery == 0) AddSample(lastUse);
+        return lastUse <= coldUpTo;
+    }
+
+    private void AddSample(ulong lastUse)
+    {
+        samples.Add(lastUse);
+        if (samples.Count < MaxSamples) return;
+        for (int i = 0; i < MaxSamples / 2; i++) samples[i] = samples[2 * i];
+        samples.RemoveRange(MaxSamples / 2, MaxSamples / 2);
+        sampleEvery *= 2;
+    }
+
+    private void EndLap()
+    {
+        samples.Sort();
+
+        // Clients may use all keys in each lap. Some must go nevertheless.
+        lapsWithoutFind = samples.Count == 0 ? 0 : lapsWithoutFind + 1;
+        coldUpTo = samples.Count == 0 ? 0 : lapsWithoutFind > 2 ? ulong.MaxValue : samples[samples.Count / 4];
+        samples.Clear();
+        (MayExist, hasLapMetKeys, hand, spared, sampleEvery) = (hasLapMetKeys, false, (0, 0, []), 0, 1);
+    }
+}

@@ -1,0 +1,39 @@
+using Gache.Replication;
+using Gache.Simulation.Nodes;
+using Gache.Store;
+using Gache.Store.Eviction;
+
+namespace Gache.Simulation.Redis;
+
+/// <summary>Fills a cache beyond the memory. Its keys may go, but only whole. The other workloads check that no other key goes.</summary>
+internal sealed class CacheWrites(RedisWorld redis) : IRedisWorkload
+{
+    private const int KnownKeys = 100;
+    private const int Members = 12;
+
+    private static readonly string Items = string.Join(' ', Enumerable.Range(0, Members).Select(static i => $"{i}{new string('x', 100)}"));
+
+    private readonly Queue<string> written = new();
+
+    /// <summary>Returns the options of replicas whose cache has about 100 KiB.</summary>
+    public static ReplicaOptions SmallReplica()
+    {
+        using var empty = new KeyValueStore();
+        return NodeSizes.Replica with { MaxStoreBytes = (empty.Bytes + (200 << 10)) / 4 * 5, Evict = CacheKeys.Parse(["cache:"], out _) };
+    }
+
+    /// <inheritdoc/>
+    public async Task ActAsync(RedisSocket connection, int focus)
+    {
+        if (!redis.IsUpgraded) return;
+        string key = $"cache:{redis.NewKey()}";
+        RedisReply stored = (await connection.SendAsync($"SADD {key} {Items}").ConfigureAwait(false))[0];
+        if ($"{stored}".Contains("--max-memory", StringComparison.Ordinal)) redis.World.Fail(new("a cache has filled the memory", key));
+        if (stored.IsExecuted) written.Enqueue(key);
+        if (written.Count <= KnownKeys) return;
+        RedisReply left = (await connection.SendAsync($"SCARD {written.Dequeue()}").ConfigureAwait(false))[0];
+        if (!left.IsExecuted) return;
+        if (left.Number == 0) redis.Count(RedisCounts.Evictions);
+        else if (left.Number != Members) redis.World.Fail(new("a part of a key was evicted", $"{left}"));
+    }
+}
