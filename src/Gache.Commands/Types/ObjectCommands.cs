@@ -33,7 +33,7 @@ internal static class ObjectCommands
         StoredKey key = context.Keys.Find(args[2]);
         if (!isKnown) context.Reply.Error(Unknown(args, "OBJECT", ObjectSyntax));
         else if (!key.Exists) context.Reply.Null();
-        else if (isOfAccess) context.Reply.Error("ERR access time and frequency are not tracked, because gache evicts no keys");
+        else if (isOfAccess) context.Reply.Error("ERR access time and frequency are not tracked for each key");
         else if (args.Is(1, "REFCOUNT"u8)) context.Reply.Number(1);
         else context.Reply.Bulk(EncodingOf(context.KindOf(key), isPacked: key.Head is null));
     }

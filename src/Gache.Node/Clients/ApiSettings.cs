@@ -108,6 +108,9 @@ internal sealed record ApiSettings
     /// <summary>A node that cannot serve for this long closes its Redis connections; zero for never.</summary>
     public TimeSpan CloseClientsAfter { get; init; }
 
+    /// <summary>True if <c>--evict</c> is given.</summary>
+    public bool Evicts { get; init; }
+
     /// <summary>True if other nodes can join this one, or if it belongs to a cluster.</summary>
     public bool IsJoinable { get; init; }
 

@@ -80,7 +80,7 @@ internal sealed class Evictor
             if (rehearsal.IsFull) break;
             Invariant.Holds(keys.Contains(key), "a key would be evicted that --evict does not name");
             rehearsal.BeginCommand(Slot.Of(key), outdated: null);
-            rehearsal.Remove(key);
+            if (rehearsal.Remove(key)) rehearsal.Notify(KeyEvents.Evicted, "evicted"u8, key);
             rehearsal.EndCommand(out bool hasChanged);
             if (hasChanged && state.Counters.EvictedKeys++ == 0) state.Logger.Evicts(keys);
         }

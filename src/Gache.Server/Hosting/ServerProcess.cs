@@ -271,6 +271,7 @@ internal sealed partial class ServerProcess(
         KeyspaceEvents = options.KeyspaceEvents,
         Sentinel = options.Sentinel,
         CloseClientsAfter = options.CloseClientsAfter,
+        Evicts = options.Evict is not null,
         IsJoinable = options.RaftListen is not null || options.ClusterListen is not null,
         ForwardTimeout = options.RequestTimeout + TimeSpan.FromSeconds(1),
         LeaderTimeout = Router.LeaderTimeoutFor(options.RequestTimeout),

@@ -52,7 +52,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params string[] 
             "ERR the matching keys have", "ERR KEYS takes too long"),
         new("too-many-subscriptions", "the node has too many subscriptions or patterns. Use fewer, or give the node more memory",
             "OOM this node has too many subscriptions", "ERR this node has too many patterns"),
-        new("memory-full", "the store is full, and gache evicts no keys. Delete keys, let them expire, or raise --max-memory", "OOM "),
+        new("memory-full", "the store is full. Delete keys, let them expire, name a cache in --evict, or raise --max-memory", "OOM "),
         new("disk-full", "a disk of the shard is nearly full. Free space there; /readyz names the node", "MISCONF "),
         new("cross-shard", "its keys are in different shards. Give them the same {tag}", "CROSSSLOT "),
         new("unsupported-setting", "gache has options instead of CONFIG SET. Turn that off in the library, and see gache --help",
