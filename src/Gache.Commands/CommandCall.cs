@@ -46,7 +46,11 @@ public sealed class CommandCall
             IsOnOneSlot &= reach != Reach.Shard;
             IsReadOnly &= !row.IsWrite || (row.AccessWith(args) & KeyAccess.Write) == 0;
             for (int i = 0; i < args.Count; i++) bytes += sizeof(uint) + args.Span(i).Length;
-            foreach (int i in row.Keys.In(args)) Meet(command.KeyAt(i).Span);
+            foreach (int i in row.Keys.In(args))
+            {
+                NeedsLeader |= args.Span(i).IsEmpty;
+                Meet(command.KeyAt(i).Span);
+            }
         }
 
         foreach (WatchedKey one in Watched)

@@ -38,13 +38,7 @@ public static class CommandErrors
 
     /// <summary>Returns the error for a key that no database can hold; null if its length is right.</summary>
     public static string? OfKey(int database, int length) =>
-        length == 0 ? "ERR a key has at least one byte"
-        : length > Databases.MaxNameBytes(database) ? $"ERR a key has at most {Databases.MaxNameBytes(database)} bytes"
-        : null;
-
-    /// <summary>Returns that error for a key of a command. A script may declare the empty key, to build other names from it.</summary>
-    public static string? OfKey(CommandRow command, int database, int length) =>
-        length == 0 && command.Script != ScriptArgument.None ? null : OfKey(database, length);
+        length > Databases.MaxNameBytes(database) ? $"ERR a key has at most {Databases.MaxNameBytes(database)} bytes" : null;
 
     /// <summary>Returns the error for a caller without a right.</summary>
     /// <param name="what">"key" or "channel".</param>

@@ -193,4 +193,7 @@ public enum ScriptArgument
 
     /// <summary>The argument is the script's SHA-1, in hexadecimal digits.</summary>
     Hash,
+
+    /// <summary>The argument is the name of a function. The script is its library.</summary>
+    Function,
 }

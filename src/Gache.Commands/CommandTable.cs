@@ -1,7 +1,9 @@
 using System.Text;
 using Gache.Commands.Channels;
 using Gache.Commands.Scripts;
+using Gache.Commands.Scripts.Functions;
 using Gache.Commands.Types;
+using Gache.Commands.Types.Geo;
 using Gache.Commands.Types.Hashes;
 using Gache.Commands.Types.HyperLogLogs;
 using Gache.Commands.Types.Lists;
@@ -23,14 +25,14 @@ public static class CommandTable
     [
         .. StringCommands.All, .. CounterCommands.All, .. RangeCommands.All, LcsCommand.Row, .. BitCommands.All, .. BitFieldCommands.All,
         .. HyperLogLogCommands.All, .. HashCommands.All, .. ListCommands.All, .. SetCommands.All,
-        .. SortedSetCommands.All,
+        .. SortedSetCommands.All, .. GeoCommands.All,
         .. StreamCommands.All,
         .. KeyCommands.All, .. CopyCommands.All, .. ObjectCommands.All, .. SortCommands.All,
         .. ScriptCommands.All, .. ChannelCommands.All,
     ];
 
-    private static readonly CommandIndex<CommandRow> Index =
-        new([.. All, WatchCommand.Row, ReadCommands.PinRow, ShardFlushCommand.Row, .. StoredScripts.All]); // after All
+    private static readonly CommandIndex<CommandRow> Index = // after All
+        new([.. All, WatchCommand.Row, ReadCommands.PinRow, ShardFlushCommand.Row, .. StoredScripts.All, .. StoredLibraries.All]);
 
     /// <summary>Finds a command by its name, in upper or lower case.</summary>
     public static CommandRow? Find(ReadOnlySpan<byte> name) => Index.Find(name);

@@ -51,4 +51,7 @@ public enum CommandTraits
 
     /// <summary>The connection ends after the reply.</summary>
     EndsConnection = 1 << 15,
+
+    /// <summary>The command uses the scores of a sorted set as positions.</summary>
+    Geographic = 1 << 16,
 }

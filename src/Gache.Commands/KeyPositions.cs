@@ -37,8 +37,8 @@ public readonly record struct KeyPositions(int First, int Last, int Step)
         if (Find is not null) return Find(args);
         if (CountAt == 0) return First == 0 ? default : new(First, Math.Min(args.Count, (Last < 0 ? args.Count + Last : Last) + 1), Step);
         int from = CountAt + 1;
-        bool isRight = Numbers.TryParse(args.Span(CountAt), out long count) && count >= 0 && count <= args.Count - from;
-        return new(from, isRight ? from + (int)count : from, Step, Before: First < CountAt ? First : 0);
+        bool isRight = Numbers.TryParse(args.Span(CountAt), out long count) && count >= 0 && count <= (args.Count - from) / Step;
+        return new(from, isRight ? from + ((int)count * Step) : from, Step, Before: First < CountAt ? First : 0);
     }
 }
 

@@ -7,9 +7,6 @@ public static class MissingCommands
 {
     private static readonly (string Instead, string Names)[] Table =
     [
-        ("gache has no functions: send the script with EVAL", "FCALL FCALL_RO FUNCTION"),
-        ("gache has no geographic index",
-            "GEOADD GEODIST GEOHASH GEOPOS GEOSEARCH GEOSEARCHSTORE GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO"),
         ("gache loads no modules", "MODULE"),
         ("a database is a part of its keys, so two cannot be swapped: let clients SELECT the other one", "SWAPDB"),
         ("use gache backup and restore", "SAVE BGSAVE BGREWRITEAOF LASTSAVE DUMP RESTORE MIGRATE"),
@@ -27,8 +24,8 @@ public static class MissingCommands
     private static readonly string[] WithoutHint =
     [
         "LOLWUT", "PFDEBUG", "PFSELFTEST", "RESTORE-ASKING", "HEXPIRE", "HEXPIREAT", "HEXPIRETIME", "HPERSIST", "HPEXPIRE", "HPEXPIREAT",
-        "HPEXPIRETIME", "HPTTL", "HTTL", "HGETDEL", "HGETEX", "HSETEX", "XACKDEL", "XDELEX", "DELEX", "DELIFEQ", "DIGEST", "MSETEX",
-        "VADD", "VSIM", "WAITAOF",
+        "HPEXPIRETIME", "HPTTL", "HTTL", "HGETDEL", "HGETEX", "HSETEX", "XACKDEL", "XDELEX",
+        "VADD", "VSIM",
     ];
 
     /// <summary>Returns the name of a missing command that a Redis server would execute; null for any other name.</summary>

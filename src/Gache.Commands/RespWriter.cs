@@ -140,7 +140,12 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     public void Real(double number)
     {
         Span<byte> text = stackalloc byte[Numbers.MaxRealBytes];
-        text = text[..Numbers.Format(number, text)];
+        Real(text[..Numbers.Format(number, text)]);
+    }
+
+    /// <summary>Writes a floating-point number that is formatted already.</summary>
+    public void Real(ReadOnlySpan<byte> text)
+    {
         if (IsVersion3) Line((byte)',', text);
         else Bulk(text);
     }

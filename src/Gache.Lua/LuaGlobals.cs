@@ -32,4 +32,11 @@ public sealed class LuaGlobals
     internal LuaTable Table { get; } = new();
 
     internal LuaTable StringMetatable { get; } = new();
+
+    /// <summary>Makes the read of a table's missing field an error, as that of a missing global is.</summary>
+    public static void ForbidMissingFields(LuaTable table)
+    {
+        table.Metatable = new LuaTable();
+        table.Metatable.Define("__index", static call => throw call.Run.Errors.MissingGlobal(call.Text(1), level: 1));
+    }
 }

@@ -7,11 +7,12 @@ namespace Gache.Lua;
 public sealed class LuaRun
 {
     private readonly List<(LuaValue Name, LuaValue Value)> ownGlobals = [];
+    private LuaTable visibleGlobals;
 
     /// <summary>Makes a run whose scripts see these globals.</summary>
     public LuaRun(LuaGlobals globals)
     {
-        Globals = globals;
+        (Globals, visibleGlobals) = (globals, globals.Table);
         Stack = new ValueStack(Budget);
         Errors = new ErrorMessages(this, Stack);
         Calls = new Calls(this, Stack, Budget);
@@ -63,11 +64,20 @@ public sealed class LuaRun
     /// <remarks>A host function aborts the run with an exception of its own. The script cannot catch it, and it arrives here.</remarks>
     /// <exception cref="LuaErrorException">The script has failed.</exception>
     /// <exception cref="LuaLimitException">The budget is used up.</exception>
-    public LuaValue Execute(LuaChunk chunk)
+    /// <param name="chunk">The script.</param>
+    /// <param name="onlyGlobals">A frozen table that the script sees in place of the shared globals; null for these.</param>
+    public LuaValue Execute(LuaChunk chunk, LuaTable? onlyGlobals = null)
+    {
+        visibleGlobals = onlyGlobals ?? Globals.Table;
+        return Call(chunk.Main);
+    }
+
+    /// <summary>Calls a function that a script has given to the host, in the same way and with the rest of the budget.</summary>
+    public LuaValue Call(LuaFunction function, params ReadOnlySpan<LuaValue> arguments)
     {
         try
         {
-            return Calls.Call(chunk.Main);
+            return Calls.Call(function, arguments);
         }
         catch (Exception e) when (NoteLine(e))
         {
@@ -75,6 +85,7 @@ public sealed class LuaRun
         }
         finally
         {
+            visibleGlobals = Globals.Table;
             Stack.Clear();
             Calls.Clear();
             Concatenation.Clear();
@@ -112,7 +123,7 @@ public sealed class LuaRun
 
     internal LuaValue GetGlobal(LuaValue name, int errorLevel = 0)
     {
-        if (Globals.Table.Get(name, Budget) is { IsNil: false } shared) return shared;
+        if (visibleGlobals.Get(name, Budget) is { IsNil: false } shared) return shared;
         foreach ((LuaValue ownName, LuaValue value) in ownGlobals)
         {
             if (ownName == name) return value;

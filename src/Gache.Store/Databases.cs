@@ -17,6 +17,10 @@ public static class Databases
         [], .. Enumerable.Range(1, Count - 1).Select(static i => (byte[])[.. ReservedKeys.Prefix, .. Digits(i), (byte)'/']),
     ];
 
+    /// <summary>Stands for the empty name in database 0, because the store's formats have no empty key.</summary>
+    /// <remarks>Its tag gives slot 0, which clients compute for that name. It is not reserved, so scans and flushes find it.</remarks>
+    private static readonly byte[] EmptyName = "\0empty-key{06S}"u8.ToArray();
+
     /// <summary>Returns the prefix of a database's keys. That of database 0 is empty.</summary>
     public static ReadOnlySpan<byte> PrefixOf(int database) => Prefixes[database];
 
@@ -34,7 +38,7 @@ public static class Databases
 
     /// <summary>Returns the key that the store has for a name.</summary>
     public static ReadOnlyMemory<byte> KeyOf(int database, ReadOnlyMemory<byte> name) =>
-        database == 0 ? name : (byte[])[.. Prefixes[database], .. name.Span];
+        database != 0 ? (byte[])[.. Prefixes[database], .. name.Span] : name.IsEmpty ? EmptyName : name;
 
     /// <summary>Returns the slot of a name's key.</summary>
     public static int SlotOf(int database, ReadOnlyMemory<byte> name) => Slot.Of(KeyOf(database, name).Span);
@@ -42,13 +46,14 @@ public static class Databases
     /// <summary>Returns the database of a stored key, or <see cref="None"/>.</summary>
     public static int Of(ReadOnlySpan<byte> key) => !ReservedKeys.IsReserved(key) ? 0 : key[ReservedKeys.Prefix.Length..] switch
     {
-        [>= (byte)'1' and <= (byte)'9' and var digit, (byte)'/', _, ..] => digit - '0',
-        [(byte)'1', >= (byte)'0' and <= (byte)'5' and var digit, (byte)'/', _, ..] => 10 + digit - '0',
+        [>= (byte)'1' and <= (byte)'9' and var digit, (byte)'/', ..] => digit - '0',
+        [(byte)'1', >= (byte)'0' and <= (byte)'5' and var digit, (byte)'/', ..] => 10 + digit - '0',
         _ => None,
     };
 
-    /// <summary>Returns a stored key without the prefix of its database.</summary>
-    public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> key) => key[Prefixes[Math.Max(0, Of(key))].Length..];
+    /// <summary>Returns the name of a stored key. It is the end of that key.</summary>
+    public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> key) =>
+        key.SequenceEqual(EmptyName) ? [] : key[Prefixes[Math.Max(0, Of(key))].Length..];
 
     private static byte[] Digits(int number) => number < 10 ? [(byte)('0' + number)] : [(byte)'1', (byte)('0' + number - 10)];
 }

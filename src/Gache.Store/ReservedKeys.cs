@@ -15,6 +15,9 @@ public static class ReservedKeys
     /// <summary>The beginning of the keys of stored scripts. They share one slot.</summary>
     public static ReadOnlySpan<byte> Scripts => "\0gache/{scripts}/"u8;
 
+    /// <summary>The beginning of the keys of the libraries of functions. They share one slot.</summary>
+    public static ReadOnlySpan<byte> Functions => "\0gache/{functions}/"u8;
+
     /// <summary>Stands before the topic of a message, where a change has its key. The store keeps no record for a message.</summary>
     public static ReadOnlySpan<byte> Messages => "\0gache/@"u8;
 

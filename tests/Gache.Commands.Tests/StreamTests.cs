@@ -11,6 +11,15 @@ public sealed class StreamTests : IDisposable
     public void Dispose() => keys.Dispose();
 
     [Fact]
+    public void A_plus_reads_the_last_entry_and_waits_behind_the_last_id_of_an_empty_stream()
+    {
+        using var own = new TestKeys();
+        own.Play("XADD x 1-1 f 1 => 1-1 | XADD x 2-1 f 2 => 2-1 | XREAD COUNT 5 STREAMS x none + + => *1 *2 x *1 *2 2-1 *2 f 2");
+        own.Play("XDEL x 2-1 => :1 | XREAD STREAMS x + => *1 *2 x *1 *2 1-1 *2 f 1 | XREAD.PIN STREAMS x + => *4 XREAD STREAMS x +");
+        own.Play("XDEL x 1-1 => :1 | XREAD STREAMS x + => *-1 | XREAD.PIN STREAMS x + => *4 XREAD STREAMS x 2-1");
+    }
+
+    [Fact]
     public void An_id_from_the_date_never_goes_back()
     {
         keys.Play("XADD s * a 1 => 1800000000000-0 | XADD s * a 2 => 1800000000000-1");
@@ -173,13 +182,11 @@ public sealed class StreamTests : IDisposable
     }
 
     [Fact]
-    public void A_script_reads_a_stream_but_may_not_ask_to_block()
+    public void A_script_reads_a_stream_and_never_waits()
     {
         CommandRow row = Scripts.CallableCommands.Find("XREAD"u8)!;
         Assert.Equal("*-1\r\n", Read(context => row.Run!(context, RandomLines.ArgsOf("xread", "STREAMS", "s", "$"))));
-        Assert.Equal(
-            "-ERR xread command is not allowed with BLOCK option from scripts\r\n",
-            Read(context => row.Run!(context, RandomLines.ArgsOf("xread", "BLOCK", "0", "STREAMS", "s", "$"))));
+        Assert.Equal("*-1\r\n", Read(context => row.Run!(context, RandomLines.ArgsOf("xread", "BLOCK", "0", "STREAMS", "s", "$"))));
     }
 
     [Theory]

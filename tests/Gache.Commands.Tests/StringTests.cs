@@ -14,6 +14,19 @@ public sealed class StringTests : IDisposable
     private readonly TestKeys keys = new();
 
     [Theory]
+    [InlineData("MSETEX 2 a 1 b 2 EX 9 => :1 | TTL b => :9 | MSETEX 1 b 3 KEEPTTL XX => :1 | TTL b => :9 | GET b => 3")]
+    [InlineData("SET a 0 => +OK | MSETEX 2 b 1 a 1 NX => :0 | MSETEX 2 a 1 b 1 XX => :0 | MGET a b => *2 0 $-1")]
+    [InlineData("MSETEX 2 a 1 b => -ERR wrong number of key-value pairs | MSETEX 1 a 1 GET => -ERR syntax error | EXISTS a => :0")]
+    [InlineData("SET a b => +OK | DELIFEQ a c => :0 | DELEX a IFNE b => :0 | DELEX a IFEQ c => :0 | DELIFEQ a b => :1 | DELEX a => :0")]
+    [InlineData("SET a b => +OK | DIGEST a => 575a0b1c44d8843f | DELEX a IFDEQ 575A0B1C44D8843F => :1 | DELEX a IFNE b => :0")]
+    [InlineData("SADD a b => :1 | DELEX a IFNE c => -ERR Key should be of string type if conditions are specified | DELEX a => :1")]
+    public void Conditions_decide_which_keys_are_set_or_removed(string story)
+    {
+        using var own = new TestKeys();
+        own.Play(story);
+    }
+
+    [Theory]
     [InlineData("SET k a => +OK | SET k b IFEQ a => +OK | SET k c IFEQ a => $-1 | GET k => b")]
     [InlineData("SET k a IFEQ a => $-1 | SET k a IFEQ  => $-1 | EXISTS k => :0 | SET k  => +OK | SET k a IFEQ  => +OK")]
     [InlineData("SET k a => +OK | SET k b IFEQ x GET => a | SET k b GET IFEQ a => a | GET k => b")]

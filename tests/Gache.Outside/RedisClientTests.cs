@@ -35,7 +35,7 @@ public sealed class RedisClientTests
         assert r.delete(*['k%d' % i for i in range(1000)]) == 1000
         assert r.eval('return 1', 0) == 1
         try:
-            r.execute_command('FCALL', 'f', 0)
+            r.execute_command('SWAPDB', 0, 1)
             assert False
         except redis.ResponseError as e:
             assert 'unknown command' in str(e), e

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Gache.Commands.Types.Streams;
 
 namespace Gache.Commands.Scripts;
 
@@ -8,12 +7,13 @@ public static class CallableCommands
 {
     private static readonly CommandIndex<CommandRow> Index = new(
     [
-        .. CommandTable.All.Where(static row => row.Script == ScriptArgument.None).Select(ReadCommands.ForScripts),
+        .. CommandTable.All.Where(static row => row.Script == ScriptArgument.None),
         Row("PING", -1, Ping),
         Row("ECHO", 2, static (context, in args) => context.Reply.Bulk(args.Span(1))),
         Row("TIME", 1, Time),
         Row("SELECT", 2, Select),
         Row("WAIT", 3, static (context, in _) => context.Reply.Number(0)), // the script's own changes are nowhere yet
+        Row("WAITAOF", 4, static (context, in _) => context.Reply.Raw("*2\r\n:0\r\n:0\r\n"u8)),
         Row("KEYS", 2, ListedKeys.Keys),
         Row("SCAN", -2, ListedKeys.Scan),
         Row("DBSIZE", 1, ListedKeys.Count),

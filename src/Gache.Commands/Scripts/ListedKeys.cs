@@ -108,7 +108,7 @@ internal static class ListedKeys
             if (context.Stored.Scan(query) is not { } page) return 0;
             foreach (ScannedKey key in page.Keys)
             {
-                ReadOnlyMemory<byte> name = key.Key[Databases.PrefixOf(database).Length..];
+                ReadOnlyMemory<byte> name = key.Key[^Databases.NameOf(key.Key.Span).Length..];
                 if (IsWanted(context, name, pattern, type)) found.Add(name.Span);
             }
 
@@ -119,7 +119,7 @@ internal static class ListedKeys
     }
 
     private static bool IsWanted(CommandContext context, ReadOnlyMemory<byte> name, ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> type) =>
-        !name.IsEmpty && context.Allows(KeyAccess.Read, name.Span) && Glob.IsMatch(pattern, name.Span, context.Stored)
+        context.Allows(KeyAccess.Read, name.Span) && Glob.IsMatch(pattern, name.Span, context.Stored)
         && context.Keys.Find(name) is { Exists: true } key
         && (type.IsEmpty || Ascii.EqualsIgnoreCase(type, KeyCommands.TypeOf(context, key)));
 

@@ -19,6 +19,22 @@ internal static class RedisLibrary
     /// <summary>The globals of all scripts. They are read-only, so no script leaves anything for another user (P13).</summary>
     public static LuaGlobals Globals { get; } = CreateGlobals();
 
+    /// <summary>Returns the frozen globals for the body of a library. As in Redis, it can only register functions and log.</summary>
+    public static LuaTable CreateGlobalsOfLoading(LuaHostFunction register)
+    {
+        var redis = new LuaTable { [new LuaString("REDIS_VERSION")] = new LuaString(CommandTable.RedisVersion) };
+        redis.Define("register_function", register);
+        redis.Define("log", Log);
+        foreach ((string name, double value) in Constants) redis[new LuaString(name)] = value;
+        LuaGlobals.ForbidMissingFields(redis);
+        var globals = new LuaTable { [new LuaString("redis")] = redis, [new LuaString("server")] = redis };
+        globals.Freeze();
+        return globals;
+    }
+
+    /// <summary>Returns an error of this table's functions, for them to throw.</summary>
+    public static LuaErrorException Error(LuaCall call, string text) => new(ScriptErrors.TableOf(call.Run, text));
+
     private static LuaGlobals CreateGlobals()
     {
         var redis = new LuaTable();
@@ -45,8 +61,6 @@ internal static class RedisLibrary
     }
 
     private static ScriptRun RunOf(LuaCall call) => (ScriptRun)call.Run.Host!;
-
-    private static LuaErrorException Error(LuaCall call, string text) => new(ScriptErrors.TableOf(call.Run, text));
 
     private static void Call(LuaCall call)
     {

@@ -1,10 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
+using Gache.Commands.Scripts.Functions;
 using Gache.Lua;
 
 namespace Gache.Commands.Scripts;
 
-/// <summary>A compiled script, or the error that stands in its place. Any thread may run it.</summary>
+/// <summary>A compiled script or library of functions, or the error that stands in its place. Any thread may run it.</summary>
 public sealed class Script
 {
     /// <summary>The longest script, in bytes.</summary>
@@ -15,7 +16,8 @@ public sealed class Script
 
     private const string Name = "user_script";
 
-    private static readonly string[] KnownFlags = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
+    /// <summary>The flags of scripts and functions. Their order is a part of the format of <see cref="LibraryEntry"/>.</summary>
+    internal static readonly string[] KnownFlags = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
     private int runs;
 
@@ -39,6 +41,9 @@ public sealed class Script
     /// <summary>True if the script's first line says that it changes no keys.</summary>
     internal bool IsReadOnly { get; private init; }
 
+    /// <summary>The name if this is a library of functions; else null.</summary>
+    internal string? LibraryName { get; private init; }
+
     /// <summary>The compiled text; null if there is an <see cref="Error"/>.</summary>
     internal LuaChunk? Chunk { get; private init; }
 
@@ -60,8 +65,8 @@ public sealed class Script
     /// <summary>Compiles a script. That takes up to a tenth of a second for one of <see cref="MaxBytes"/>.</summary>
     public static Script Compile(ReadOnlySpan<byte> text)
     {
-        // The line end stays, so that errors name the right line. Editors on Windows may begin a file with a byte order mark.
-        ReadOnlySpan<byte> body = text.StartsWith(Encoding.UTF8.Preamble) ? text[Encoding.UTF8.Preamble.Length..] : text;
+        // The line end stays, so that errors name the right line.
+        ReadOnlySpan<byte> body = WithoutByteOrderMark(text);
         int headBytes = body.StartsWith("#!"u8) ? body.IndexOf((byte)'\n') : 0;
         bool isReadOnly = false;
         if (headBytes < 0) return Failed("ERR Invalid script shebang");
@@ -75,6 +80,24 @@ public sealed class Script
             return Failed($"ERR Error compiling script (new function): {wrong.Message}");
         }
     }
+
+    /// <summary>Compiles a library of functions, and does not run it.</summary>
+    public static Script CompileLibrary(ReadOnlySpan<byte> text)
+    {
+        if (LibraryHead.Read(text, out string name, out ReadOnlySpan<byte> body) is { } error) return Failed(error);
+        try
+        {
+            return new Script(HashOf(text), text.ToArray()) { Chunk = LuaChunk.Compile(body, "user_function"), LibraryName = name };
+        }
+        catch (LuaErrorException wrong)
+        {
+            return Failed($"ERR Error compiling function: {wrong.Message}");
+        }
+    }
+
+    /// <summary>Removes the mark with which editors on Windows may begin a file.</summary>
+    internal static ReadOnlySpan<byte> WithoutByteOrderMark(ReadOnlySpan<byte> text) =>
+        text.StartsWith(Encoding.UTF8.Preamble) ? text[Encoding.UTF8.Preamble.Length..] : text;
 
     /// <summary>Returns a seed for <c>math.random</c>. Scripts make names from it, so no two runs may get the same numbers.</summary>
     internal int NextSeed(ulong date) =>

@@ -28,21 +28,21 @@ public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
     /// <summary>Their memory, in bytes.</summary>
     public long Bytes => budget.Taken;
 
-    /// <summary>Finds a script by its hash, in upper or lower case. Returns null if it is not here.</summary>
-    public Script? Find(ReadOnlySpan<byte> hash)
+    /// <summary>Finds a script or a library by its hash, in upper or lower case. Returns null if it is not here.</summary>
+    public Script? Find(ReadOnlySpan<byte> hash, bool isLibrary = false)
     {
         Span<byte> lower = stackalloc byte[Script.HashBytes];
         if (hash.Length != lower.Length || Ascii.ToLower(hash, lower, out _) != System.Buffers.OperationStatus.Done) return null;
         if (!entries.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(lower, out Entry? entry)) return null;
         if (!entry.WasUsed) entry.WasUsed = true;
-        return entry.Script;
+        return (entry.Script.LibraryName is not null) == isLibrary ? entry.Script : null;
     }
 
     /// <summary>Returns the script with this text. Compiles it if it is not here, and keeps it if it has no error.</summary>
-    public Script Load(ReadOnlySpan<byte> text)
+    public Script Load(ReadOnlySpan<byte> text, bool isLibrary = false)
     {
-        if (Find(Script.HashOf(text)) is { } known && text.SequenceEqual(known.Text)) return known;
-        Script script = Compile(text);
+        if (Find(Script.HashOf(text), isLibrary) is { } known && text.SequenceEqual(known.Text)) return known;
+        Script script = Compile(text, isLibrary);
         if (script.Error is not null || script.Bytes > budget.LimitBytes) return script;
         lock (gate)
         {
@@ -63,13 +63,13 @@ public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
             while (oldestFirst.TryDequeue(out Entry? entry)) Remove(entry);
     }
 
-    private Script Compile(ReadOnlySpan<byte> text)
+    private Script Compile(ReadOnlySpan<byte> text, bool isLibrary)
     {
         long maxBytes = Math.Clamp(compiling.LimitBytes / BytesOfCompiling, SmallBytes, Script.MaxBytes);
         if (text.Length > maxBytes) return Script.Failed($"ERR a script has at most {maxBytes} bytes at this node");
         using var share = new BudgetShare(compiling);
         bool hasMemory = text.Length <= SmallBytes || share.TryGrow((long)text.Length * BytesOfCompiling);
-        return hasMemory ? Script.Compile(text) : Script.Failed(Busy);
+        return !hasMemory ? Script.Failed(Busy) : isLibrary ? Script.CompileLibrary(text) : Script.Compile(text);
     }
 
     /// <summary>Removes the oldest script that was not used since the last search passed it. Returns false if there is none.</summary>

@@ -12,10 +12,12 @@ internal static class ScriptCommands
         Row("EVALSHA", "runs the script with this SHA-1", ScriptArgument.Hash, KeyAccess.ReadWrite),
         Row("EVAL_RO", "runs a script that may only read", ScriptArgument.Text, KeyAccess.Read),
         Row("EVALSHA_RO", "the same by its SHA-1", ScriptArgument.Hash, KeyAccess.Read),
+        Row("FCALL", "runs a [function](scripts.md#functions) as one atomic command", ScriptArgument.Function, KeyAccess.ReadWrite),
+        Row("FCALL_RO", "runs a function that has the flag `no-writes`", ScriptArgument.Function, KeyAccess.Read),
     ];
 
     private static CommandRow Row(string name, string summary, ScriptArgument script, KeyAccess access) =>
-        new(name, CommandGroup.Scripts, $"{(script == ScriptArgument.Text ? "script" : "sha1")} numkeys [key…] [arg…]", -3, summary)
+        new(name, CommandGroup.Scripts, $"{NameOf(script)} numkeys [key…] [arg…]", -3, summary)
         {
             Keys = KeyPositions.Counted(CountAt),
             Access = access,
@@ -25,9 +27,13 @@ internal static class ScriptCommands
             Run = (context, in args) => Run(context, args, mayWrite: access == KeyAccess.ReadWrite),
         };
 
+    private static string NameOf(ScriptArgument script) =>
+        script switch { ScriptArgument.Text => "script", ScriptArgument.Hash => "sha1", _ => "function" };
+
     private static void Run(CommandContext context, in RespArgs args, bool mayWrite)
     {
-        if (!Numbers.TryParse(args.Span(CountAt), out long keys)) context.Fail(CommandErrors.NotANumber);
+        string noNumber = context.Script!.LibraryName is null ? CommandErrors.NotANumber : "ERR Bad number of keys provided";
+        if (!Numbers.TryParse(args.Span(CountAt), out long keys)) context.Fail(noNumber);
         else if (keys > args.Count - CountAt - 1) context.Fail("ERR Number of keys can't be greater than number of args");
         else if (keys < 0) context.Fail("ERR Number of keys can't be negative");
         else ScriptRun.Execute(context, args, CountAt + 1, (int)keys, mayWrite);

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Commands.Scripts.Functions;
 using Gache.Lua;
 using Gache.Store.Effects;
 
@@ -56,19 +57,19 @@ internal sealed class ScriptRun
         }
         catch (LuaErrorException failure)
         {
-            error = $"{ScriptErrors.TextOf(failure.Value)} {PlaceOf(script, failure.Line)}";
+            error = $"{ScriptErrors.TextOf(failure.Value)} {PlaceOf(script, args, failure.Line)}";
         }
         catch (LuaLimitException limit)
         {
             bool isWork = limit.Limit == LuaLimit.Work;
             string why = isWork ? ScriptErrors.TooMuchWork(context.Stored) : ScriptErrors.TooMuchMemory(context.Stored, MemoryOf(context));
-            context.Refusal = $"{why} {PlaceOf(script, limit.Line)}";
+            context.Refusal = $"{why} {PlaceOf(script, args, limit.Line)}";
             context.Stored.Refuse(isWork ? CommandEnd.TooMuchWork : CommandEnd.Failed);
         }
         catch (RefusedException refused)
         {
             string? why = context.Stored.Verdict == CommandEnd.TooMuchWork ? ScriptErrors.TooMuchWork(context.Stored) : context.Refusal;
-            if (why is not null) context.Refusal = $"{why} {PlaceOf(script, refused.Line)}";
+            if (why is not null) context.Refusal = $"{why} {PlaceOf(script, args, refused.Line)}";
         }
         finally
         {
@@ -123,7 +124,9 @@ internal sealed class ScriptRun
     private static long MemoryOf(CommandContext context) =>
         context.Stored.TakesLargeCommands ? long.MaxValue : Math.Min(MaxMemoryBytes, (long)MemoryByReply * context.MaxReplyBytes);
 
-    private static string PlaceOf(Script script, int line) => $"script: {Encoding.ASCII.GetString(script.Hash)}, on @user_script:{line}.";
+    private static string PlaceOf(Script script, in RespArgs args, int line) => script.LibraryName is null
+        ? $"script: {Encoding.ASCII.GetString(script.Hash)}, on @user_script:{line}."
+        : $"script: {args.Text(1)}, on @user_function:{line}.";
 
     private LuaValue Execute(Script script, in RespArgs args, int firstKey, int keys)
     {
@@ -131,9 +134,22 @@ internal sealed class ScriptRun
         long maxWork = Math.Max(0, context.Stored.WorkLeft - (context.Stored.IsLong ? 0 : AppliedKeys.MaxCommandWork - MaxWorkInStep));
         lua.Begin(maxWork, MemoryOf(context), script.NextSeed(context.Keys.Date));
         lua.Budget.Charge(WorkOfRun);
+        if (script.LibraryName is not null) return CallFunction(script, args, firstKey, keys);
         lua.SetGlobal(KeysName, TableOf(args, firstKey, firstKey + keys));
         lua.SetGlobal(ArgumentsName, TableOf(args, firstKey + keys, args.Count));
         return lua.Execute(script.Chunk!);
+    }
+
+    private LuaValue CallFunction(Script library, in RespArgs args, int firstKey, int keys)
+    {
+        if (Registration.Find(lua, library, args.Text(1)) is not var (entry, callback))
+            return ScriptErrors.TableOf(lua, StoredLibraries.NoFunction);
+
+        if (!mayWrite && !entry.IsReadOnly)
+            return ScriptErrors.TableOf(lua, "ERR Can not execute a script with write flag using *_ro command.");
+
+        mayWrite = !entry.IsReadOnly;
+        return lua.Call(callback, TableOf(args, firstKey, firstKey + keys), TableOf(args, firstKey + keys, args.Count));
     }
 
     private LuaTable TableOf(in RespArgs args, int first, int end)

@@ -41,10 +41,12 @@ public static class StoredScripts
     /// <summary>Returns the command that removes all scripts.</summary>
     public static Invocation Clearing() => Of(Clear);
 
-    private static Invocation Of(CommandRow row, params ReadOnlySpan<ReadOnlyMemory<byte>> args) =>
+    /// <summary>Returns a command with these arguments after its name.</summary>
+    internal static Invocation Of(CommandRow row, params ReadOnlySpan<ReadOnlyMemory<byte>> args) =>
         new(row, RespArgs.Of([System.Text.Encoding.ASCII.GetBytes(row.Name), .. args]));
 
-    private static CommandRow Row(string name, int arity, KeyAccess access, CommandFunction run) =>
+    /// <summary>Returns the row of a command on reserved keys.</summary>
+    internal static CommandRow Row(string name, int arity, KeyAccess access, CommandFunction run) =>
         new(name, CommandGroup.Scripts, "", arity, "")
         {
             Access = access, ReachOf = static _ => Reach.FirstSlot, SlotWithoutKeys = static _ => Slot.Of(Index), Run = run,

@@ -55,10 +55,11 @@ internal readonly record struct SetOptions(
     /// <param name="args">The command.</param>
     /// <param name="isSet">True for SET, false for GETEX.</param>
     /// <param name="options">The options.</param>
-    public static bool TryParse(in RespArgs args, bool isSet, out SetOptions options)
+    /// <param name="first">The index of the first option, if it is not that of these commands.</param>
+    public static bool TryParse(in RespArgs args, bool isSet, out SetOptions options, int? first = null)
     {
         options = default;
-        for (int i = isSet ? 3 : 2; i < args.Count; i++)
+        for (int i = first ?? (isSet ? 3 : 2); i < args.Count; i++)
         {
             bool mayExpire = options is { Keeps: false, Persists: false } && i + 1 < args.Count;
             bool mayTest = isSet && !options.OnlyEqual;

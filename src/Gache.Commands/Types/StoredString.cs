@@ -68,6 +68,13 @@ internal ref struct StoredString
         return bytes;
     }
 
+    /// <summary>Returns true if the key exists and has these bytes, and counts the work.</summary>
+    public readonly bool Holds(ReadOnlySpan<byte> expected)
+    {
+        context.Keys.Spend(expected.Length);
+        return Exists && Length == expected.Length && Read().SequenceEqual(expected);
+    }
+
     /// <summary>Fills a short buffer from an offset on. The bytes behind the string are zeros.</summary>
     public readonly void CopyTo(int offset, scoped Span<byte> buffer)
     {

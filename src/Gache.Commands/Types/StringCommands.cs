@@ -12,6 +12,7 @@ public static class StringCommands
     private const string Times = "EX s \\| PX ms \\| EXAT time \\| PXAT ms";
 
     private static readonly KeyPositions Pairs = new(1, -1, 2);
+    private static readonly KeyPositions CountedPairs = KeyPositions.Counted(1) with { Step = 2 };
     private static readonly Condition IfNew = new() { MustNotExist = true };
     private static readonly Condition IfPresent = new() { MustExist = true };
 
@@ -45,6 +46,11 @@ public static class StringCommands
         {
             Keys = Pairs, HasCondition = static _ => true,
         },
+        Row("MSETEX", $"numkeys key value… [NX \\| XX] [{Times} \\| KEEPTTL]", -4, "sets keys with one expiry", Write, SetAllFor) with
+        {
+            Keys = CountedPairs, HasCondition = static args => args.HasFrom(4, "NX"u8) || args.HasFrom(4, "XX"u8),
+        },
+        .. CompareCommands.All,
     ];
 
     /// <summary>Writes the reply to <c>GET</c>. A node may read the key like any other, without the command's function.</summary>
@@ -112,12 +118,7 @@ public static class StringCommands
         if (!context.Fits(args.Span(2).Length) || (reads && !context.TryFindString(args[1], out key))) return;
         bool exists = !reads && (options.OnlyNew || options.OnlyPresent) ? context.Keys.Find(args[1]).Exists : key.Exists;
         bool isSet = exists ? !options.OnlyNew : !options.OnlyPresent;
-        if (options.OnlyEqual)
-        {
-            ReadOnlySpan<byte> expected = args.Span(options.ExpectedAt);
-            context.Keys.Spend(expected.Length);
-            isSet = exists && key.Length == expected.Length && key.Read().SequenceEqual(expected);
-        }
+        if (options.OnlyEqual) isSet = key.Holds(args.Span(options.ExpectedAt));
 
         if (options.Returns) Reply(context, key);
         else if (isSet) context.Reply.Ok();
@@ -213,6 +214,27 @@ public static class StringCommands
         if (!key.Exists) return;
         if (options.Unit is not null) KeyCommands.SetExpiry(context.Keys, args[1], expiry);
         else if (options.Persists) KeyCommands.TryPersist(context, args[1]);
+    }
+
+    private static void SetAllFor(CommandContext context, in RespArgs args)
+    {
+        KeyIndexes keys = CountedPairs.In(args);
+        (SetOptions options, Expiry expiry) = (default, default);
+        string? error = !Numbers.TryParse(args.Span(1), out long count) || count is < 1 or > int.MaxValue ? "ERR invalid numkeys value"
+            : keys.Count == 0 ? "ERR wrong number of key-value pairs"
+            : !SetOptions.TryParse(args, isSet: true, out options, keys.End) || options.Returns || options.OnlyEqual ? CommandErrors.Syntax
+            : options.ReadExpiry(args, context.Keys.Date, out expiry);
+        if (!context.Passes(error)) return;
+        bool isSet = true;
+        foreach (int i in keys)
+        {
+            if (!context.Fits(args.Span(i + 1).Length)) return;
+            if (options.OnlyNew || options.OnlyPresent) isSet &= context.Keys.Find(args[i]).Exists == options.OnlyPresent;
+        }
+
+        context.Reply.Number(isSet ? 1 : 0);
+        for (int i = keys.From; i < keys.End && isSet && !context.Keys.IsRefused; i += 2)
+            Assign(context.Keys, args[i], args.Span(i + 1), expiry);
     }
 
     private static void SetAll(CommandContext context, in RespArgs args)

@@ -1,6 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Commands;
 using Gache.Commands.Scripts;
+using Gache.Commands.Scripts.Functions;
 using Gache.Node.Batches;
 using Gache.Primitives;
 using Gache.Replication;
@@ -29,7 +30,7 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
 /// is its flags (1), the largest value and reply (4, 4), perhaps an arrival (8), perhaps two lists of the caller's prefixes, the number of
 /// watched keys (2) with a blob and a version (8, 8) for each, and the number of commands (2). A command is its database (1), the number
 /// of its arguments (4), and a blob for each. A script is named by its hash. In <see cref="CallKind.LongCommands"/> a call's
-/// number 65,535 is followed by the real one (4).
+/// number 65,535 is followed by the real one (4). The hash of a function's library follows the arguments, as a blob.
 /// Answers and receipts have for each call the kind of its result (1). A reply follows with flags (1) and a blob, and a refusal with its
 /// code (1) and a blob.
 /// </remarks>
@@ -109,7 +110,10 @@ internal static class RequestWire
                 RespArgs args = command.Args;
                 writer.WriteByte((byte)command.Database);
                 writer.WriteUInt32((uint)args.Count);
-                for (int i = 0; i < args.Count; i++) writer.WriteBlob(i == 1 && command.Script is { } script ? script.Hash : args.Span(i));
+                bool isFunction = command.Row.Script == ScriptArgument.Function;
+                byte[]? hash = command.Script?.Hash;
+                for (int i = 0; i < args.Count; i++) writer.WriteBlob(i == 1 && hash is not null && !isFunction ? hash : args.Span(i));
+                if (isFunction) writer.WriteBlob(hash);
             }
         }
 
@@ -275,8 +279,12 @@ internal static class RequestWire
         for (int i = 0; i < commands.Length; i++)
         {
             if (ReadCommand(ref reader, bytes) is not { } command) return null;
-            bool hasScript = command.Row.Script != ScriptArgument.None;
-            commands[i] = hasScript ? command with { Script = scripts.Find(command.Args.Span(1)) } : command;
+            commands[i] = command.Row.Script switch
+            {
+                ScriptArgument.None => command,
+                ScriptArgument.Function => command with { Script = scripts.Find(reader.ReadBlob(), isLibrary: true) },
+                _ => command with { Script = scripts.Find(command.Args.Span(1), isLibrary: false) },
+            };
         }
 
         var call = new CommandCall(commands, watched) { Options = options, IsTransaction = (flags & SecondFlag) != 0 };
@@ -301,7 +309,7 @@ internal static class RequestWire
         if (!reader.IsValid || places.Length == 0 || database >= Databases.Count) return null;
         if (CommandTable.Find(args.Span(0)) is not { } row || !row.Takes(args.Count)) return null;
         foreach (int i in row.Keys.In(args))
-            if (CommandErrors.OfKey(row, database, places[i].Length) is not null) return null;
+            if (CommandErrors.OfKey(database, places[i].Length) is not null) return null;
 
         return new Invocation(row, args) { Database = database };
     }
@@ -316,9 +324,13 @@ internal static class RequestWire
         {
             this.cache = cache;
             foreach (byte[] text in texts)
-                if (cache.Load(text) is { Error: null } script) (sent ??= new(ByteKeys.Instance))[script.Hash] = script;
+            {
+                if (cache.Load(text, LibraryHead.IsIn(text)) is { Error: null } script)
+                    (sent ??= new(ByteKeys.Instance))[script.Hash] = script;
+            }
         }
 
-        public Script Find(ReadOnlySpan<byte> hash) => sent?.GetValueOrDefault(hash.ToArray()) ?? cache.Find(hash) ?? Script.Missing;
+        public Script Find(ReadOnlySpan<byte> hash, bool isLibrary) =>
+            sent?.GetValueOrDefault(hash.ToArray()) ?? cache.Find(hash, isLibrary) ?? Script.Missing;
     }
 }

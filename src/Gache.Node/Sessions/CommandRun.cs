@@ -100,7 +100,9 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             error ??= session.MovedTo(invocation);
             if (error is null && command!.Script != ScriptArgument.None)
             {
-                if (((at == first ? foundScript : null) ?? ScriptLookup.FindQuickly(host.Scripts, invocation)) is not { } script) return;
+                bool isFound = at == first
+                    || (foundScript is not null && ScriptLookup.CallSameFunction(invocation, new(session.RowAt(first)!, arrived[first])));
+                if (((isFound ? foundScript : null) ?? ScriptLookup.FindQuickly(host.Scripts, invocation)) is not { } script) return;
                 (invocation, error) = (invocation with { Script = script }, script.Error);
             }
 

@@ -156,6 +156,7 @@ internal sealed class PlainRun(SessionHost host)
     private bool TryAdd(in Invocation command)
     {
         ReadOnlyMemory<byte> key = command.Args[1];
+        if (key.IsEmpty) return false; // the store has another key for it
         if (command.Row.Plain is not { } plain)
         {
             int slot = Slot.Of(key.Span);

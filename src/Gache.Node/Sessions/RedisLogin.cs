@@ -108,7 +108,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
         foreach (int i in keys.In(args))
         {
             ReadOnlySpan<byte> key = args.Span(i);
-            error = CommandErrors.OfKey(command, invocation.Database, key.Length);
+            error = CommandErrors.OfKey(invocation.Database, key.Length);
             if (error is not null) return null;
             if (command.AccessByPlace is not null) needs = (Rights)command.AccessToKey(args, i);
             if (grant.For(needs, key) is { } given)

@@ -237,12 +237,16 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
     public async Task<string?> FindScriptsAsync(RedisSession session)
     {
         bool hasLeftSocket = false;
+        Dictionary<ReadOnlyMemory<byte>, Script>? libraries = null; // by the names of their functions
         for (int i = 0; i < calls.Count; i++)
         {
             if (calls[i].Row.Script == ScriptArgument.None) continue;
             if (!hasLeftSocket) await session.Host.Router.Yield(); // many texts take long together
             hasLeftSocket = true;
-            Script script = await ScriptLookup.FindAsync(session, calls[i]).ConfigureAwait(false);
+            bool isFunction = calls[i].Row.Script == ScriptArgument.Function;
+            Script script = (isFunction ? libraries?.GetValueOrDefault(calls[i].Args[1]) : null)
+                ?? await ScriptLookup.FindAsync(session, calls[i]).ConfigureAwait(false);
+            if (isFunction) (libraries ??= new(ByteKeys.Instance))[calls[i].Args[1]] = script;
             if (script.Error is { } error && CommandErrors.IsTemporary(error)) return error;
             calls[i] = calls[i] with { Script = script };
         }

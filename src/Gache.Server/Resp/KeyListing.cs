@@ -51,7 +51,7 @@ internal sealed class KeyListing
         foreach (ScannedKey one in page.Keys)
         {
             if (Databases.Of(one.Key.Span) != session.Database) continue; // a shard below feature level 3 lists reserved keys, too
-            ReadOnlyMemory<byte> key = one.Key[hiddenBytes..];
+            ReadOnlyMemory<byte> key = one.Key[^Databases.NameOf(one.Key.Span).Length..];
             if (!Glob.IsMatch(pattern, key.Span) || (Kind is { } kind && (one.Collection?.Kind ?? ValueKind.String) != kind)) continue;
             Found.Add(page.IsOfPeer ? key.ToArray() : key); // the whole answer of a peer would stay in memory with one key (P10)
         }

@@ -10,8 +10,8 @@ internal static class RedisCommands
     public static IReadOnlyList<RedisCommand> All { get; } =
     [
         .. CommandTable.All.Select(static row => new RedisCommand(row))
-            .Concat([.. ScanCommands.All, .. FlushCommands.All, .. TransactionCommands.All, ScriptCommand.Row, .. SubscribeCommands.All])
-            .Concat([.. ClusterCommands.All])
+            .Concat([.. ScanCommands.All, .. FlushCommands.All, .. TransactionCommands.All, ScriptCommand.Row, FunctionCommand.Row])
+            .Concat([.. SubscribeCommands.All, .. ClusterCommands.All])
             .Concat(ConnectionCommands.All)
             .Concat(ServerCommands.All)
             .Select(static (command, i) => Subcommands.WithHelp(command) with { Index = i }),

@@ -32,7 +32,7 @@ internal static class ScriptCommand
     }
 
     /// <summary>Asks the leaders. A client that sees a cluster means only the shard of this node, as in Redis.</summary>
-    private static async Task KillAsync(RedisSession session, RespWriter reply)
+    public static async Task KillAsync(RedisSession session, RespWriter reply)
     {
         session.Login.Identify(out Grant grant);
         RedisServer server = session.Server;

@@ -23,6 +23,7 @@ public sealed partial class EveryCommandFailoverTests
 
         // Only the leader has the script in its cache. The survivors must find it in the store.
         string sha = (await filler.AskAsync("SCRIPT", "LOAD", Script)).Trim('"');
+        Assert.Equal("\"examples\"", await filler.AskLineAsync(RedisExamples.LoadLibrary));
         string[] examples = [.. RedisExamples.All.Where(one => mode == "cluster" || !one.Contains("CLUSTER", StringComparison.Ordinal))];
         using var usual = await Clients.OpenAsync("usual", leader, examples, sha, filler);
         using var early = await Clients.OpenAsync("early", survivors[0], examples, sha, filler);

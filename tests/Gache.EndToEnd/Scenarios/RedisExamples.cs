@@ -3,6 +3,11 @@ namespace Gache.EndToEnd.Scenarios;
 /// <summary>A valid example of each Redis command, for keys of its own.</summary>
 internal static class RedisExamples
 {
+    /// <summary>The command that loads the functions of the examples. Its library has tabs, because blanks divide arguments.</summary>
+    public const string LoadLibrary = "FUNCTION LOAD REPLACE #!lua\tname=examples\n"
+        + "redis.register_function('add',function(k)return(redis.call('INCR',k[1]))end)"
+        + "redis.register_function{function_name='get',flags={'no-writes'},callback=function(k)return(redis.call('GET',k[1]))end}";
+
     /// <summary>Commands that have no example, each with the reason.</summary>
     public static IReadOnlyDictionary<string, string> Excluded { get; } = new Dictionary<string, string>
     {
@@ -33,6 +38,7 @@ internal static class RedisExamples
         "GET @s", "SET @s 1", "SET @o 1 NX", "SETNX @o 1", "SETEX @s 900 1", "PSETEX @s 900000 1", "GETSET @s 1", "GETDEL @s",
         "GETEX @s EX 900", "MGET @s @o", "MSET @s 1 @o 2", "MSETNX @o 1", "APPEND @s 1", "STRLEN @s", "GETRANGE @s 0 0", "SUBSTR @s 0 0",
         "SETRANGE @s 1 1", "LCS @s @e", "INCR @s", "DECR @s", "INCRBY @s 2", "DECRBY @s 2", "INCRBYFLOAT @s 0.5",
+        "MSETEX 1 @o 1 NX EX 900", "DELIFEQ @s 10", "DELEX @s IFNE 1", "DIGEST @s", "SET @s 1 | WAITAOF 1 1 0",
         "GET @b | EXPIRE @b 900", "INCR @s | GET @b | GET @s",
         "SETBIT @s 0 1", "GETBIT @s 2", "BITCOUNT @s", "BITPOS @s 1", "BITOP NOT @o @s", "BITFIELD @s INCRBY u8 0 1",
         "BITFIELD_RO @s GET u8 0", "PFADD @p b", "PFCOUNT @p", "PFMERGE @o @p",
@@ -55,6 +61,9 @@ internal static class RedisExamples
         "ZREMRANGEBYLEX @z - +", "ZPOPMIN @z", "ZPOPMAX @z", "ZMPOP 1 @z MIN", "BZPOPMIN @z 0", "BZPOPMAX @z 0", "BZMPOP 0 1 @z MAX",
         "~ZRANDMEMBER @z", "ZSCAN @z 0", "ZUNION 2 @z @t", "ZINTER 2 @z @t", "ZINTERCARD 2 @z @t", "ZDIFF 2 @z @t",
         "ZUNIONSTORE @o 2 @z @t", "ZINTERSTORE @o 2 @z @t", "ZDIFFSTORE @o 2 @z @t",
+        "GEOADD @z 1 2 d", "GEOPOS @z a", "GEOHASH @z a", "GEODIST @z a b", "GEOSEARCH @z FROMMEMBER a BYRADIUS 1 km",
+        "GEOSEARCHSTORE @o @z FROMMEMBER a BYBOX 1 1 km", "GEORADIUS @z -180 -85 9 km STORE @o", "GEORADIUS_RO @z -180 -85 9 km",
+        "GEORADIUSBYMEMBER @z a 1 km", "GEORADIUSBYMEMBER_RO @z a 1 km",
 
         "XADD @x 1-* f 3", "XLEN @x", "XRANGE @x - +", "XREVRANGE @x + -", "XDEL @x 1-2", "XTRIM @x MAXLEN 1", "XSETID @x 1-50",
         "XREAD STREAMS @x 1-1", "XREAD BLOCK 10 STREAMS @x $", "XGROUP CREATE @x other 0", "XINFO GROUPS @x",
@@ -69,6 +78,7 @@ internal static class RedisExamples
 
         "EVAL return(redis.call('INCR',KEYS[1])) 1 @s", "EVAL_RO return(redis.call('GET',KEYS[1])) 1 @s",
         "EVALSHA @sha 1 @s", "EVALSHA_RO @sha 1 @s", "~SCRIPT LOAD return('@o')", "SCRIPT EXISTS @sha",
+        $"{LoadLibrary} | FCALL add 1 @s", "FCALL add 1 @s", "FCALL_RO get 1 @s", "FUNCTION STATS",
 
         "PUBLISH @o hello", "SPUBLISH @o hello", "PUBSUB NUMSUB @o", "~PUBSUB CHANNELS", "~PUBSUB NUMPAT", "PUBSUB SHARDNUMSUB @o",
         "~PUBSUB SHARDCHANNELS", "SUBSCRIBE @o | UNSUBSCRIBE", "PSUBSCRIBE @o | PUNSUBSCRIBE", "SSUBSCRIBE @o | SUNSUBSCRIBE",

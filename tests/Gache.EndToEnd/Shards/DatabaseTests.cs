@@ -1,4 +1,5 @@
 using Gache.EndToEnd.Harness;
+using Gache.EndToEnd.Scenarios;
 
 namespace Gache.EndToEnd.Shards;
 
@@ -40,6 +41,36 @@ public sealed class DatabaseTests
         Assert.Equal("\"15\"", await there.RepeatAsync("GET", "k7"));
         Assert.Equal(Keys, (await StoredKeys.ScanAsync(restored)).Count);
         Assert.Matches($"(?s)db0:keys={Keys},.*db1:keys={Keys},.*db15:keys={Keys},", await there.AskLineAsync("INFO keyspace"));
+    }
+
+    [Fact]
+    public async Task Functions_and_the_empty_key_survive_moves_a_restart_and_a_restore()
+    {
+        await using ShardedCluster cluster =
+            await ShardedCluster.StartAsync(replicas: 1, "--redis-mode", "standalone", "--redis-flush", "--request-timeout", "60s");
+        using RespClient client = await RespClient.OpenAsync(cluster.Nodes[0].Port);
+        Assert.Equal("\"examples\"", await client.RepeatAsync(RedisExamples.LoadLibrary.Split(' ')));
+        Assert.Equal("OK", await client.RepeatAsync("FLUSHALL"));
+        await using var watch = new Watching(cluster.Nodes, "prefix=");
+        await watch.StandsAsync();
+        foreach (string key in (string[])["", "c", "a"]) Assert.Equal(":1", await client.RepeatAsync("FCALL", "add", "1", key));
+        await Wait.UntilAsync("the watch has a key of each shard", () => Task.FromResult(watch.Changes.Count() == 3));
+        Assert.Equal(3, (await StoredKeys.ScanAsync(cluster.Nodes[2])).Count);
+
+        string target = (await cluster.ShardIdsAsync())[2];
+        await cluster.MoveAsync(cluster.Nodes[0], "[[0,0]]", target);
+        await cluster.MoveAsync(cluster.Nodes[1], "[[9691,9691]]", target); // the slot of the libraries
+        await Wait.UntilAsync("the slots have moved", async () => await cluster.MovesLeftAsync() == 0);
+        await cluster.Nodes[2].Process.KillAsync();
+        await cluster.Nodes[2].StartReadyAsync();
+        Assert.Equal("\"1\"", await client.RepeatAsync("FCALL_RO", "get", "1", ""));
+
+        await RunAsync(cluster.Folder, "backup", cluster.Folder["file"], "--at", cluster.Nodes[0].Api);
+        await RunAsync(cluster.Folder, "restore", cluster.Folder["file"], "--raft-dir", cluster.Folder["restored"]);
+        await using var restored = new Node("restored", cluster.Folder["restored"]) { HasRaft = false, From = cluster.Folder.Path };
+        await restored.StartReadyAsync();
+        using RespClient there = await RespClient.OpenAsync(restored.Port);
+        Assert.Equal((":2", ":3"), (await there.RepeatAsync("FCALL", "add", "1", ""), await there.RepeatAsync("DBSIZE")));
     }
 
     [Fact]

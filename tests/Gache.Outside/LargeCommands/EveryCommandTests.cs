@@ -35,8 +35,8 @@ public sealed class EveryCommandTests
         TestContext.Current.SendDiagnosticMessage("gache ms  real ms  command");
         foreach (LargeCase one in Cases.Groups.Where(group => chosen?.Contains(group.Name) ?? true).SelectMany(static group => group.Cases))
         {
-            byte[] command = one.Encode();
-            (Digest real, Digest got) = await Task.Run(() => (theirs.Ask(command, one.Agreement), ours.Ask(command, one.Agreement)));
+            byte[] command = one.Encode(), older = one.Equivalent?.Encode() ?? command;
+            (Digest real, Digest got) = await Task.Run(() => (theirs.Ask(older, one.Agreement), ours.Ask(command, one.Agreement)));
             string line = one.Line[..Math.Min(ShownLength, one.Line.Length)];
             if (got.Hash != real.Hash || got.FirstLine.StartsWith('-'))
                 differences.Add(line += $" DIFFERS: gache begins with {got.FirstLine}, and the real server with {real.FirstLine}");

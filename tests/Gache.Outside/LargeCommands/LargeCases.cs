@@ -20,7 +20,7 @@ internal sealed class LargeCases(int all)
     public (string Name, LargeCase[] Cases)[] Groups =>
     [
         ("keys", Keys), ("strings", Strings), ("hashes", Hashes), ("lists", Lists), ("sets", Sets), ("sorted-sets", SortedSets),
-        ("streams", Streams), ("scripts", Scripts),
+        ("streams", Streams), ("scripts", Scripts), ("positions", Positions),
     ];
 
     private LargeCase[] Keys =>
@@ -36,6 +36,10 @@ internal sealed class LargeCases(int all)
 
     private LargeCase[] Strings =>
     [
+        new($"MSETEX {half} [0 {half} k:% b] NX") { Equivalent = $"MSETNX [0 {half} k:% b]" },
+        new("DIGEST k:1") { Equivalent = "ECHO 575a0b1c44d8843f" }, $"MSET k:1 {Text(all)} k:2 {Text(all)}",
+        new($"DELIFEQ k:1 {Text(all)}") { Equivalent = "DEL k:1" }, new($"DELEX k:2 IFEQ {Text(all)}") { Equivalent = "DEL k:2" },
+        $"DEL [0 {half} k:%]",
         $"SET a {Text(all)}", $"SETNX b {Text(all)}", $"SETEX c 9999 {Text(all)}", $"PSETEX d 9999999 {Text(all)}", "GETSET d x",
         $"APPEND a {Text(all)}", $"SETRANGE a {half} {Text(all)}", "STRLEN a", "GETRANGE a 1 -2", $"SUBSTR a {half} -1", "GETEX c PERSIST",
         $"SETBIT b {all * 40L} 1", $"GETBIT b {all}", "BITCOUNT b", $"BITPOS b 1 {all}", "BITOP XOR c a b",
@@ -107,10 +111,21 @@ internal sealed class LargeCases(int all)
         $"XTRIM x MAXLEN {few}", "XRANGE x - +", "DEL x",
     ];
 
+    private LargeCase[] Positions =>
+    [
+        $"GEOADD g [0 {half} 13.%1 52.%7 m:%]", $"GEOPOS g [0 {half} m:%]", $"GEOHASH g [0 {half} m:%]", $"GEODIST g m:1 m:{half}",
+        "GEOSEARCH g FROMLONLAT 13 52 BYBOX 500 500 km WITHDIST", "GEORADIUS_RO g 13 52 90 km", "GEORADIUSBYMEMBER_RO g m:1 90 km",
+        "GEOSEARCHSTORE a g FROMMEMBER m:1 BYRADIUS 500 km", "GEORADIUS a 13 52 90 km STORE a", "GEORADIUSBYMEMBER a m:1 70 km STORE a",
+        "ZRANGE a 0 -1 WITHSCORES", "DEL g a",
+    ];
+
     private LargeCase[] Scripts =>
     [
         $"EVAL \"for _, one in ipairs(ARGV) do redis.call('RPUSH', KEYS[1], one) end\" 1 l [0 {all} %]",
         $"SCRIPT LOAD \"{CountScript}\"", $"EVALSHA {CountHash} 1 l", $"EVALSHA_RO {CountHash} 1 l",
+        "FUNCTION LOAD \"#!lua name=lists\n"
+            + $"redis.register_function{{function_name='all', flags={{'no-writes'}}, callback=function(KEYS) return {Elements} end}}\"",
+        "FCALL all 1 l", "FCALL_RO all 1 l",
         $"EVAL_RO \"return cjson.decode(cjson.encode({Elements}))\" 1 l",
         $"EVAL_RO \"return cmsgpack.unpack(cmsgpack.pack({Elements}))\" 1 l",
         $"EVAL_RO \"local t = {Elements} table.sort(t) return table.concat(t)\" 1 l",

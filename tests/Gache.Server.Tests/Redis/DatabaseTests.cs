@@ -20,6 +20,25 @@ public sealed class DatabaseTests
 
     [Theory]
     [MemberData(nameof(Ways))]
+    public async Task The_empty_key_is_listed_counted_watched_and_flushed_in_each_database(Way way)
+    {
+        await using RedisNode node = await StartAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        foreach (string database in (string[])["0", "1", "15"])
+        {
+            Assert.Equal("OK", await client.AskAsync("SELECT", database));
+            Assert.Equal(("nil", "OK"), (await client.AskAsync("GET", ""), await client.AskAsync("SET", "", "1")));
+            Assert.Equal([":1", "[\"\"]", "\"\"", "[]"], await client.AskLinesAsync("DBSIZE", "KEYS *", "RANDOMKEY", "KEYS ?*"));
+            if (way != Way.TwoShards) Assert.Equal("[\"\"]", await client.AskLineAsync("EVAL return(redis.call('KEYS','*')) 0"));
+            Assert.Equal(("OK", ":2"), (await client.AskAsync("WATCH", ""), await client.AskAsync("INCR", "")));
+            Assert.Equal(["OK", "nil"], await client.AskLinesAsync("MULTI", "EXEC"));
+        }
+
+        Assert.Equal(["OK", ":0", "OK", ":0"], await client.AskLinesAsync("FLUSHALL", "DBSIZE", "SELECT 0", "DBSIZE"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Ways))]
     public async Task Each_database_lists_and_counts_its_own_keys(Way way)
     {
         await using RedisNode node = await StartAsync(way);

@@ -32,6 +32,18 @@ public sealed class KeyCommandTests
     }
 
     [Theory]
+    [InlineData(Way.Follower)]
+    [InlineData(Way.OldFollower)]
+    public async Task A_counted_list_of_pairs_finds_its_keys(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal(
+            [":1", "-ERR invalid numkeys value", "\"2\""],
+            await client.AskLinesAsync("MSETEX 2 {t}a 1 {t}b 2 NX EX 900", "MSETEX 0 {t}b 3", "GET {t}b"));
+    }
+
+    [Theory]
     [InlineData("MEMORY DOCTOR", "MEMORY has USAGE key")]
     [InlineData("MEMORY STATS x", "MEMORY has USAGE key")]
     [InlineData("OBJECT", "OBJECT has ENCODING")]

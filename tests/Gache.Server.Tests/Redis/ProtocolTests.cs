@@ -24,6 +24,14 @@ public sealed class ProtocolTests
     }
 
     [Fact]
+    public async Task A_lone_node_counts_only_its_own_disk()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal(["[:1 :0]", "-ERR timeout is negative"], await client.AskLinesAsync("WAITAOF 1 1 0", "WAITAOF 1 0 -1"));
+    }
+
+    [Fact]
     public async Task One_port_speaks_both_protocols()
     {
         await using TestNode node = await TestNode.StartRealAsync();
@@ -118,7 +126,6 @@ public sealed class ProtocolTests
         Assert.Equal("-ERR a value has at most 1000 bytes here (--max-value)", await client.AskLineAsync("APPEND k x"));
         Assert.StartsWith("-ERR a command has at most", await client.AskAsync("SET", "k", new string('x', ManyLimits.MaxBatchBytes)), StringComparison.Ordinal);
         Assert.Equal("-ERR a key has at most 2048 bytes", await client.AskAsync("GET", new string('k', 2_049)));
-        Assert.Equal("-ERR a key has at least one byte", await client.AskAsync("GET", ""));
         Assert.Equal(":1000", await client.AskLineAsync("STRLEN k"));
     }
 
@@ -246,7 +253,6 @@ public sealed class ProtocolTests
     }
 
     [Theory]
-    [InlineData("GEOADD places 1 2 home", "no geographic index")]
     [InlineData("JSON.GET k", "no modules")]
     [InlineData("CLIENT TRACKING ON", "no client tracking")]
     [InlineData("CONFIG SET maxmemory-policy allkeys-lru", "never evicts")]
@@ -263,7 +269,7 @@ public sealed class ProtocolTests
     {
         await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        Assert.StartsWith("-ERR unknown command 'fcall': gache has no", await client.AskLineAsync("fcall f 0"), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR unknown command 'bgsave': use gache", await client.AskLineAsync("bgsave"), StringComparison.Ordinal);
         Assert.Equal("-ERR wrong number of arguments for 'get' command", await client.AskAsync("GET"));
         Assert.StartsWith(
             "-ERR unknown subcommand 'X': COMMAND has COUNT | INFO [name",

@@ -43,7 +43,7 @@ public sealed partial class RefusalTests
             ("unsupported-setting", ["CONFIG SET maxmemory-policy allkeys-lru"]),
             ("unsupported-setting", ["MULTI", "CONFIG SET timeout 1", "EXEC"]),
             ("unsupported-setting", ["MULTI", "CONFIG SET timeout 1", "SELECT 99", "EXEC"]),
-            ("unsupported-command", ["geoadd k 1 2 m"]),
+            ("unsupported-command", ["swapdb 0 1"]),
             ("unsupported-command", ["HEXPIRE k 1 FIELDS 1 f"]),
             ("unsupported-command", ["JSON.GET k"]),
             ("unsupported-command", ["MEMORY STATS"]),
@@ -75,6 +75,7 @@ public sealed partial class RefusalTests
 
     [Theory]
     [InlineData(Way.OldLeader, "SADD s m", "feature-level")]
+    [InlineData(Way.OldLeader, "FUNCTION FLUSH", "feature-level")]
     [InlineData(Way.OldFollower, "EVAL return(1) 0", "feature-level")]
     [InlineData(Way.TwoShards, "MSET a 1 b 2", "cross-shard")]
     public async Task Refusals_that_follow_from_the_cluster_count(Way way, string line, string kind)

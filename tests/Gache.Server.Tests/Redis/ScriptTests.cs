@@ -52,7 +52,7 @@ public sealed class ScriptTests
         Assert.Equal("OK", await client.AskLineAsync($"SELECT {database}"));
         Assert.Equal("OK", await client.AskAsync("EVAL", "return redis.call('SET', KEYS[1] .. 'page', KEYS[2])", "2", "", "k"));
         Assert.Equal("\"k\"", await client.AskLineAsync("GET page"));
-        Assert.StartsWith("-ERR a key has", await client.AskAsync("EVAL", Count, "1", ""), StringComparison.Ordinal);
+        Assert.Equal(":1", await client.AskAsync("EVAL", Count, "1", ""));
     }
 
     [Fact]

@@ -46,6 +46,15 @@ public sealed class ExportAndImportTests
     }
 
     [Fact]
+    public async Task The_empty_key_is_imported_in_parts_and_exported()
+    {
+        await using TransferRig rig = await TransferRig.StartAsync(Way.TwoShards);
+        string file = string.Concat(TransferRig.LinesOfList("", 3)) + """{"key":"","db":3,"type":"string","value":"v"}""" + "\n";
+        Assert.Equal("copied=2", (await rig.ImportAsync(file)).Counts);
+        Assert.Equal(file, (await rig.ExportAsync()).Lines);
+    }
+
+    [Fact]
     public async Task Large_keys_of_all_types_go_from_one_server_to_another_in_pages()
     {
         await using TransferRig from = await TransferRig.StartAsync(), to = await TransferRig.StartAsync();
@@ -168,7 +177,6 @@ public sealed class ExportAndImportTests
     {
         await using TransferRig rig = await TransferRig.StartAsync(change: static settings => settings with { MaxValueBytes = 100 });
         string file = $$$"""
-            {"key":"","value":"empty"}
             {"key":"{{{new string('k', 2_049)}}}","value":"long"}
             {"key":"far","db":16,"value":"1"}
             {"key":"\u0000gache/access","value":"reserved"}
@@ -180,9 +188,9 @@ public sealed class ExportAndImportTests
         TransferResult dry = await TransferRig.RunAsync(
             Encoding.UTF8.GetBytes(file), "import", "-", "--dry-run", "--at", $"127.0.0.1:{rig.Port}");
         Assert.Equal(1, dry.ExitCode);
-        Assert.Contains("1 key would be copied, 1 key expired, 6 keys cannot be copied", dry.Output, StringComparison.Ordinal);
-        Assert.Contains("line 5: key \"large\\x1b[2J\": a value has 101 bytes", dry.Errors, StringComparison.Ordinal);
-        Assert.Equal("copied=1 expired=1 failed=6", (await rig.ImportAsync(file)).Counts);
+        Assert.Contains("1 key would be copied, 1 key expired, 5 keys cannot be copied", dry.Output, StringComparison.Ordinal);
+        Assert.Contains("line 4: key \"large\\x1b[2J\": a value has 101 bytes", dry.Errors, StringComparison.Ordinal);
+        Assert.Equal("copied=1 expired=1 failed=5", (await rig.ImportAsync(file)).Counts);
     }
 
     [Fact]

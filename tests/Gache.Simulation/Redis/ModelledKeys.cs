@@ -14,6 +14,7 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
     private readonly LoneStore model = new();
     private readonly CommandSamples samples = new(redis, random);
     private readonly Dictionary<int, string[]> keysOfClients = [];
+    private bool hasLibrary; // from then on every node must find its functions
 
     /// <inheritdoc/>
     public async Task ActAsync(RedisSocket connection, int focus)
@@ -26,6 +27,12 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
 
         int count = random.Chance(0.2) ? 1 : 1 + random.Next(MostCommands);
         string[] commands = random.Chance(Grows) ? [samples.Growth(keys)] : [.. Enumerable.Range(0, count).Select(_ => samples.Draw(keys))];
+        if (!hasLibrary && Array.Exists(commands, static line => line.StartsWith("FCALL", StringComparison.Ordinal)))
+        {
+            if (!(await connection.SendAsync("FUNCTION LOAD").ConfigureAwait(false))[0].IsExecuted) return;
+            hasLibrary = true;
+        }
+
         bool isTransaction = random.Chance(0.25);
         RedisReply[] replies =
             await (isTransaction ? connection.ExecAsync(commands) : connection.SendAsync(commands)).ConfigureAwait(false);

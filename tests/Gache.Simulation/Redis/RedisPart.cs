@@ -1,5 +1,6 @@
 using Gache.Cluster.Calls;
 using Gache.Commands;
+using Gache.Commands.Scripts.Functions;
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Channels;
@@ -29,8 +30,11 @@ internal sealed class RedisPart : SessionHost, ICallHandler
     private static readonly RedisCommand FlushRow =
         new("FLUSHDB", CommandGroup.Keys, "", 1, "") { Access = KeyAccess.Write, Later = FlushAsync };
 
+    private static readonly RedisCommand LoadRow =
+        new("FUNCTION", CommandGroup.Scripts, "", 2, "") { Access = KeyAccess.Write, Later = LoadLibraryAsync };
+
     private static readonly CommandIndex<RedisCommand> AllRows =
-        new([.. CommandTable.All.Select(static row => new RedisCommand(row)), .. TransactionCommands.All, FlushRow]);
+        new([.. CommandTable.All.Select(static row => new RedisCommand(row)), .. TransactionCommands.All, FlushRow, LoadRow]);
 
     private readonly SimulatedNode node;
     private readonly RemoteSubscribers reports;
@@ -110,6 +114,15 @@ internal sealed class RedisPart : SessionHost, ICallHandler
     /// <inheritdoc/>
     public override void FreeReplyMemory()
     {
+    }
+
+    private static async Task LoadLibraryAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        Invariant.Holds(Registration.Describe(SampleScripts.Library, out LibraryEntry entry) is null, "the sample library is wrong");
+        Invocation keeping = StoredLibraries.Keeping(LibraryPolicy.Replace, [entry], [SampleScripts.Library.Text]);
+        CommandOperation done = await ScriptLookup.RunAsync(session, keeping).ConfigureAwait(false);
+        if (done.Error is null) reply.Ok();
+        else reply.Error(done.Error, done.IsUnknown);
     }
 
     private static async Task FlushAsync(RedisSession session, RespArgs args, RespWriter reply)

@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Commands;
+using Gache.Commands.Scripts;
 using Gache.Node.Commands;
 using Gache.Simulation.Nodes;
 
@@ -33,8 +34,15 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     {
         RespArgs args = ArgsOf(line.Split(' '));
         return CommandTable.Find(args.Span(0)) is { } row && row.Takes(args.Count)
-            ? new Invocation(row, args) { Script = row.Script == ScriptArgument.None ? null : SampleScripts.Named(args.Text(1)) }
+            ? new Invocation(row, args) { Script = ScriptOf(row.Script) }
             : throw new ArgumentException($"this is no command: {line}", nameof(line));
+
+        Script? ScriptOf(ScriptArgument kind) => kind switch
+        {
+            ScriptArgument.None => null,
+            ScriptArgument.Function => SampleScripts.Library,
+            _ => SampleScripts.Named(args.Text(1)),
+        };
     }
 
     /// <summary>Sends commands as one pipeline.</summary>
@@ -78,7 +86,9 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     private RespArgs Encode(string line)
     {
         string[] parts = line.Split(' ');
-        if (CommandTable.Find(Encoding.ASCII.GetBytes(parts[0])) is not { Script: not ScriptArgument.None } row) return ArgsOf(parts);
+        if (CommandTable.Find(Encoding.ASCII.GetBytes(parts[0])) is not { Script: ScriptArgument.Text or ScriptArgument.Hash } row)
+            return ArgsOf(parts);
+
         byte[] text = SampleScripts.Named(parts[1]).Text;
         parts[1] = Encoding.ASCII.GetString(row.Script == ScriptArgument.Text ? text : node.Scripts.Load(text).Hash);
         return ArgsOf(parts);

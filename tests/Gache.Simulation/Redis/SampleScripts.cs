@@ -39,6 +39,14 @@ internal static class SampleScripts
         ["publish"] = Compile("redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', ARGV[1], ARGV[2])"),
     };
 
+    /// <summary>Has two of the scripts as functions.</summary>
+    public static Script Library { get; } = Script.CompileLibrary(
+    [
+        .. "#!lua name=samples\nredis.register_function('swap', function(KEYS, ARGV) "u8, .. All["swap"].Text, .. " end)\n"u8,
+        .. "redis.register_function{function_name='read', flags={'no-writes'}, callback=function(KEYS, ARGV) "u8,
+        .. All["read"].Text, .. " end}"u8,
+    ]);
+
     /// <summary>Returns the script with this name.</summary>
     public static Script Named(string name) => All[name];
 

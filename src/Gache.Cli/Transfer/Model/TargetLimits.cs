@@ -15,7 +15,6 @@ internal sealed class TargetLimits(long maxValueBytes)
     private static string? FaultOfName(SourceKey key) => key switch
     {
         { Database: >= Databases.Count } => $"gache has only the databases 0 to {Databases.Count - 1}",
-        { Name.Length: 0 } => "gache has no empty key",
         _ when key.Name.Length > Databases.MaxNameBytes(key.Database) =>
             $"the key has {key.Name.Length} bytes, and gache takes at most {Databases.MaxNameBytes(key.Database)}",
         { Database: 0 } when ReservedKeys.IsReserved(key.Name) => "gache keeps its own data under this prefix",

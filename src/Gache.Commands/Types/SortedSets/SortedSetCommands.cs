@@ -46,8 +46,9 @@ internal static class SortedSetCommands
         string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
         new(name, CommandGroup.SortedSets, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
+    /// <summary>Executes <c>ZADD</c> or <c>ZINCRBY</c>.</summary>
     [SkipLocalsInit]
-    private static void Add(CommandContext context, in RespArgs args)
+    public static void Add(CommandContext context, in RespArgs args)
     {
         if (!TryReadOptions(context, args, out AddOptions options, out int first)) return;
         int pairs = (args.Count - first) / 2;

@@ -18,7 +18,7 @@ internal static class ReadCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("XREAD", $"{Options} {Streams}", -4, "returns the entries behind ids; `$` is the last id", KeyAccess.Read, Read) with
+        Row("XREAD", $"{Options} {Streams}", -4, "returns the entries behind ids or `$`, or the last for `+`", KeyAccess.Read, Read) with
         {
             Keys = AfterKeyword,
             Blocking = new Blocking(TimeoutOf, EntriesBehindIds) { PinnedBy = PinnedBy },
@@ -40,22 +40,12 @@ internal static class ReadCommands
 
     private static KeyPositions AfterKeyword => new(2, 0, 1) { Find = static args => new ReadOptions(args).Keys };
 
-    /// <summary>Returns any row as scripts get it. As in Redis, they may not use the option <c>BLOCK</c>.</summary>
-    public static CommandRow ForScripts(CommandRow row) => row is not { Group: CommandGroup.Streams, Blocking: not null } ? row : row with
-    {
-        Run = (context, in args) =>
-        {
-            if (new ReadOptions(args).Timeout is null) Read(context, args);
-            else context.Fail($"ERR {args.Text(0)} command is not allowed with BLOCK option from scripts");
-        },
-    };
-
     private static long? TimeoutOf(RespArgs args) => new ReadOptions(args) is { Error: null } options ? options.Timeout : null;
 
     private static RespArgs? PinnedBy(RespArgs args)
     {
         var options = new ReadOptions(args);
-        if (options.Error is not null || !args.HasFrom(options.Keys.End, "$"u8)) return null;
+        if (options.Error is not null || !(args.HasFrom(options.Keys.End, "$"u8) || args.HasFrom(options.Keys.End, "+"u8))) return null;
         var all = new ReadOnlyMemory<byte>[args.Count];
         all[0] = "XREAD.PIN"u8.ToArray();
         for (int i = 1; i < all.Length; i++) all[i] = args[i];
@@ -69,8 +59,10 @@ internal static class ReadCommands
         context.Reply.Bulk("XREAD"u8);
         for (int i = 1; i < args.Count && !context.Keys.IsRefused; i++)
         {
-            if (i < options.Keys.End || args.Span(i) is not [(byte)'$']) context.Reply.Bulk(args.Span(i));
-            else if (StoredStream.TryOpen(context, args[i - options.Keys.Count], out StoredStream at)) context.Reply.Id(at.State.LastId);
+            if (i < options.Keys.End || args.Span(i) is not [(byte)'$' or (byte)'+']) context.Reply.Bulk(args.Span(i));
+            else if (!StoredStream.TryOpen(context, args[i - options.Keys.Count], out StoredStream stream)) return;
+            else if (args.Is(i, "+"u8) && stream.Length > 0) context.Reply.Bulk(args.Span(i));
+            else context.Reply.Id(stream.State.LastId); // a reader that has waited gets all new entries
         }
     }
 
@@ -83,7 +75,8 @@ internal static class ReadCommands
 
         return new([.. least.Values], Available, QuestionOf);
 
-        UInt128 IdOf(int keyIndex) => StreamIds.TryParse(args.Span(keyIndex + keys.Count), out UInt128 id) ? id : UInt128.MaxValue;
+        UInt128 IdOf(int keyIndex) => args.Is(keyIndex + keys.Count, "+"u8) ? 0
+            : StreamIds.TryParse(args.Span(keyIndex + keys.Count), out UInt128 id) ? id : UInt128.MaxValue;
 
         long Available(CommandContext context, int keyIndex) => context.Keys.Open(args[keyIndex], ValueKind.Stream) is { } items
             && Behind(new StoredStream(items, context.Keys), IdOf(keyIndex), 1).Count > 0 ? long.MaxValue : 0;
@@ -162,14 +155,16 @@ internal static class ReadCommands
 
     private static string? ErrorOfId(ReadOnlySpan<byte> id, bool isOfGroup) => id switch
     {
-        [(byte)'$'] => isOfGroup ? StreamErrors.LastIdInGroup : null,
+        [(byte)'$' or (byte)'+'] => isOfGroup ? StreamErrors.LastIdInGroup.Replace('$', (char)id[0]) : null,
         [(byte)'>'] => isOfGroup ? null : StreamErrors.NewIdWithoutGroup,
         _ => StreamIds.TryParse(id, out _) ? null : StreamIds.Invalid,
     };
 
-    /// <summary>Returns the entries behind an id. None is behind <c>$</c>.</summary>
+    /// <summary>Returns the entries behind an id. None is behind <c>$</c>, and the last one is behind <c>+</c>.</summary>
     private static Delivery Behind(StoredStream stream, ReadOnlySpan<byte> id, long most) =>
-        StreamIds.TryParse(id, out UInt128 after) ? Behind(stream, after, most) : default;
+        StreamIds.TryParse(id, out UInt128 after) ? Behind(stream, after, most)
+        : id is [(byte)'+'] && stream.Length > 0 ? new Delivery(stream.Length - 1, 1)
+        : default;
 
     private static Delivery Behind(StoredStream stream, UInt128 id, long most)
     {

@@ -30,8 +30,8 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         + "or allow all keys of a shard with gache cluster upgrade";
 
     /// <summary>The error of a call that only a leader can execute, if that leader does not know it.</summary>
-    public const string NeedsUpgrade = "ERR scripts, channels and the databases 1 to 15 need feature level 3. "
-        + "When all nodes run this version, run gache cluster upgrade";
+    public const string NeedsUpgrade = "ERR scripts, channels and the databases 1 to 15 need feature level 3, "
+        + "and newer commands or the empty key need a leader of this version. When all nodes run this version, run gache cluster upgrade";
 
     private const string ExpiryTooFar = "ERR invalid expire time: 10 years are the longest before gache cluster upgrade, "
         + "and in a transaction that takes very long; nothing was done";

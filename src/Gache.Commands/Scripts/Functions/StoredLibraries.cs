@@ -1,0 +1,174 @@
+using System.Text;
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Slots;
+
+namespace Gache.Commands.Scripts.Functions;
+
+/// <summary>Says what happens to the stored libraries when new ones come. The numbers are sent between nodes.</summary>
+public enum LibraryPolicy
+{
+    /// <summary>A library of the same name is an error, with the text of <c>FUNCTION LOAD</c>.</summary>
+    Load = 0,
+
+    /// <summary>The same with the text of <c>FUNCTION RESTORE</c>.</summary>
+    Append = 1,
+
+    /// <summary>A library of the same name goes.</summary>
+    Replace = 2,
+
+    /// <summary>All stored libraries go.</summary>
+    Flush = 3,
+
+    /// <summary>A library of the same name is an error, unless it has the same text.</summary>
+    Repeat = 4,
+}
+
+/// <summary>Keeps the cluster's libraries of functions under reserved keys of one slot.</summary>
+/// <remarks>
+/// Only nodes send these commands. <c>index</c> has each <see cref="LibraryEntry"/>, and <c>library/NAME</c> has a text.
+/// <c>function/NAME</c>, in upper case, has the hash (40 bytes) and the name of the function's library.
+/// </remarks>
+public static class StoredLibraries
+{
+    /// <summary>The most bytes of all texts (P10). One reply has them all.</summary>
+    public const int MaxBytes = 8 << 20;
+
+    /// <summary>The most bytes of all encoded entries.</summary>
+    public const int MaxIndexBytes = 1 << 20;
+
+    /// <summary>The error for a name that no function has.</summary>
+    public const string NoFunction = "ERR Function not found";
+
+    private const int MaxFunctions = 10_000;
+    private const int WorkOfIndexByte = 64;
+    private const int WorkOfTextByte = 6;
+
+    private static readonly byte[] Index = KeyOf("index");
+    private static readonly CommandRow Keep = Row("FUNCTION.KEEP", -3, KeyAccess.Write, KeepLibraries);
+    private static readonly CommandRow Drop = Row("FUNCTION.DROP", 3, KeyAccess.Write, DropLibrary);
+    private static readonly CommandRow Find = Row("FUNCTION.FIND", 3, KeyAccess.None, FindLibrary);
+    private static readonly CommandRow Read = Row("FUNCTION.READ", 2, KeyAccess.None, ReadLibraries);
+
+    /// <summary>The error for libraries beyond the bounds.</summary>
+    public static string TooMany { get; } = $"ERR all libraries together have at most {MaxBytes} bytes of code, {MaxFunctions} functions, "
+        + $"and {MaxIndexBytes} bytes of names and descriptions; remove some with FUNCTION DELETE";
+
+    /// <summary>The rows.</summary>
+    internal static IEnumerable<CommandRow> All => [Keep, Drop, Find, Read];
+
+    /// <summary>Returns the command that stores all these libraries or none. Entries and texts have the same order.</summary>
+    public static Invocation Keeping(LibraryPolicy policy, IEnumerable<LibraryEntry> entries, IEnumerable<ReadOnlyMemory<byte>> texts) =>
+        StoredScripts.Of(Keep, [new[] { (byte)policy }, LibraryEntry.Encode(entries), .. texts]);
+
+    /// <summary>Returns the command that removes a library.</summary>
+    public static Invocation Dropping(ReadOnlyMemory<byte> name, bool mayBeGone) =>
+        StoredScripts.Of(Drop, Shortened(name), Flag(mayBeGone));
+
+    /// <summary>Returns the command whose reply is an array with the hash or the text of a function's library.</summary>
+    public static Invocation Finding(ReadOnlyMemory<byte> name, bool asText) => StoredScripts.Of(Find, Shortened(name), Flag(asText));
+
+    /// <summary>Returns the command whose reply is an array: the encoded entries of all libraries, and perhaps each text.</summary>
+    public static Invocation Reading(bool withTexts) => StoredScripts.Of(Read, Flag(withTexts));
+
+    private static byte[] Flag(bool isSet) => [isSet ? (byte)1 : (byte)0];
+
+    private static ReadOnlyMemory<byte> Shortened(ReadOnlyMemory<byte> name) => name[..Math.Min(name.Length, LibraryHead.MaxNameBytes + 1)];
+
+    private static CommandRow Row(string name, int arity, KeyAccess access, CommandFunction run) =>
+        StoredScripts.Row(name, arity, access, run) with { SlotWithoutKeys = static _ => Slot.Of(Index) };
+
+    private static byte[] KeyOf(string name) => [.. ReservedKeys.Functions, .. Encoding.ASCII.GetBytes(name)];
+
+    private static byte[] KeyOfText(string library) => KeyOf($"library/{library}");
+
+    private static byte[] KeyOfFunction(string name) => KeyOf($"function/{name.ToUpperInvariant()}");
+
+    private static void KeepLibraries(CommandContext context, in RespArgs args)
+    {
+        var policy = (LibraryPolicy)args.Span(1)[0];
+        IReadOnlyList<LibraryEntry> stored = Parse(context, context.Stored.Find(Index).Value), added = Parse(context, args.Span(2));
+        HashSet<string> replaced = [];
+        for (int i = 0; i < added.Count && policy is LibraryPolicy.Replace or LibraryPolicy.Repeat; i++)
+        {
+            if (policy == LibraryPolicy.Replace || context.Stored.Find(KeyOfText(added[i].Name)).Value.SequenceEqual(args.Span(3 + i)))
+                replaced.Add(added[i].Name);
+        }
+
+        ILookup<bool, LibraryEntry> goes = stored.ToLookup(one => policy == LibraryPolicy.Flush || replaced.Contains(one.Name));
+        LibraryEntry[] all = [.. goes[false], .. added];
+        if (!context.Passes(ErrorOfNames(all, policy) ?? (Fit(all) ? null : TooMany))) return;
+        foreach (LibraryEntry library in goes[true]) Remove(context, library);
+        for (int i = 0; i < added.Count && !context.Stored.IsRefused; i++)
+        {
+            ReadOnlySpan<byte> text = args.Span(3 + i);
+            context.Stored.Spend((long)text.Length * WorkOfTextByte);
+            context.Stored.Put(KeyOfText(added[i].Name), text, Expiry.Never);
+            byte[] link = [.. Script.HashOf(text), .. Encoding.ASCII.GetBytes(added[i].Name)];
+            foreach (FunctionEntry function in added[i].Functions) context.Stored.Put(KeyOfFunction(function.Name), link, Expiry.Never);
+        }
+
+        StoreIndex(context, all);
+    }
+
+    private static bool Fit(LibraryEntry[] libraries) =>
+        libraries.Sum(static one => one.TextBytes) <= MaxBytes && libraries.Sum(static one => one.Functions.Count) <= MaxFunctions
+        && libraries.Sum(static one => one.EncodedBytes) <= MaxIndexBytes;
+
+    private static string? ErrorOfNames(LibraryEntry[] all, LibraryPolicy policy)
+    {
+        HashSet<string> libraries = [], functions = new(StringComparer.OrdinalIgnoreCase);
+        if (Array.Find(all, one => !libraries.Add(one.Name)) is { Name: var name })
+            return policy != LibraryPolicy.Append ? $"ERR Library '{name}' already exists" : $"ERR Library {name} already exists";
+
+        FunctionEntry? second = all.SelectMany(static one => one.Functions).FirstOrDefault(one => !functions.Add(one.Name));
+        return second is null ? null : $"ERR Function {second.Name} already exists";
+    }
+
+    private static void DropLibrary(CommandContext context, in RespArgs args)
+    {
+        string name = args.Text(1);
+        ILookup<bool, LibraryEntry> goes = Parse(context, context.Stored.Find(Index).Value).ToLookup(one => one.Name == name);
+        foreach (LibraryEntry library in goes[true]) Remove(context, library);
+        if (goes.Contains(true) || args.Span(2) is [1]) StoreIndex(context, [.. goes[false]]);
+        else context.Fail("ERR Library not found");
+    }
+
+    private static void FindLibrary(CommandContext context, in RespArgs args)
+    {
+        string name = args.Text(1);
+        ReadOnlySpan<byte> link = LibraryHead.ErrorOfName(name) is null ? context.Stored.Find(KeyOfFunction(name)).Value : default;
+        if (!context.Passes(link.Length - Script.HashBytes is > 0 and <= LibraryHead.MaxNameBytes ? null : NoFunction)) return;
+        context.Reply.Array(1);
+        if (args.Span(2) is [0]) context.Reply.Bulk(link[..Script.HashBytes]);
+        else context.Reply.Bulk(context.Stored.Find(KeyOfText(Encoding.ASCII.GetString(link[Script.HashBytes..]))).Value);
+    }
+
+    private static void ReadLibraries(CommandContext context, in RespArgs args)
+    {
+        ReadOnlySpan<byte> index = context.Stored.Find(Index).Value;
+        IReadOnlyList<LibraryEntry> withText = args.Span(1) is [0] ? [] : Parse(context, index);
+        context.Reply.Array(1 + withText.Count);
+        context.Reply.Bulk(index);
+        foreach (LibraryEntry library in withText) context.Reply.Bulk(context.Stored.Find(KeyOfText(library.Name)).Value);
+    }
+
+    private static IReadOnlyList<LibraryEntry> Parse(CommandContext context, ReadOnlySpan<byte> entries)
+    {
+        context.Stored.Spend((long)entries.Length * WorkOfIndexByte);
+        return context.Stored.IsRefused ? [] : LibraryEntry.ReadAll(entries);
+    }
+
+    private static void Remove(CommandContext context, LibraryEntry library)
+    {
+        context.Stored.Remove(KeyOfText(library.Name));
+        foreach (FunctionEntry function in library.Functions) context.Stored.Remove(KeyOfFunction(function.Name));
+    }
+
+    private static void StoreIndex(CommandContext context, LibraryEntry[] all)
+    {
+        if (all.Length == 0) context.Stored.Remove(Index);
+        else context.Stored.Put(Index, LibraryEntry.Encode(all).Span, Expiry.Never);
+        context.Reply.Ok();
+    }
+}
