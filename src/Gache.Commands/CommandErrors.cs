@@ -27,6 +27,10 @@ public static class CommandErrors
     /// <summary>Follows the error for a large value if the default of <c>--max-value</c> waits for feature level 4.</summary>
     public const string LargerAfterUpgrade = "; the default rises with 'gache cluster upgrade', where memory allows";
 
+    /// <summary>A field of a hash gets an expiry below feature level 4.</summary>
+    public const string FieldExpiryAfterUpgrade =
+        "ERR fields of a hash cannot expire yet. When all nodes run this version, run gache cluster upgrade";
+
     /// <summary>Stands before an error after which clients would repeat a whole pipeline, if that could do harm.</summary>
     public const string BeforeUnrepeatable = "NOTAPPLIED ";
 

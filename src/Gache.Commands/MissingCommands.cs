@@ -23,9 +23,7 @@ public static class MissingCommands
     /// <summary>Further commands of Redis 7 and 8, and of Valkey, that gache does not have.</summary>
     private static readonly string[] WithoutHint =
     [
-        "LOLWUT", "PFDEBUG", "PFSELFTEST", "RESTORE-ASKING", "HEXPIRE", "HEXPIREAT", "HEXPIRETIME", "HPERSIST", "HPEXPIRE", "HPEXPIREAT",
-        "HPEXPIRETIME", "HPTTL", "HTTL", "HGETDEL", "HGETEX", "HSETEX", "XACKDEL", "XDELEX",
-        "VADD", "VSIM",
+        "LOLWUT", "PFDEBUG", "PFSELFTEST", "RESTORE-ASKING", "XACKDEL", "XDELEX", "VADD", "VSIM",
     ];
 
     /// <summary>Returns the name of a missing command that a Redis server would execute; null for any other name.</summary>

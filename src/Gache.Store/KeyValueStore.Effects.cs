@@ -25,6 +25,7 @@ public sealed partial class KeyValueStore
         {
             PassDate(entry.Date);
             DeleteWhatIsOver(entry.HasEffects ? DeletedBesideACommand : DeletedByATime);
+            if (!entry.HasEffects) DeleteExpiredFields();
             if (sweeping.Count > 0) Sweep(entry.Changes); // so that dropped items go as fast as new ones come
         }
 
@@ -68,6 +69,7 @@ public sealed partial class KeyValueStore
     private void ApplyToItems(int slot, in KeyEffect effect)
     {
         if (effect.Kind == EffectKind.PutItem) PutItem(slot, effect.Key, effect.Value);
+        else if (effect.Kind == EffectKind.SetItemDue) SetItemDue(slot, effect.Key, effect.Due);
         else if (effect.Kind == EffectKind.DropItems) Drop(slot, effect.Key);
         else Invariant.Holds(RemoveItems(slot, effect.Key, effect.Count) == effect.Count, "an entry removes items that are missing");
     }
@@ -75,7 +77,7 @@ public sealed partial class KeyValueStore
     /// <summary>Changes a key. If that ends a collection, an effect of its own has dropped the items.</summary>
     private void ApplyToKey(int slot, in KeyEffect effect)
     {
-        if (due.NextAt <= time.Applied) ExpireIfOver(slot, effect.Key);
+        if (HasExpired) ExpireIfOver(slot, effect.Key, deletesFields: false);
         switch (effect.Kind)
         {
             case EffectKind.Put:
@@ -84,7 +86,7 @@ public sealed partial class KeyValueStore
                 break;
             case EffectKind.PutHead:
                 table.Set(slot, effect.Key, ++Revision, effect.Value, effect.Due, isHead: true);
-                Tell(KeyChangeKind.Put, slot, effect.Key, collection: CollectionHead.Parse(effect.Value).Size);
+                Tell(KeyChangeKind.Put, slot, effect.Key, collection: SizeOf(slot, CollectionHead.Parse(effect.Value)));
                 break;
             case EffectKind.Remove when table.Remove(slot, effect.Key):
                 Revision++;

@@ -30,7 +30,7 @@ public sealed partial class KeyValueStore
     {
         long bytes = head.Size.IsString ? head.Count : head.Bytes;
         if (PackedItems.MayFit(head, maxBytes)) PackingWork += head.Items + (Math.Min(bytes, maxBytes) / PackedBytesOfWork);
-        return PackedItems.Of(table.Blocks, slot, head, maxBytes);
+        return PackedItems.Of(table.Blocks, slot, head, maxBytes, PassedIn(slot));
     }
 
     /// <summary>Drops the items of a key if it holds a collection. Call this before the key is removed or gets another value.</summary>
@@ -75,6 +75,13 @@ public sealed partial class KeyValueStore
     private void PutItem(int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         table.Set(Trees.ItemsOf(slot), key, ItemKeys.Revision, value);
+        NoteChange(Trees.ItemsOf(slot), key);
+    }
+
+    private void SetItemDue(int slot, ReadOnlySpan<byte> key, ulong itemDue)
+    {
+        Invariant.Holds(table.Blocks.TryFind(Trees.ItemsOf(slot), key, out _), $"entry {AppliedIndex} sets the expiry of a missing item");
+        table.SetDue(Trees.ItemsOf(slot), key, itemDue);
         NoteChange(Trees.ItemsOf(slot), key);
     }
 

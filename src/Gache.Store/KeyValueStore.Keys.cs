@@ -13,7 +13,7 @@ public sealed partial class KeyValueStore
     {
         int slot = Slot.Of(view.Key);
         if (!ownership.IsServed(slot)) return new ApplyResult(ApplyStatus.NotServed, Revision, false);
-        if (due.NextAt <= time.Applied) ExpireIfOver(slot, view.Key);
+        if (HasExpired) ExpireIfOver(slot, view.Key);
         ApplyResult answer = view.Options.IsEmpty ? Write(slot, view) : WriteWithOptions(slot, view);
         if (table.Dues.Version != scheduledVersion) ScheduleChanged(slot);
         return answer;

@@ -36,7 +36,7 @@ public sealed partial class KeyValueStore
                 return new OrderedPage(keys, read, last.Key.ToArray());
 
             last = record;
-            if (record.Expires && IsHidden(slot, record))
+            if (record.MayExpire && IsHidden(slot, record))
             {
                 passedLeft--;
             }

@@ -56,7 +56,7 @@ public sealed partial class KeyValueStore
             for (SeekNext(ref cursor, slot, prefix, after.Span); FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
             {
                 BlockRecord record = cursor.Record;
-                if (record.Expires && IsHidden(slot, record))
+                if (record.MayExpire && IsHidden(slot, record))
                 {
                     if (passedLeft-- == 0) return Page(ScanEnd.Bound, last);
                     last = record.Key.ToArray();
@@ -127,7 +127,7 @@ public sealed partial class KeyValueStore
         if (record.IsHead)
         {
             var head = CollectionHead.Parse(record.Value);
-            (value, size) = (details.WithValues ? Pack(slot, head, details.MaxPackedBytes) : null, head.Size);
+            (value, size) = (details.WithValues ? Pack(slot, head, details.MaxPackedBytes) : null, SizeOf(slot, head));
             if (head.Size.IsString && (value is not null || !details.WithValues)) size = null;
         }
         else
@@ -198,12 +198,12 @@ public sealed partial class KeyValueStore
                 }
 
                 BlockRecord record = cursor.Record;
-                bool isOver = record.Expires && IsOver(slot, record);
+                bool isOver = record.MayExpire && IsOver(slot, record);
                 afterLength = record.Key.Length;
                 record.Key.CopyTo(after);
                 if (isOver)
                 {
-                    Expire(slot, after[..afterLength]);
+                    Expire(slot, after[..afterLength], isByFields: !IsOver(slot, record.Due));
                     continue;
                 }
 

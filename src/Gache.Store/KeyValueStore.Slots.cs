@@ -200,6 +200,7 @@ public sealed partial class KeyValueStore
             // Commands at the source of a move.
             case CommandKind.Hand when now.Phase == SlotPhase.Leaving && now.Epoch == command.Epoch && now.Transfer.Peer == command.Peer:
                 ExpireDatedKeys(command.Slot, int.MaxValue); // the target does not know that their date has passed, and would show them
+                ExpireFieldsIn(command.Slot, isDated: true, new Time.PassedTime(SlotTime: 0, clocks.PassedDate), int.MaxValue);
                 ownership[command.Slot] = new SlotState(SlotPhase.Handed, command.Epoch + 1, now.Transfer);
                 if (HasTimes(command.Slot)) clocks.Stop(command.Slot, time.Applied);
                 return true;
@@ -404,6 +405,7 @@ public sealed partial class KeyValueStore
         importing = 0;
         clocks.Reset();
         due.Clear();
+        dueFields.Clear();
         dates.Clear();
         sweeping.Clear();
     }

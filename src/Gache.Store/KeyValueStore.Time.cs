@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
 using Gache.Store.Idempotency;
+using Gache.Store.Items;
 using Gache.Store.Slots;
 using Gache.Store.Time;
 
@@ -23,30 +24,35 @@ public sealed partial class KeyValueStore
 
     /// <summary>The store time at which the next record expires, in milliseconds, or <see cref="ulong.MaxValue"/> if none does.</summary>
     /// <remarks>The items of a removed collection are due at once.</remarks>
-    public ulong NextDueMilliseconds => sweeping.Count > 0 ? 0 : due.NextAt;
+    public ulong NextDueMilliseconds => sweeping.Count > 0 ? 0 : Math.Min(due.NextAt, dueFields.NextAt);
 
     /// <summary>True while items of removed collections still take memory.</summary>
     public bool HasDroppedItems => sweeping.Count > 0;
 
     /// <summary>True if records wait for their deletion, so that a leader should propose the next time entry at once.</summary>
     /// <remarks>Removed collections are not hurried beside a snapshot or a backup. It would have to keep each deleted item.</remarks>
-    public bool IsBehind => due.NextAt <= time.Applied || (sweeping.Count > 0 && table.Capture is null && table.Backups.Length == 0);
+    public bool IsBehind => due.NextAt <= time.Applied || hasFieldsLeft
+        || (sweeping.Count > 0 && table.Capture is null && table.Backups.Length == 0);
 
     /// <summary>
     /// The next date at which a key expires, in milliseconds since 1970, or <see cref="ulong.MaxValue"/> if there is none.
     /// </summary>
-    public ulong NextDate => dates.NextAt;
+    /// <remarks>While fields with a passed date wait for their deletion, the next date in their slot is not known.</remarks>
+    public ulong NextDate => dueFields.NextAt == 0 ? clocks.PassedDate : dates.NextAt;
 
     /// <summary>The time of scripts.</summary>
     public ScriptClock ScriptClock { get; } = new();
 
-    /// <summary>True if a key expires at a date.</summary>
+    /// <summary>True if a key or a field expires at a date.</summary>
     public bool HasDates => table.Dues.DatedCount > 0;
 
     /// <summary>
     /// Keys that expire up to this date are gone. It is forgotten when they are deleted, so a wrong clock does no lasting harm.
     /// </summary>
-    internal ulong PassedDate => due.NextAt <= time.Applied ? clocks.PassedDate : 0;
+    internal ulong PassedDate => HasExpired ? clocks.PassedDate : 0;
+
+    /// <summary>True if expired records are not deleted yet.</summary>
+    private bool HasExpired => Math.Min(due.NextAt, dueFields.NextAt) <= time.Applied;
 
     /// <summary>Forgets the keys that were found so far. Call this before a read, and <see cref="HasFoundOverdue"/> after it.</summary>
     public void BeginRead() => foundExpiry = Moment.Never;
@@ -55,6 +61,15 @@ public sealed partial class KeyValueStore
     /// <param name="now">Returns the present. Called only if a key expires.</param>
     public bool HasFoundOverdue(Func<Moment> now) => foundExpiry != Moment.Never && now() is var present
         && (foundExpiry.StoreTime <= present.StoreTime || foundExpiry.Date <= present.Date);
+
+    /// <summary>Notes for <see cref="HasFoundOverdue"/> that a read is true only until an expiry time; 0 for never.</summary>
+    internal void NoteFound(int slot, ulong dueAt)
+    {
+        if (dueAt == 0) return;
+        foundExpiry = Dates.Is(dueAt)
+            ? foundExpiry with { Date = Math.Min(foundExpiry.Date, Dates.Decode(dueAt)) }
+            : foundExpiry with { StoreTime = Math.Min(foundExpiry.StoreTime, clocks.ShardTimeOf(slot, dueAt)) };
+    }
 
     /// <summary>Returns the milliseconds until an expiry time, or 0 if it has come.</summary>
     internal ulong Remaining(int slot, ulong dueAt, Moment now)
@@ -78,7 +93,9 @@ public sealed partial class KeyValueStore
     {
         if (table.Blocks.TryLast(Trees.IdempotencyOf(slot), out BlockRecord newest)) return IdempotencyRecord.StartOf(IdempotencyRecord.WindowIn(newest.Key));
         ulong own = SlotTime(slot);
-        return table.Dues.FirstDueOf(slot) is { } first && first <= own ? first - Math.Min(first, IdempotencyRecord.KeptMilliseconds) : own;
+        ulong ofFields = table.Dues.FirstDueOf(DueKeys.HashesOf(slot)) ?? ulong.MaxValue;
+        ulong first = Math.Min(table.Dues.FirstDueOf(slot) ?? ulong.MaxValue, ofFields);
+        return first <= own ? first - Math.Min(first, IdempotencyRecord.KeptMilliseconds) : own;
     }
 
     /// <summary>Deletes expired records, the earliest first. The next entry continues with those that are left; readers do not see them any more.</summary>
@@ -112,7 +129,9 @@ public sealed partial class KeyValueStore
 
         bool hasPassed = date <= clocks.PassedDate;
         due.Set(slot, hasPassed ? 0 : next is { } at ? clocks.ShardTimeOf(slot, at) : null);
-        if (date is not null || dates.NextAt != ulong.MaxValue) dates.Set(slot, hasPassed ? null : date);
+        if (hasPassed) date = null;
+        if (table.DueFields.WasUsed && ScheduleFields(slot, mayDelete) is { } ofField) date = Math.Min(date ?? ofField, ofField);
+        if (date is not null || dates.NextAt != ulong.MaxValue) dates.Set(slot, date);
     }
 
     /// <summary>Ends all keys that expire up to a date, at once. They are deleted in slices, like all expired keys.</summary>
@@ -129,24 +148,32 @@ public sealed partial class KeyValueStore
         Schedule(slot);
     }
 
-    private bool IsOver(int slot, BlockRecord record) => Dates.Is(record.Due)
-        ? Dates.Decode(record.Due) <= clocks.PassedDate
-        : record.Due <= SlotTime(slot) + (Planted.Is(PlantedFault.ExpiredEarly) ? PlantedEarly : 0);
+    private bool IsOver(int slot, BlockRecord record) =>
+        IsOver(slot, record.Due) || (FieldDues.Of(record) is { Exist: true } fields && fields.AreAllOver(PassedIn(slot)));
+
+    private bool IsOver(int slot, ulong dueAt) => Dates.Is(dueAt)
+        ? Dates.Decode(dueAt) <= clocks.PassedDate
+        : dueAt != 0 && dueAt <= SlotTime(slot) + (Planted.Is(PlantedFault.ExpiredEarly) ? PlantedEarly : 0);
 
     /// <summary>Returns true if an expiring key is gone for readers. Otherwise notes it for <see cref="HasFoundOverdue"/>.</summary>
     private bool IsHidden(int slot, BlockRecord record)
     {
         if (IsOver(slot, record)) return true;
-        foundExpiry = Dates.Is(record.Due)
-            ? foundExpiry with { Date = Math.Min(foundExpiry.Date, Dates.Decode(record.Due)) }
-            : foundExpiry with { StoreTime = Math.Min(foundExpiry.StoreTime, clocks.ShardTimeOf(slot, record.Due)) };
+        NoteFound(slot, record.Due);
+        if (FieldDues.Of(record) is not { Exist: true } fields) return false;
+        NoteFound(slot, fields.LastTime);
+        NoteFound(slot, fields.LastDate);
         return false;
     }
 
     /// <summary>Deletes an expired key before a command sees it. The result is then the same as if the key had been deleted in time.</summary>
-    private void ExpireIfOver(int slot, ReadOnlySpan<byte> key)
+    /// <remarks>A hash loses some of its expired fields, so that a condition on its old revision fails.</remarks>
+    private void ExpireIfOver(int slot, ReadOnlySpan<byte> key, bool deletesFields = true)
     {
-        if (table.Blocks.TryFind(slot, key, out BlockRecord record) && record.Expires && IsOver(slot, record)) Expire(slot, key);
+        if (!table.Blocks.TryFind(slot, key, out BlockRecord record) || !record.MayExpire) return;
+        PassedTime now = PassedIn(slot);
+        if (IsOver(slot, record)) Expire(slot, key, isByFields: !IsOver(slot, record.Due));
+        else if (deletesFields && FieldDues.Of(record).IsAnyOver(now)) ExpireFields(slot, key, now, DeletedBesideACommand);
     }
 
     private int ExpireKeys(int slot, int most)
@@ -173,14 +200,15 @@ public sealed partial class KeyValueStore
     }
 
     /// <summary>Removes an expired key. Like any removal, this takes a revision of its own.</summary>
-    private void Expire(int slot, ReadOnlySpan<byte> key)
+    private void Expire(int slot, ReadOnlySpan<byte> key, bool isByFields = false)
     {
         DropItemsOf(slot, key);
         table.Remove(slot, key);
         Revision++;
         NoteChange(slot, key);
         Tell(KeyChangeKind.Expire, slot, key);
-        Notify(KeyEvents.Expired, "expired"u8, slot, key);
+        Notify(isByFields ? KeyEvents.Hashes : KeyEvents.Expired, isByFields ? "hexpired"u8 : "expired"u8, slot, key);
+        if (isByFields) Notify(KeyEvents.Generic, "del"u8, slot, key);
     }
 
     private const ulong PlantedEarly = 3_000;
@@ -188,11 +216,13 @@ public sealed partial class KeyValueStore
     private void ScheduleAll()
     {
         due.Clear();
+        dueFields.Clear();
         dates.Clear();
         sweeping.Clear();
         for (int slot = 0; slot < Slot.Count; slot++) Schedule(slot);
     }
 
     /// <summary>Returns true if the slot has records that expire. Only then does the slot need a time of its own.</summary>
-    private bool HasTimes(int slot) => !table.Blocks.IsEmpty(Trees.IdempotencyOf(slot)) || table.Dues.AreThereIn(slot);
+    private bool HasTimes(int slot) =>
+        !table.Blocks.IsEmpty(Trees.IdempotencyOf(slot)) || table.Dues.AreThereIn(slot) || table.Dues.AreThereIn(DueKeys.HashesOf(slot));
 }

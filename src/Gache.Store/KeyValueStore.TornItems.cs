@@ -29,7 +29,8 @@ public sealed partial class KeyValueStore
         {
             if (!cursor.Record.IsHead) continue;
             var head = CollectionHead.Parse(cursor.Record.Value);
-            if (unclaimed.GetValueOrDefault(head.Id) == (head.Items, head.Bytes)) unclaimed.Remove(head.Id);
+            bool hasItsDues = table.DueFields.DuesOf(tree, head) == FieldDues.Of(cursor.Record);
+            if (hasItsDues && unclaimed.GetValueOrDefault(head.Id) == (head.Items, head.Bytes)) unclaimed.Remove(head.Id);
             else torn.Add(cursor.Record.Key.ToArray());
         }
 

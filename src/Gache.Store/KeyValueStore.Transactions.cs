@@ -19,7 +19,7 @@ public sealed partial class KeyValueStore
         ApplyResult? unserved = txn.SpansSlots ? FindUnservedSlot(txn) : null;
 
         // A repeat must also remove expired keys. Earlier versions do so, and replicas of all versions must apply an entry alike.
-        if (unserved is null && due.NextAt <= time.Applied) ExpireKeysOf(txn);
+        if (unserved is null && HasExpired) ExpireKeysOf(txn);
         bool isRepeat = TryAnswerRepeat(txn.Slot, txn.Mark, view.Number, out ApplyResult answer); // also if the other slots have moved away
         if (!isRepeat)
         {
@@ -178,7 +178,7 @@ public sealed partial class KeyValueStore
         bool exists = table.Blocks.TryFind(slot, key, out BlockRecord present);
         if (one.Kind == TxnOperationKind.Get && exists && present.IsHead && !CollectionHead.Parse(present.Value).Size.IsString)
         {
-            TxnAnswer.WriteCollection(answer, present.Revision, packed, CollectionHead.Parse(present.Value).Size);
+            TxnAnswer.WriteCollection(answer, present.Revision, packed, SizeOf(slot, CollectionHead.Parse(present.Value)));
             return;
         }
 

@@ -54,7 +54,8 @@ public sealed partial class KeyValueStore : IDisposable
     /// The memory that the store uses, in bytes: blocks, large values (also those that only a reader still pins), the old records that a snapshot keeps, and tables.
     /// </summary>
     public long Bytes =>
-        SlotTable.EmptyBytes + table.Blocks.UsedBytes + table.Dues.UsedBytes + ledger.ValueBytes + table.PreimageBlockBytes;
+        SlotTable.EmptyBytes + table.Blocks.UsedBytes + table.Dues.UsedBytes + table.DueFields.UsedBytes + ledger.ValueBytes
+        + table.PreimageBlockBytes;
 
     /// <summary>The part of <see cref="Bytes"/> that keys, values and stored answers use. A snapshot of them is about as long.</summary>
     public long ContentBytes => table.Blocks.UsedBytes + ledger.ValueBytes;
@@ -114,12 +115,18 @@ public sealed partial class KeyValueStore : IDisposable
         if (view.Kind.IsOfSlots()) return ApplySlots(view, out int taken) ? new ApplyResult(ApplyStatus.Done, Revision, false, taken) : new ApplyResult(ApplyStatus.Outdated, Revision, false);
         return view.Kind switch
         {
-            CommandKind.Time => new ApplyResult(ApplyStatus.Done, Revision, false),
+            CommandKind.Time => ApplyTime(),
             CommandKind.Level => ApplyLevel(view),
             CommandKind.Txn => ApplyTxn(view),
             CommandKind.DeleteRange => ApplyDeleteRange(view),
             _ => ApplyToKey(view),
         };
+    }
+
+    private ApplyResult ApplyTime()
+    {
+        DeleteExpiredFields();
+        return new ApplyResult(ApplyStatus.Done, Revision, false);
     }
 
     private ApplyResult ApplyLevel(in CommandView view)
@@ -239,7 +246,7 @@ public sealed partial class KeyValueStore : IDisposable
     {
         if (!table.Blocks.TryFind(slot, key, out record)) return false;
         Reads?.Note(key, Revision);
-        return !(record.Expires && IsHidden(slot, record));
+        return !(record.MayExpire && IsHidden(slot, record));
     }
 
     private void MoveTo(ulong index)

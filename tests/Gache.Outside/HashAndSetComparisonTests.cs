@@ -18,6 +18,34 @@ public sealed class HashAndSetComparisonTests
     public Task Random_commands_on_hashes_and_sets_are_answered_as_a_real_server_does(int seed) =>
         RedisComparison.RunAsync(seed, Next, Normalize);
 
+    /// <summary>Debian's server is too old for this. It needs Redis 8 first in the PATH.</summary>
+    [Theory(Explicit = true)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public Task The_expiry_of_fields_is_answered_as_Redis_8_does(int seed) => RedisComparison.RunAsync(seed, NextOnFields, Normalize);
+
+    private static string[] NextOnFields(Random random)
+    {
+        string hash = Pick(Hashes), date = Pick("1", "4000000000", "4000000001", "4000000002", "-1", "x");
+        string[] names = [.. Enumerable.Range(0, random.Next(1, 4)).Select(_ => Pick(Names))];
+        string[] fields = ["FIELDS", $"{names.Length}", .. names];
+        string[] pairs = [.. fields[..2], .. names.SelectMany(name => new[] { name, Pick(Values) })];
+        return random.Next(12) switch
+        {
+            0 or 1 => ["HEXPIREAT", hash, date, .. Option("NX", "XX", "GT", "LT"), .. fields],
+            2 or 3 or 4 => [Pick("HEXPIRETIME", "HPEXPIRETIME", "HPERSIST", "HGETDEL"), hash, .. fields],
+            5 => ["HGETEX", hash, .. Option("PERSIST", $"EXAT {date}"), .. fields],
+            6 or 7 => ["HSETEX", hash, .. Option("FNX", "FXX"), .. Option("KEEPTTL", $"EXAT {date}"), .. pairs],
+            8 or 9 => [Pick("HSET", "HSETNX", "HINCRBY", "HDEL"), hash, names[0], "1"],
+            10 => [Pick("HGETALL", "HLEN", "EXISTS"), hash],
+            _ => [Pick("RENAME", "COPY", "COPY"), hash, Pick(Hashes)],
+        };
+
+        string Pick(params string[] from) => from[random.Next(from.Length)];
+
+        string[] Option(params string[] from) => Pick(["", .. from]).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+    }
+
     /// <summary>Removes the order of fields and members, and all but the size of a random choice.</summary>
     private static string Normalize(string[] words, string reply) => words[0] switch
     {

@@ -56,7 +56,8 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
 
     private void Deliver(IEnumerable<SourceKey> keys, RespSession? source, RespSession target)
     {
-        keys = keys.Where(IsAlive);
+        keys = keys.Where(IsAlive)
+            .Select(key => key.WithoutExpiredFields(clock.GetUtcNow().ToUnixTimeMilliseconds(), () => report.Count(KeyOutcome.Expired)));
         if (target.IsGache)
         {
             RespValue setting = target.Run(new RespCommand(null, "CONFIG", "GET", "proto-max-bulk-len"));

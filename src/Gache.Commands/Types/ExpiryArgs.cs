@@ -41,7 +41,8 @@ internal static class ExpiryArgs
         return kind == ExpiryKind.After && expiry.Milliseconds > long.MaxValue - date ? Invalid(args) : null; // its date needs 64 bits
     }
 
-    private static string Invalid(in RespArgs args) => $"ERR invalid expire time in '{args.Text(0).ToLowerInvariant()}' command";
+    /// <summary>Returns the error for a time that is out of range.</summary>
+    public static string Invalid(in RespArgs args) => $"ERR invalid expire time in '{args.Text(0).ToLowerInvariant()}' command";
 }
 
 /// <summary>The options after key and value in a SET, or after the key in a GETEX.</summary>
@@ -85,7 +86,8 @@ internal readonly record struct SetOptions(
         return Unit is { } unit ? ExpiryArgs.Parse(args, TimeAt, unit, mayBeNegative: false, date, out expiry) : null;
     }
 
-    private static ExpiryUnit? UnitOf(in RespArgs args, int index) =>
+    /// <summary>Returns the unit that an option names; null for another option.</summary>
+    public static ExpiryUnit? UnitOf(in RespArgs args, int index) =>
         args.Is(index, "EX"u8) ? ExpiryUnit.Seconds
         : args.Is(index, "PX"u8) ? ExpiryUnit.Milliseconds
         : args.Is(index, "EXAT"u8) ? ExpiryUnit.AtSecond

@@ -32,6 +32,9 @@ internal sealed class ItemScan
     private ItemScan(CommandContext context, RespArgs args, ulong cursor) =>
         (this.context, this.args, this.cursor) = (context, args, cursor);
 
+    /// <summary>True if the options have <c>NOVALUES</c>.</summary>
+    public bool OmitsValues { get; private set; }
+
     /// <summary>Reads the cursor, which Redis checks before the key's type. If it is wrong, writes the error and returns null.</summary>
     public static ItemScan? Begin(CommandContext context, in RespArgs args)
     {
@@ -54,13 +57,21 @@ internal sealed class ItemScan
             return false;
         }
 
-        for (int i = 3; i < args.Count; i += 2)
+        for (int i = 3; i < args.Count; i++)
         {
+            if (args.Is(i, "NOVALUES"u8))
+            {
+                if (!args.Is(0, "HSCAN"u8)) return context.Fail("ERR NOVALUES option can only be used in HSCAN");
+                OmitsValues = true;
+                continue;
+            }
+
             if (i + 1 == args.Count) return context.Fail(CommandErrors.Syntax);
             if (args.Is(i, "MATCH"u8)) patternAt = args.Span(i + 1).SequenceEqual("*"u8) ? 0 : i + 1;
             else if (!args.Is(i, "COUNT"u8)) return context.Fail(CommandErrors.Syntax);
             else if (!Numbers.TryParse(args.Span(i + 1), out count)) return context.Fail(CommandErrors.NotANumber);
             else if (count < 1) return context.Fail(CommandErrors.Syntax);
+            i++;
         }
 
         return true;

@@ -158,7 +158,8 @@ public sealed class KeyReads
             CollectionHead head = value.Head!.Value;
             byte[]? packed = store.Pack(slot, head, SkipsValueAt(index) ? 0 : MaxPackedBytes);
             bool isOrdinary = head.Size.IsString && (packed is not null || SkipsValueAt(index));
-            return new ReadAnswer(true, value.Revision, packed, null, expiresIn) { Collection = isOrdinary ? null : head.Size };
+            CollectionSize? size = isOrdinary ? null : store.SizeOf(slot, head);
+            return new ReadAnswer(true, value.Revision, packed, null, expiresIn) { Collection = size };
         }
 
         if (SkipsValueAt(index)) return new ReadAnswer(true, value.Revision, default, null, expiresIn);

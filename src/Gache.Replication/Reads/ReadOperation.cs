@@ -51,7 +51,7 @@ internal sealed class ReadOperation : RoundOperation, IValueTaskSource<ReadAnswe
         {
             CollectionHead head = value.Head!.Value;
             byte[]? packed = store.Pack(slot, head, MaxPackedBytes);
-            answer = new ReadAnswer(true, value.Revision, packed, this, expiresIn) { Collection = head.Size };
+            answer = new ReadAnswer(true, value.Revision, packed, this, expiresIn) { Collection = store.SizeOf(slot, head) };
             return;
         }
 

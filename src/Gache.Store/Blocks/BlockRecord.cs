@@ -56,6 +56,9 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
 
     public bool IsHead => (Flags & HeadFlag) != 0;
 
+    /// <summary>False if the key surely never expires. A hash also ends with its last field.</summary>
+    public bool MayExpire => (Flags & (ExpiresFlag | HeadFlag)) != 0;
+
     public bool IsAbsent => (Flags & AbsentFlag) != 0;
 
     public ReadOnlySpan<byte> Key => new(at + HeadBytes, KeyLength);

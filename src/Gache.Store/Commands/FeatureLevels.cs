@@ -21,7 +21,7 @@ public static class FeatureLevels
     /// <summary>Adds effects, receipts, dates of expiry, transactions on several slots, and the deletion of all of database 0.</summary>
     public const uint Third = 3;
 
-    /// <summary>Adds groups of entries, and the release of kept answers by numbered writes.</summary>
+    /// <summary>Adds groups of entries, the expiry of fields, and the release of kept answers by numbered writes.</summary>
     public const uint Fourth = 4;
 
     /// <summary>The latest level that this version can apply.</summary>

@@ -179,6 +179,32 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>Sets an item, given its key in the tree. Returns true if it is new.</summary>
     internal virtual bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => TryChange(collection);
 
+    /// <summary>Sets the expiry of an item that exists, given its key in the tree.</summary>
+    internal virtual void SetItemExpiry(Collection collection, ReadOnlySpan<byte> key, Expiry expiry) => TryChange(collection);
+
+    /// <summary>Returns the time and the date up to which the fields of a slot are gone.</summary>
+    internal virtual PassedTime PassedIn(int slot) => store.PassedIn(slot);
+
+    /// <summary>Returns true if a field with this expiry time is gone. Otherwise the read is true only until that time.</summary>
+    internal bool IsHidden(int slot, ulong due)
+    {
+        if (PassedIn(slot).Ends(due)) return true;
+        store.NoteFound(slot, due);
+        return false;
+    }
+
+    /// <summary>Finds the fields of a hash that have expired and are not deleted yet.</summary>
+    internal ExpiredFields FindExpired(int slot, in CollectionHead head)
+    {
+        Spend(2 * WorkOfKey);
+        return store.FindExpired(slot, head, PassedIn(slot));
+    }
+
+    /// <summary>Returns an expiry time of a slot as a date or a time to live.</summary>
+    internal Expiry ExpiryOf(int slot, ulong due) => due == 0 ? Expiry.Never
+        : Dates.Is(due) ? new Expiry(ExpiryKind.AtDate, Dates.Decode(due))
+        : new Expiry(ExpiryKind.After, Math.Max(1, store.Remaining(slot, due, Now)));
+
     /// <summary>Removes items that exist, given the key of the first in the tree. Returns false if the command is refused.</summary>
     internal virtual bool RemoveItems(Collection collection, ReadOnlySpan<byte> first, long count) => TryChange(collection);
 
@@ -208,11 +234,14 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private void Measure(CommandLimits limits, long comingBytes) =>
         Refuse(IsLarge ? meter.CheckLarge(limits, store.ContentBytes, comingBytes) : meter.Check(limits, IsLong, comingBytes));
 
-    private StoredKey StateOf(int slot, ValueRef value) =>
-        new(new KeyVersion(value.Revision, value.Due), value.Bytes, value.Expires ? store.Remaining(slot, value.Due, Now) : null)
-        {
-            Head = value.Head,
-        };
+    private StoredKey StateOf(int slot, ValueRef value)
+    {
+        (KeyVersion version, CollectionHead? head) = (new KeyVersion(value.Revision, value.Due), value.Head);
+        if (head is { HasExpiringFields: true } hash && FindExpired(slot, hash).Count is > 0 and long expired)
+            (version, head) = (version.After(expired), hash with { Count = hash.Count - expired });
+
+        return new(version, value.Bytes, value.Expires ? store.Remaining(slot, value.Due, Now) : null) { Head = head };
+    }
 
     private void RefuseFor(int slot) =>
         Refuse(store.PhaseOf(slot) is SlotPhase.Handed or SlotPhase.Importing ? CommandEnd.Moving : CommandEnd.OtherShard);

@@ -21,7 +21,7 @@ internal enum EffectKind : byte
     /// <summary>Gives a message to the observers, with a new revision. Its topic is the key. It changes no record.</summary>
     Publish = 5,
 
-    /// <summary>Stores an item.</summary>
+    /// <summary>Stores an item, without an expiry.</summary>
     PutItem = 6,
 
     /// <summary>Removes a number of items, from one on.</summary>
@@ -32,6 +32,9 @@ internal enum EffectKind : byte
 
     /// <summary>Removes all keys of databases, from level 4 on. It has no key, and its value is a <see cref="DatabaseFlush"/>.</summary>
     Flush = 9,
+
+    /// <summary>Changes only the expiry time of an item, from level 4 on.</summary>
+    SetItemDue = 10,
 }
 
 /// <summary>One physical change.</summary>
@@ -60,7 +63,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     /// <summary>The most bytes of the encoded effect.</summary>
     public int MaxBytes => 15 + Key.Length + (HasValue ? Value.Length : 0);
 
-    private bool HasDue => IsOfKey && Kind != EffectKind.Remove;
+    private bool HasDue => IsOfKey ? Kind != EffectKind.Remove : Kind == EffectKind.SetItemDue;
 
     private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.Publish or EffectKind.PutItem or EffectKind.Flush;
 
@@ -72,7 +75,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         EffectKind.Put or EffectKind.Remove or EffectKind.SetDue => Key.Length <= StoreLimits.MaxKeyBytes,
         EffectKind.PutHead => Key.Length <= StoreLimits.MaxKeyBytes && CollectionHead.IsOne(Value),
         EffectKind.Publish => Key.Length <= StoreLimits.MaxTopicBytes,
-        EffectKind.PutItem => ItemKeys.IsOfItem(Key),
+        EffectKind.PutItem or EffectKind.SetItemDue => ItemKeys.IsOfItem(Key),
         EffectKind.RemoveItems => ItemKeys.IsOfItem(Key) && Count > 0,
         EffectKind.DropItems => ItemKeys.IsPrefix(Key),
         EffectKind.Flush => DatabaseFlush.Parse(Value) is not null,

@@ -194,6 +194,10 @@ public readonly record struct KeyVersion(ulong Revision, ulong Due)
     /// <summary>Returns true if nothing shows that the key has changed between the two versions.</summary>
     public bool Matches(KeyVersion other) =>
         Revision == other.Revision && (Due == other.Due || Due == UnknownDue || other.Due == UnknownDue);
+
+    /// <summary>Returns the version of a hash after fields have expired. Only their deletion takes a revision.</summary>
+    /// <remarks>The factor is odd and large, so each number gives another version, far from the revisions that follow.</remarks>
+    internal KeyVersion After(long expiredFields) => this with { Revision = Revision ^ ((ulong)expiredFields * 0x9E37_79B9_7F4A_7C15) };
 }
 
 /// <summary>Says when a key expires. The default is never.</summary>

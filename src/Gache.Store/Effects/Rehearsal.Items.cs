@@ -4,6 +4,7 @@ using Gache.Store.Blocks;
 using Gache.Store.Items;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
+using Gache.Store.Time;
 
 namespace Gache.Store.Effects;
 
@@ -65,9 +66,9 @@ public sealed partial class Rehearsal
         }
 
         if (Create(slot, target, head.Kind, due) is not { } to || !TryChange(to)) return;
-        to.Count = from.Count;
+        to.Count = takesItems ? from.Count : from.LiveCount;
         to.State = from.State;
-        if (takesItems) (to.Id, to.Items, to.Bytes) = (from.Id, from.Items, from.Bytes);
+        if (takesItems) (to.Id, to.Items, to.Bytes, to.MayExpire) = (from.Id, from.Items, from.Bytes, from.MayExpire);
         else to.PutAll(from, 0, from.Items);
 
         if (removesSource && !isSame) Remove(source);
@@ -104,6 +105,7 @@ public sealed partial class Rehearsal
         BlockRecord? old = undo.Keep(collection.Tree, key, path.IsFound ? path.Record : null);
         Spend(old is null ? WorkOfChange / 2 : WorkOfKeptByte * old.Value.Length); // a new record costs more than a replaced one
         long added = old is { } replaced ? value.Length - replaced.Value.Length : CollectionHead.BytesOfItem(key.Length, value.Length);
+        if (old is { Expires: true }) growth -= DueFields.BytesOf(key.Length);
         table.Set(ref path, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
         Note(collection, old is null ? 1 : 0, added);
         stores = true;
@@ -190,8 +192,9 @@ public sealed partial class Rehearsal
     {
         if (!collection.IsUnsaved) return;
         collection.IsUnsaved = false;
-        Span<byte> head = stackalloc byte[CollectionHead.FixedBytes + CollectionHead.MaxStateBytes];
-        head = collection.Head.Write(collection.State, head);
+        Span<byte> head = stackalloc byte[CollectionHead.MaxBytes];
+        FieldDues dues = collection.MayExpire ? table.DueFields.DuesOf(collection.Tree, collection.Head) : default;
+        head = collection.Head.Write(collection.State, dues, head);
         if (!TryChange(collection.Slot, collection.Key, head.Length)) return;
         if (!collection.Exists) table.Remove(collection.Slot, collection.Key.Span);
         else if (!CollectionHead.IsOne(head)) Refuse(CommandEnd.Failed); // a fault of the command must not reach the log

@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Changes;
+using Gache.Store.Items;
 
 namespace Gache.Store.Effects;
 
@@ -37,7 +38,7 @@ public sealed partial class Rehearsal
     {
         if ((existedAtLastEvent ??= new(ByteKeys.Instance)).ContainsKey(key)) return;
         existedAtLastEvent[key] = table.Blocks.TryFind(slot, key.Span, out BlockRecord record)
-            && (!record.Expires || Store.Remaining(slot, record.Due, Now) > 0);
+            && !PassedIn(slot).Ends(record.Due) && !FieldDues.Of(record).AreAllOver(PassedIn(slot));
     }
 
     /// <summary>Unlike a message, an event is taken when disk space is short. A removal must work then.</summary>

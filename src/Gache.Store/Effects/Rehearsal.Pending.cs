@@ -34,7 +34,9 @@ public sealed partial class Rehearsal
     {
         bool isPlainWrite = ((CommandKind)command[0]).IsOfKey();
         if (isPlainWrite && !Planted.Is(PlantedFault.RehearsedBeforeApplied)) unsettled.Add(Command.SlotOf(command));
+        followsTimeEntry |= (CommandKind)command[0] == CommandKind.Time;
         if (!EffectsEntry.TryOpen(command, out EffectsEntry entry)) return;
+        followsTimeEntry |= !entry.HasEffects;
         (Now, restsOnPending) = (Now with { Date = Math.Max(Now.Date, entry.Date) }, restsOnPending || entry.HasEffects);
         while (entry.TryReadEffect(out KeyEffect effect))
         {
@@ -65,6 +67,11 @@ public sealed partial class Rehearsal
             table.Blocks.Seek(tree, effect.Key, ref path);
             undo.Keep(tree, effect.Key, path.IsFound ? path.Record : null);
             table.Set(ref path, effect.Key, ItemKeys.Revision, effect.Value);
+        }
+        else if (effect.Kind == EffectKind.SetItemDue)
+        {
+            Invariant.Holds(undo.Keep(tree, effect.Key) is not null, "a pending entry sets the expiry of a missing item");
+            table.SetDue(tree, effect.Key, effect.Due);
         }
 
         Unsafe.SkipInit(out BlockCursor cursor);

@@ -83,7 +83,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (backups, table.Backups) = (table.Backups, []);
         unsettled.Clear();
         Events = Store.Events;
-        (restsOnPending, hasReplies) = (false, false);
+        (restsOnPending, followsTimeEntry, hasReplies) = (false, false, false);
         (checksum, hasMetExpired, reservedBytes, changes, HasMessages) = (table.Checksum, false, 0, 0, false);
     }
 
@@ -211,6 +211,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (!table.Blocks.TryFind(slot, key.Span, out record)) return false;
         Store.Reads?.Note(key.Span, Store.Revision);
         bool isOver = record.Expires && Store.Remaining(slot, record.Due, Now) == 0;
+        if (record.IsHead && !isOver) isOver = MeetFields(slot, FieldDues.Of(record));
         hasMetExpired |= isOver;
         return !isOver;
     }

@@ -19,6 +19,14 @@ public static class BulkChanges
         foreach (Item item in source.Read(first, count))
         {
             if (isLeftOut?.Invoke(item) is true) continue;
+            if (item.Due != 0)
+            {
+                byte[] key = item.Key.ToArray();
+                target.Put(key, item.Value);
+                target.SetExpiry(key, source.ExpiryOf(item)); // the target's slot may have another time
+                continue;
+            }
+
             if (item.Value.Length >= BatchBytes)
             {
                 target.Put(item.Key, item.Value);

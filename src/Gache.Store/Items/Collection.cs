@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
+using Gache.Store.Time;
 
 namespace Gache.Store.Items;
 
@@ -11,6 +12,7 @@ namespace Gache.Store.Items;
 /// The key exists as long as there is an item, and the keyspace stores its head. Bytes that were read are valid until any key or item
 /// changes, or <see cref="Keyspace.Find"/> is called for a changed collection. They may be passed to <see cref="Put"/> and
 /// <see cref="Remove"/>. After the key was set, removed or created anew, the object still reads the old items, and cannot change them.
+/// An expired field of a hash keeps its rank until it is deleted, but it is neither found nor listed.
 /// </remarks>
 [SuppressMessage("Naming", "CA1711", Justification = "The manual calls these types collections.")]
 public sealed class Collection
@@ -40,9 +42,10 @@ public sealed class Collection
     {
         (this.keys, this.table, Slot, Key, Kind, state) = (keys, table, slot, key, kind, []);
         if (record is not { } stored) return;
-        (_, Id, count, Items, Bytes) = CollectionHead.Parse(stored.Value);
-        (Due, IsNew) = (stored.Due, false);
-        state = stored.Value[CollectionHead.FixedBytes..].ToArray();
+        var head = CollectionHead.Parse(stored.Value);
+        (_, Id, count, Items, Bytes) = head;
+        (Due, IsNew, MayExpire) = (stored.Due, false, head.HasExpiringFields);
+        state = head.StateIn(stored.Value).ToArray();
     }
 
     /// <summary>The type.</summary>
@@ -66,6 +69,12 @@ public sealed class Collection
             if (value != count && keys.TryChange(this)) count = value;
         }
     }
+
+    /// <summary>The <see cref="Count"/> without the expired fields of a hash.</summary>
+    public long LiveCount => count - Expired.Count;
+
+    /// <summary>False if no item has an expiry.</summary>
+    public bool MayExpire { get; internal set; }
 
     /// <summary>The type's own bytes in the head, at most <see cref="CollectionHead.MaxStateBytes"/>. They are empty at first.</summary>
     public ReadOnlySpan<byte> State
@@ -103,6 +112,8 @@ public sealed class Collection
 
     internal int Tree => Trees.ItemsOf(Slot);
 
+    private ExpiredFields Expired => MayExpire && Exists ? keys.FindExpired(Slot, Head) : default;
+
     /// <summary>The rank of the first item among all records of the tree.</summary>
     private long FirstRank
     {
@@ -116,14 +127,43 @@ public sealed class Collection
     }
 
     /// <summary>Finds the value of an item.</summary>
-    [SkipLocalsInit]
     public bool TryGet(scoped ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value)
     {
-        keys.Spend(WorkOfSearch);
-        value = default;
-        if (!Exists || !table.Blocks.TryFind(Tree, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), out BlockRecord record)) return false;
-        value = record.Value;
-        return true;
+        bool isFound = TryFind(key, out BlockRecord record);
+        value = isFound ? record.Value : default;
+        return isFound;
+    }
+
+    /// <summary>Returns the expiry of an item; null if there is no such item.</summary>
+    public Expiry? ExpiryOf(ReadOnlySpan<byte> key) => TryFind(key, out BlockRecord record) ? keys.ExpiryOf(Slot, record.Due) : null;
+
+    /// <summary>Returns the expiry of an item that was read.</summary>
+    public Expiry ExpiryOf(Item item) => keys.ExpiryOf(Slot, item.Due);
+
+    /// <summary>Sets the expiry of a hash's item, from feature level 4 on. <see cref="Put"/> removes it.</summary>
+    /// <param name="key">The key of an item that exists.</param>
+    /// <param name="expiry">A time in the future, or never.</param>
+    [SkipLocalsInit]
+    public void SetExpiry(ReadOnlySpan<byte> key, Expiry expiry) =>
+        keys.SetItemExpiry(this, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), expiry);
+
+    /// <summary>Returns the ranks of a hash's expired items, ascending.</summary>
+    [SkipLocalsInit]
+    public long[] ExpiredRanks()
+    {
+        ExpiredFields expired = Expired;
+        if (expired.Count == 0) return [];
+        long[] ranks = keys.NewArray<long>(expired.Count);
+        Span<byte> key = stackalloc byte[ItemKeys.MaxBytes];
+        for (int i = 0; i < ranks.Length; i++)
+        {
+            keys.Spend(4 * WorkOfSearch);
+            if (keys.IsRefused) return [];
+            ranks[i] = table.Blocks.RankOf(Tree, table.DueFields.KeyAt(Tree, expired.RankAt(i), key)) - FirstRank;
+        }
+
+        Array.Sort(ranks);
+        return ranks;
     }
 
     /// <summary>Returns the number of items whose keys are less than the given bytes.</summary>
@@ -165,7 +205,7 @@ public sealed class Collection
     {
         Span<byte> stored = Stored(key, stackalloc byte[ItemKeys.MaxBytes]);
         keys.Spend(WorkOfSearch);
-        return Exists && table.Blocks.TryFind(Tree, stored, out _) && keys.RemoveItems(this, stored, 1);
+        return Exists && table.Blocks.TryFind(Tree, stored, out BlockRecord record) && Shows(record) && keys.RemoveItems(this, stored, 1);
     }
 
     /// <summary>Removes items from a rank on. They must exist. The log gets a few bytes for all of them, or the few that stay.</summary>
@@ -202,12 +242,23 @@ public sealed class Collection
     internal bool RemoveFrom(ReadOnlySpan<byte> key, long number) =>
         keys.RemoveItems(this, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), number);
 
+    /// <summary>Returns true unless an item has expired.</summary>
+    internal bool Shows(BlockRecord item) => !item.Expires || !keys.IsHidden(Slot, item.Due);
+
     internal void Seek(ref BlockCursor cursor, long rank)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((ulong)rank, (ulong)Items, nameof(rank));
         keys.Spend(2 * WorkOfSearch);
         if (rank == 0) cursor.SeekFrom(table.Blocks, Tree, ItemKeys.Prefix(Id, stackalloc byte[ItemKeys.MaxPrefixBytes]));
         else if (rank < Items - 1 || !TrySeekLast(ref cursor)) cursor.SeekRank(table.Blocks, Tree, FirstRank + rank);
+    }
+
+    [SkipLocalsInit]
+    private bool TryFind(ReadOnlySpan<byte> key, out BlockRecord record)
+    {
+        keys.Spend(WorkOfSearch);
+        record = default;
+        return Exists && table.Blocks.TryFind(Tree, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), out record) && Shows(record);
     }
 
     /// <summary>Finds the last item by a key behind all others. A rank would add up the counts of every block on the way.</summary>

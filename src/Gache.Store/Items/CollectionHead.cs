@@ -4,7 +4,10 @@ using Gache.Store.Blocks;
 namespace Gache.Store.Items;
 
 /// <summary>The record of a collection under its key. It exists as long as the collection has an item.</summary>
-/// <remarks>Format, little-endian: type (1 byte), id, count, items, bytes (8 each), then the type's own state.</remarks>
+/// <remarks>
+/// Format, little-endian: type (1 byte), id, count, items, bytes (8 each), then the type's own state. From feature level 4 on, the type of
+/// a hash may have its top bit set. Then <see cref="FieldDues"/> follow.
+/// </remarks>
 /// <param name="Kind">The type.</param>
 /// <param name="Id">The number with which the keys of its items begin. No other items of the slot have it.</param>
 /// <param name="Count">The number of elements, as clients count them; the bytes of a string.</param>
@@ -18,25 +21,45 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>The bytes before the type's own state.</summary>
     internal const int FixedBytes = 1 + (4 * sizeof(long));
 
-    /// <summary>The part that clients may see.</summary>
+    /// <summary>The most bytes of a head.</summary>
+    internal const int MaxBytes = FixedBytes + MaxStateBytes + FieldDues.Bytes;
+
+    /// <summary>Marks the type of a hash with fields that expire.</summary>
+    internal const byte ExpiringFlag = 0x80;
+
+    /// <summary>True for a hash with fields that expire. Its counts include expired ones until they are deleted.</summary>
+    public bool HasExpiringFields { get; init; }
+
+    /// <summary>The part that clients may see. <see cref="KeyValueStore.SizeOf"/> leaves expired fields out.</summary>
     public CollectionSize Size => new(Kind, Count);
 
     /// <summary>Returns true if a value has the form of a head.</summary>
-    internal static bool IsOne(ReadOnlySpan<byte> value) => value.Length is >= FixedBytes and <= FixedBytes + MaxStateBytes
-        && Parse(value) is { Size.IsValid: true, Id: > 0, Items: > 0, Bytes: > 0 };
+    internal static bool IsOne(ReadOnlySpan<byte> value)
+    {
+        if (value.Length < FixedBytes || Parse(value) is not { Size.IsValid: true, Id: > 0, Items: > 0, Bytes: > 0 } head) return false;
+        if (!head.HasExpiringFields) return value.Length <= FixedBytes + MaxStateBytes;
+        return head.Kind == ValueKind.Hash && head.Count == head.Items && value.Length is >= FixedBytes + FieldDues.Bytes and <= MaxBytes
+            && FieldDues.Parse(value[^FieldDues.Bytes..]).AreValid;
+    }
 
     /// <summary>Returns an item's part of <see cref="Bytes"/>, given the lengths of its key in the tree and of its value.</summary>
     internal static long BytesOfItem(int keyBytes, int valueBytes) => Block.IndexBytes + BlockRecord.HeadBytes + keyBytes + valueBytes;
 
     internal static CollectionHead Parse(ReadOnlySpan<byte> value) => new(
-        (ValueKind)value[0],
+        (ValueKind)(value[0] & ~ExpiringFlag),
         BinaryPrimitives.ReadUInt64LittleEndian(value[1..]),
         BinaryPrimitives.ReadInt64LittleEndian(value[9..]),
         BinaryPrimitives.ReadInt64LittleEndian(value[17..]),
-        BinaryPrimitives.ReadInt64LittleEndian(value[25..]));
+        BinaryPrimitives.ReadInt64LittleEndian(value[25..]))
+    {
+        HasExpiringFields = (value[0] & ExpiringFlag) != 0,
+    };
+
+    /// <summary>Returns the type's own state, given the value that this head was read from.</summary>
+    internal ReadOnlySpan<byte> StateIn(ReadOnlySpan<byte> value) => value[FixedBytes..^(HasExpiringFields ? FieldDues.Bytes : 0)];
 
     /// <summary>Writes the head, and returns the written part of the buffer.</summary>
-    internal Span<byte> Write(ReadOnlySpan<byte> state, Span<byte> buffer)
+    internal Span<byte> Write(ReadOnlySpan<byte> state, FieldDues dues, Span<byte> buffer)
     {
         buffer[0] = (byte)Kind;
         BinaryPrimitives.WriteUInt64LittleEndian(buffer[1..], Id);
@@ -44,6 +67,10 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
         BinaryPrimitives.WriteInt64LittleEndian(buffer[17..], Items);
         BinaryPrimitives.WriteInt64LittleEndian(buffer[25..], Bytes);
         state.CopyTo(buffer[FixedBytes..]);
-        return buffer[..(FixedBytes + state.Length)];
+        int length = FixedBytes + state.Length;
+        if (!dues.Exist) return buffer[..length];
+        buffer[0] |= ExpiringFlag;
+        dues.Write(buffer[length..]);
+        return buffer[..(length + FieldDues.Bytes)];
     }
 }

@@ -35,6 +35,14 @@ public ref struct ItemReader
     /// <summary>Moves to the next item. Returns false if there is none.</summary>
     public bool MoveNext()
     {
+        while (TryStep())
+            if (Current.Due == 0 || collection.Shows(cursor.Record)) return true;
+
+        return false;
+    }
+
+    private bool TryStep()
+    {
         rank += step;
         if (left <= 0 || rank < 0 || rank >= collection.Items || keys.IsRefused) return false;
         left--;
@@ -54,7 +62,7 @@ public readonly ref struct Item
     {
         Key = record.Key[(1 + record.Key[0])..];
         Value = record.Value;
-        Rank = rank;
+        (Rank, Due) = (rank, record.Due);
     }
 
     /// <summary>The item's key.</summary>
@@ -65,4 +73,7 @@ public readonly ref struct Item
 
     /// <summary>The number of items before it.</summary>
     public long Rank { get; }
+
+    /// <summary>Its expiry time in the slot, or 0.</summary>
+    internal ulong Due { get; }
 }

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Slots;
+using Gache.Store.Time;
 
 namespace Gache.Store.Items;
 
@@ -17,7 +18,7 @@ internal static class PackedItems
         head.Size.IsString ? head.Count <= maxBytes : head.Size.HasPackedForm && head.Items <= Math.Min(MaxItems, maxBytes / sizeof(int));
 
     /// <summary>Returns null if the result would exceed the limit, or if the collection has another type.</summary>
-    public static byte[]? Of(BlockForest blocks, int slot, in CollectionHead head, int maxBytes)
+    public static byte[]? Of(BlockForest blocks, int slot, in CollectionHead head, int maxBytes, PassedTime now)
     {
         if (!MayFit(head, maxBytes)) return null;
         if (head.Size.IsString) return OfString(blocks, slot, head);
@@ -30,6 +31,7 @@ internal static class PackedItems
         cursor.SeekFrom(blocks, Trees.ItemsOf(slot), prefix);
         for (long left = head.Items; left > 0; left--, cursor.MoveNext())
         {
+            if (now.Ends(cursor.Record.Due)) continue;
             int from = packed.Length;
             ReadOnlySpan<byte> value = cursor.Record.Value;
             if (head.Kind == ValueKind.Hash)

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
 using Gache.Store.Idempotency;
+using Gache.Store.Items;
 using Gache.Store.Memory;
 using Gache.Store.Snapshots;
 using Gache.Store.Time;
@@ -23,6 +24,9 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
     /// <summary>The expiry times of the keys.</summary>
     public DueKeys Dues { get; } = new(ledger);
+
+    /// <summary>The expiry times of the fields of hashes.</summary>
+    public DueFields DueFields { get; } = new(ledger);
 
     /// <summary>The sum of all records' checksums, modulo 2^128. So the order in which keys were added does not matter.</summary>
     public UInt128 Checksum { get; private set; }
@@ -117,7 +121,6 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     {
         TakeIn(slot, leaves.Append(slot, record));
         Count(slot, record.Key, 1);
-        if (record.Due != 0) AddDue(slot, record.Due, record.Key);
     }
 
     /// <summary>Changes the expiry time of an existing key, and nothing else.</summary>
@@ -205,6 +208,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         if (ledger.ValueBytes > 0) Blocks.ReleaseLargeValues(ledger);
         Blocks.Clear();
         Dues.Clear();
+        DueFields.Clear();
         Array.Clear(checksums);
         Array.Clear(counts);
         Reserved.Clear();
@@ -223,7 +227,6 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
         TakeIn(slot, Blocks.Put(ref path, draft));
         Blocks.Settle();
-        if (draft.Due != 0) AddDue(slot, draft.Due, draft.Key);
         return existed;
     }
 
@@ -236,10 +239,15 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
     private static bool IsReserved(int tree, ReadOnlySpan<byte> key) => ReservedKeys.IsReserved(key) && Trees.IsOfKeys(tree);
 
-    private void AddDue(int tree, ulong due, ReadOnlySpan<byte> key)
+    private void AddDues(int tree, BlockRecord record)
     {
-        Dues.Add(tree, due, key);
-        if (IsReserved(tree, key)) Reserved.CountExpiry(key, 1);
+        (ulong firstTime, ulong firstDate, _, _) = FieldDues.Of(record);
+        if (firstTime != 0) Dues.Add(DueKeys.HashesOf(tree), firstTime, record.Key);
+        if (firstDate != 0) Dues.Add(DueKeys.HashesOf(tree), firstDate, record.Key);
+        if (!record.Expires) return;
+        if (Trees.IsOfItems(tree)) DueFields.Add(tree, record.Due, record.Key);
+        else Dues.Add(tree, record.Due, record.Key);
+        if (IsReserved(tree, record.Key)) Reserved.CountExpiry(record.Key, 1);
     }
 
     private void Count(int tree, ReadOnlySpan<byte> key, int change)
@@ -257,6 +265,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         checksums[slot] += checksum;
         Checksum += checksum;
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes += record.Value.Length;
+        if (record.MayExpire) AddDues(slot, record);
     }
 
     private void TakeOut(int slot, BlockRecord record, ReadOnlySpan<byte> key)
@@ -266,9 +275,13 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         Checksum -= checksum;
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes -= record.Value.Length;
         if (record.Flags == 0) return;
+        (ulong firstTime, ulong firstDate, _, _) = FieldDues.Of(record);
+        if (firstTime != 0) Dues.Remove(DueKeys.HashesOf(slot), firstTime, key);
+        if (firstDate != 0) Dues.Remove(DueKeys.HashesOf(slot), firstDate, key);
         if (record.IsLarge) record.Large.Release(ledger);
         if (!record.Expires) return;
-        Dues.Remove(slot, record.Due, key);
+        if (Trees.IsOfItems(slot)) DueFields.Remove(slot, record.Due, key);
+        else Dues.Remove(slot, record.Due, key);
         if (IsReserved(slot, key)) Reserved.CountExpiry(key, -1);
     }
 }

@@ -72,7 +72,8 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
         ulong due = (flags & ChunkFormat.ExpiresFlag) != 0 ? reader.ReadUInt64() : 0;
         ReadOnlySpan<byte> key = reader.ReadBytes(keyLength);
         if (!reader.IsValid) throw Damaged("a record is cut off");
-        int known = !Trees.IsOfKeys(slot) ? 0 : ChunkFormat.HeadFlag | (due == 0 ? 0 : ChunkFormat.ExpiresFlag);
+        bool mayExpire = due != 0 && (Trees.IsOfKeys(slot) || (Trees.IsOfItems(slot) && ItemKeys.IsOfItem(key)));
+        int known = (Trees.IsOfKeys(slot) ? ChunkFormat.HeadFlag : 0) | (mayExpire ? ChunkFormat.ExpiresFlag : 0);
         if ((flags & ~known) != 0) throw Damaged($"a record has the unknown flags {flags:x4}");
         if (keyLength is 0 or > StoreLimits.MaxKeyBytes || slot >= Trees.Count || (Trees.IsOfKeys(slot) && Slot.Of(key) != slot)) throw Damaged($"a key of {keyLength} bytes is not one of slot {slot}");
         if (valueLength > StoreLimits.MaxValueBytes) throw Damaged($"a value has {valueLength} bytes");

@@ -18,11 +18,14 @@ internal sealed class DueKeys(NativeLedger ledger)
     /// <summary>The number of keys that expire.</summary>
     public long KeyCount { get; private set; }
 
-    /// <summary>The number of those keys that expire at a date.</summary>
+    /// <summary>The number of keys that expire at a date, and of hashes with such a field.</summary>
     public long DatedCount { get; private set; }
 
     /// <summary>The memory that the trees use, in bytes.</summary>
     public long UsedBytes => trees?.UsedBytes ?? 0;
+
+    /// <summary>Returns the number that stands for a slot's hashes, by their first fields that expire. Use it like a slot.</summary>
+    public static int HashesOf(int slot) => Slot.Count + slot;
 
     public bool AreThereIn(int slot) => trees is not null && !trees.IsEmpty(slot);
 

@@ -45,6 +45,9 @@ internal static class RedisExamples
 
         "HSET @h n 1", "HMSET @h n 1", "HSETNX @h n 1", "HDEL @h f", "HGET @h f", "HMGET @h f n", "HGETALL @h", "HEXISTS @h f", "HLEN @h",
         "HKEYS @h", "HVALS @h", "HSTRLEN @h f", "HINCRBY @h f 1", "HINCRBYFLOAT @h f 0.5", "~HRANDFIELD @h", "HSCAN @h 0",
+        "HEXPIRE @h 900 FIELDS 1 f | HPERSIST @h FIELDS 1 f", "HPEXPIRE @h 900000 FIELDS 1 f", "HTTL @h FIELDS 1 f", "HPTTL @h FIELDS 1 f",
+        "HEXPIREAT @h 3155760000 FIELDS 1 f | HEXPIRETIME @h FIELDS 1 f", "HSETEX @h EX 900 FIELDS 1 n 1", "HGETDEL @h FIELDS 1 f",
+        "HPEXPIREAT @h 3155760000000 FIELDS 1 f | HPEXPIRETIME @h FIELDS 1 f", "HGETEX @h EX 900 FIELDS 1 f",
 
         "RPUSH @l d", "LPUSH @l d", "LPUSHX @l d", "RPUSHX @l d", "LRANGE @l 0 -1", "LLEN @l", "LINDEX @l 1", "LPOS @l b", "LSET @l 0 d",
         "LINSERT @l BEFORE b d", "LREM @l 1 b", "LTRIM @l 1 -1 | LLEN @l", "LPOP @l", "RPOP @l", "LMPOP 1 @l LEFT",

@@ -58,6 +58,12 @@ internal sealed class LargeCases(int all)
         new("MEMORY USAGE h", Shape),
         "EXPIRE h 9999", new("TTL h", Shape), "PEXPIRE h 9999999", new("PTTL h", Shape), "EXPIREAT h 9999999999", "EXPIRETIME h",
         "PEXPIREAT h 9999999999001", "PEXPIRETIME h", "PERSIST h",
+        OnFields("HEXPIRE h 9999", 1), OnFields("HPEXPIRE h 99999999 GT", 1), OnFields("HPERSIST h", 1), OnFields("HTTL h", -1),
+        OnFields("HPTTL h", -1), OnFields("HEXPIREAT h 9999999999", 1), OnFields("HEXPIRETIME h", 9999999999),
+        OnFields("HPEXPIREAT h 9999999999001", 1), OnFields("HPEXPIRETIME h", 9999999999001),
+        new($"HGETEX h EX 9999 FIELDS {half} [0 {half} f:#]") { Equivalent = $"HMGET h [0 {half} f:#]" },
+        new($"HSETEX h EX 9999 FIELDS {half} [0 {half} g:# %]") { Equivalent = "EXISTS h" },
+        new($"HGETDEL h FIELDS {half} [0 {half} g:#]") { Equivalent = $"HMGET h [0 {half} f:#]" },
         "MOVE h 1", "SELECT 1", $"HDEL h [0 {half} f:#]", new("HGETALL h", AnyOrderOfPairs), "DEL h", "SELECT 0",
     ];
 
@@ -134,4 +140,10 @@ internal sealed class LargeCases(int all)
     ];
 
     private static string Text(int length) => new Random(length).GetString("abcdefgh", length);
+
+    /// <summary>Returns a command that replies with one number for all fields.</summary>
+    private LargeCase OnFields(string command, long reply) => new($"{command} FIELDS {all} [0 {all} f:#]")
+    {
+        Equivalent = $"EVAL \"local t = {{}} for i = 1, {all} do t[i] = {reply} end return t\" 0",
+    };
 }

@@ -44,7 +44,7 @@ public sealed partial class RefusalTests
             ("unsupported-setting", ["MULTI", "CONFIG SET timeout 1", "EXEC"]),
             ("unsupported-setting", ["MULTI", "CONFIG SET timeout 1", "SELECT 99", "EXEC"]),
             ("unsupported-command", ["swapdb 0 1"]),
-            ("unsupported-command", ["HEXPIRE k 1 FIELDS 1 f"]),
+            ("unsupported-command", ["VSIM k ELE e"]),
             ("unsupported-command", ["JSON.GET k"]),
             ("unsupported-command", ["MEMORY STATS"]),
             ("unsupported-command", ["EVAL return(coroutine.running()) 0"]),

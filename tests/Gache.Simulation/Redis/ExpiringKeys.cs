@@ -2,7 +2,7 @@ using Gache.Simulation.Nodes;
 
 namespace Gache.Simulation.Redis;
 
-/// <summary>Clients poll keys that have a time to live or a date. No key may end early, or come back after it was gone.</summary>
+/// <summary>Clients poll keys and fields with a time to live or a date. None may end early, or come back after it was gone.</summary>
 /// <param name="redis">The clients of the world.</param>
 /// <param name="random">The random source.</param>
 /// <param name="losses">The only faults of the world, or null. With these alone a key must be gone soon after its date.</param>
@@ -49,19 +49,28 @@ internal sealed class ExpiringKeys(RedisWorld redis, SeededRandom random, Leader
         string[] commands = !isSet && random.Chance(0.5)
             ? [date is null ? $"SET {name} v PX {ttl}" : $"SET {name} v PXAT {date}"]
             : [isSet ? $"SADD {name} {Members}" : $"SET {name} v", date is null ? $"PEXPIRE {name} {ttl}" : $"PEXPIREAT {name} {date}"];
+        bool isField = !isSet && redis.TakesLargeCommands && random.Chance(0.4), hasOtherField = isField && random.Chance(0.6);
+        if (isField) commands = [$"HSETEX {name} {(date is null ? $"PX {ttl}" : $"PXAT {date}")} FIELDS 1 f v"];
+        if (hasOtherField) commands = [$"HSET {name} other v", .. commands];
         if (!Array.TrueForAll(await connection.SendAsync(commands).ConfigureAwait(false), static reply => reply.IsExecuted)) return;
 
         // Below feature level 3 a date becomes a time to live, by the clock of the client's node.
         long? endsAt = date is null ? began + ttl : isUpgraded ? null : began + date - LatestDate;
-        keys.Add(new ExpiringKey(name, redis.Now, endsAt, date, isSet));
+        keys.Add(new ExpiringKey(name, redis.Now, endsAt, date, PollsOf(name, isSet, isField, hasOtherField)));
+    }
+
+    private static string[] PollsOf(string name, bool isSet, bool isField, bool hasOtherField)
+    {
+        string exists = hasOtherField ? $"HEXISTS {name} f" : $"EXISTS {name}";
+        return isField ? [$"HGET {name} f", exists, $"HSETEX {name} FXX KEEPTTL FIELDS 1 f w"]
+            : isSet ? [$"SISMEMBER {name} 0", exists, $"SMOVE {name} {name} 9"]
+            : [$"GET {name}", exists, $"SET {name} w XX KEEPTTL"];
     }
 
     /// <summary>Asks whether a key exists: by a read, a rehearsed read, or a write.</summary>
     private async Task PollAsync(RedisSocket connection, ExpiringKey key)
     {
-        string poll = key.IsSet
-            ? random.Pick([$"SISMEMBER {key.Name} 0", $"EXISTS {key.Name}", $"SMOVE {key.Name} {key.Name} 9"])
-            : random.Pick([$"GET {key.Name}", $"EXISTS {key.Name}", $"SET {key.Name} w XX KEEPTTL"]);
+        string poll = random.Pick(key.Polls);
         bool wasGone = key.IsGone;
         bool isOverdue = key.EndsAt is null && redis.World.Machines.Min(DateAt) > key.Date + MostLateMilliseconds;
         TimeSpan calmSince = redis.Now - TimeSpan.FromMilliseconds(MostLateMilliseconds); // a paused leader cannot end keys
@@ -88,8 +97,8 @@ internal sealed class ExpiringKeys(RedisWorld redis, SeededRandom random, Leader
     /// <param name="SetAt">The world's time when it was set.</param>
     /// <param name="EndsAt">The milliseconds of the fastest clock from which its time to live may be over; null if it has none.</param>
     /// <param name="Date">Its date in milliseconds since 1970; null if it has none.</param>
-    /// <param name="IsSet">True for a set, false for a string.</param>
-    private sealed record ExpiringKey(string Name, TimeSpan SetAt, long? EndsAt, long? Date, bool IsSet)
+    /// <param name="Polls">Commands that tell whether the key, or its expiring field, exists.</param>
+    private sealed record ExpiringKey(string Name, TimeSpan SetAt, long? EndsAt, long? Date, string[] Polls)
     {
         public bool IsGone { get; set; }
     }

@@ -65,6 +65,9 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
         RedisReply expected = model.Execute(proof is null ? command : RedisSocket.Parse(proof));
         if (expected.IsNull && command.Row.Blocking is not null && !isInTransaction) expected = new("*-1\r\n"); // its wait has timed out
         bool mayDiffer = command.Row.Name is "TTL" or "PTTL" or "EXPIRETIME" or "PEXPIRETIME" or "MEMORY";
+        if (command.Row.Name is "HTTL" or "HPTTL" or "HEXPIRETIME" or "HPEXPIRETIME" && !expected.IsError && !reply.IsError)
+            (mayDiffer, expected, reply) = (true, new(expected.Wire["*1\r\n".Length..]), new(reply.Wire["*1\r\n".Length..]));
+
         bool isRight = proof is not null ? expected.Wire == ":1\r\n"
             : expected.Wire == reply.Wire || (mayDiffer && expected.Number > 0 && reply.Number > 0);
         if (!isRight) redis.World.Fail(new("a reply differs from the model", $"{line} -> {reply}, but {proof ?? "there"} -> {expected}"));

@@ -38,7 +38,7 @@ public sealed class CopiedCollectionsTests : IDisposable
         ["an item whose id begins with a zero"] = (false, [2, 0, 1], [], 1, 0),
         ["an item whose id is too long"] = (false, [9, 1, 1, 1, 1, 1, 1, 1, 1, 1], [], 1, 0),
         ["an item whose key is too long"] = (false, [1, 1, .. new byte[Collection.MaxKeyBytes + 1]], [], 1, 0),
-        ["an item that expires"] = (false, [1, 1], [], 1, 5),
+        ["a mark that expires"] = (false, [0, 1, 1], [], 1, 5),
         ["an item with another revision"] = (false, [1, 1], [], 2, 0),
         ["a mark without an id"] = (false, [0], [], 1, 0),
         ["a mark of one item"] = (false, [0, 1, 1, 7], [], 1, 0),
@@ -143,5 +143,5 @@ public sealed class CopiedCollectionsTests : IDisposable
     }
 
     private static byte[] Head(ValueKind kind = ValueKind.List, ulong id = 1, long items = 1) =>
-        new CollectionHead(kind, id, items, items, 20).Write(default, new byte[CollectionHead.FixedBytes]).ToArray();
+        new CollectionHead(kind, id, items, items, 20).Write(default, dues: default, new byte[CollectionHead.FixedBytes]).ToArray();
 }

@@ -85,6 +85,7 @@ internal static class ItemDriver
             var head = CollectionHead.Parse(cursor.Record.Value);
             Assert.True(found.Remove(head.Id, out (long, long) sums), "a head has no items of its own");
             Assert.Equal((head.Items, head.Bytes), sums);
+            Assert.Equal(store.Table.DueFields.DuesOf(Trees.ItemsOf(slot), head), FieldDues.Of(cursor.Record));
         }
 
         Assert.Equal(marked, found.Keys);

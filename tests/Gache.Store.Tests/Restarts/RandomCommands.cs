@@ -58,7 +58,8 @@ internal sealed class RandomCommands(Random dice)
                 byte[] key = NextKey(Pick(Tags));
                 ExpiryKind kind = Pick(Enum.GetValues<ExpiryKind>());
                 var expiry = new Expiry(kind, kind == ExpiryKind.AtDate ? rehearsal.Date + NextTtl() : NextTtl());
-                if (Chance(3)) ChangeCollection(rehearsal, key, expiry);
+                if (rehearsal.TakesLargeCommands && Chance(4)) ChangeFields(rehearsal, key, expiry);
+                else if (Chance(3)) ChangeCollection(rehearsal, key, expiry);
                 else if (Chance(4)) rehearsal.Remove(key);
                 else if (Chance(3)) rehearsal.SetExpiry(key, expiry);
                 else rehearsal.Put(key, NextValue(), expiry);
@@ -77,6 +78,20 @@ internal sealed class RandomCommands(Random dice)
         for (int items = dice.Next(Chance(3) ? 40 : 4); items > 0; items--) list.Put([(byte)dice.Next(100)], NextValue());
         if (Chance(3)) list.RemoveRange(0, dice.NextInt64(list.Items + 1));
         list.Count = list.Items;
+        if (Chance(3)) rehearsal.Copy(key, NextKey(Pick(Tags)), expiry, removesSource: Chance(2));
+    }
+
+    private void ChangeFields(Rehearsal rehearsal, byte[] key, Expiry expiry)
+    {
+        if ((rehearsal.Open(key, ValueKind.Hash) ?? rehearsal.Create(key, ValueKind.Hash, expiry)) is not { } hash) return;
+        for (int fields = dice.Next(Chance(3) ? 40 : 4); fields > 0; fields--)
+        {
+            byte[] field = BitConverter.GetBytes(dice.NextInt64(100));
+            if (hash.Put(field, [.. field, .. NextValue()])) hash.Count++;
+            if (Chance(10)) continue;
+            hash.SetExpiry(field, Chance(2) ? new(ExpiryKind.After, NextTtl()) : new(ExpiryKind.AtDate, rehearsal.Date + NextTtl()));
+        }
+
         if (Chance(3)) rehearsal.Copy(key, NextKey(Pick(Tags)), expiry, removesSource: Chance(2));
     }
 

@@ -37,7 +37,7 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
         List<KeyItem> items = ItemsOf(type, Required(line, "value"));
         if (type == KeyType.Stream) items.AddRange(StreamFields.All.SelectMany(kind => StreamItemsOf(kind, line)));
         if (items.Count == 0) throw new BadKeyException($"the {type.Name()} is empty, and such a key cannot exist");
-        long? expiresAt = Field(line, "expires") is { } date ? DateOf(date) : null;
+        long? expiresAt = Field(line, "expires") is { } date ? DateOf(date, "\"expires\"") : null;
         return new KeyLine(
             new SourceKey((int)Math.Min(database, int.MaxValue), key, type, expiresAt, items),
             Field(line, "part") is { } part ? NumberOf(part, "part") : 1,
@@ -84,14 +84,15 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
             ? number
             : throw Wrong(name, "a whole number, 0 or more");
 
-    private static long DateOf(JsonElement value)
+    private static long DateOf(JsonElement value, string name)
     {
         if (value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out long number) && number >= LeastExpiryMilliseconds)
             return number;
         string text = value.ToString().Trim().Replace(' ', 'T').Replace("Z", "+00:00", StringComparison.Ordinal);
         return DateTimeOffset.TryParseExact(text, DateFormat, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset date)
             ? date.ToUnixTimeMilliseconds()
-            : throw Wrong("expires", "a date with its time zone, as in \"2030-01-31T12:00:00Z\", or milliseconds since 1970");
+            : throw new BadKeyException(
+                $"{name} must be a date with its time zone, as in \"2030-01-31T12:00:00Z\", or milliseconds since 1970");
     }
 
     private static List<KeyItem> ItemsOf(KeyType type, JsonElement value) => (type, value.ValueKind) switch
@@ -107,6 +108,12 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
     {
         if (type is KeyType.List or KeyType.Set) return new KeyItem(KeyItemKind.Plain, BytesOf(item, "value"));
         int length = item.ValueKind == JsonValueKind.Array ? item.GetArrayLength() : 0;
+        if (type == KeyType.Hash && length == 3)
+        {
+            long? date = item[2].ValueKind == JsonValueKind.Null ? null : DateOf(item[2], "the expiry after a field and its value");
+            return PairOf(type, BytesOf(item[0], "value"), item[1]) with { ExpiresAt = date };
+        }
+
         if (type != KeyType.Stream) return length == 2 ? PairOf(type, BytesOf(item[0], "value"), item[1]) : throw Wrong("value", "pairs");
         if (length < 3 || length % 2 == 0) throw Wrong("value", "entries, as in [[\"1-0\",\"field\",\"value\"]]");
         return new KeyItem(

@@ -51,12 +51,18 @@ internal sealed class KeyLineWriter : IDisposable
         WriteBytes(json, key.Name);
         if (key.Database != 0) json.WriteNumber("db", key.Database);
         json.WriteString("type", key.Type.Name());
-        if (key.ExpiresAt is { } expiry) WriteExpiry(expiry);
+        if (key.ExpiresAt is { } expiry)
+        {
+            json.WritePropertyName("expires");
+            WriteExpiry(expiry);
+        }
+
         if (!part.IsWhole) json.WriteNumber("part", part.Index + 1);
         if (!part.IsLast) json.WriteBoolean("more", true);
         json.WritePropertyName("value");
         if (key.Type == KeyType.String) WriteBytes(json, part.Items[0].Values[0]);
-        else if (key.Type == KeyType.Hash && part.Items.TrueForAll(static item => IsText(item.Values[0]))) WriteFields(part.Items);
+        else if (key.Type == KeyType.Hash && part.Items.TrueForAll(static item => IsText(item.Values[0]) && item.ExpiresAt is null))
+            WriteFields(part.Items);
         else WriteItems(key.Type, part.Items);
         if (key.Type == KeyType.Stream) WriteStreamState(part.Items);
         json.WriteEndObject();
@@ -82,12 +88,12 @@ internal sealed class KeyLineWriter : IDisposable
     {
         if (milliseconds > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
         {
-            json.WriteNumber("expires", milliseconds);
+            json.WriteNumberValue(milliseconds);
             return;
         }
 
         var date = DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
-        json.WriteString("expires", date.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
+        json.WriteStringValue(date.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture));
     }
 
     private void WriteFields(List<KeyItem> items)
@@ -116,6 +122,7 @@ internal sealed class KeyLineWriter : IDisposable
                 else WriteBytes(json, item.Values[i]);
             }
 
+            if (item.ExpiresAt is { } expiry) WriteExpiry(expiry);
             if (isRow) json.WriteEndArray();
         }
 

@@ -13,20 +13,42 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
 
     private const int HyperLogLogHeadBytes = 16;
 
+    /// <summary>A field that expires sooner is not compared, because it may be gone when the other side is read.</summary>
+    private const long LeastFieldLifeMilliseconds = 60_000;
+
+    /// <summary>The date at which the key or its last field expires, in milliseconds since 1970.</summary>
+    public long EndsAt => Math.Min(Key.ExpiresAt ?? long.MaxValue, LastItemEndsAt);
+
+    private long LastItemEndsAt { get; init; } = long.MaxValue;
+
+    /// <summary>The dates of a hash's fields, added up by one byte of their hashes. A hash of a date would allow no tolerance.</summary>
+    private Dictionary<byte, (long Fields, double Sum)>? FieldDates { get; init; }
+
     /// <summary>Reads the items of a key, and returns its digest.</summary>
     /// <exception cref="BadKeyException">The key cannot be read.</exception>
     public static KeyDigest Of(SourceKey key)
     {
         if (key.Type == KeyType.String) return OfString(key);
-        (long count, UInt128 sum, UInt128 lastId) = (0, 0, 0);
+        (long count, UInt128 sum, UInt128 lastId, long endsAt) = (0, 0, 0, 0);
+        Dictionary<byte, (long Fields, double Sum)>? dates = null;
         foreach (KeyItem item in key.Items)
         {
             count++;
+            endsAt = Math.Max(endsAt, item.ExpiresAt ?? long.MaxValue);
+            if (item.ExpiresAt is { } date)
+            {
+                if (date < key.ReadAt + LeastFieldLifeMilliseconds) continue;
+                UInt128 hash = HashOf(item, seed: -1);
+                (long fields, double total) = (dates ??= []).GetValueOrDefault((byte)hash);
+                (sum, dates[(byte)hash]) = (sum + hash, (fields + 1, total + date));
+                continue;
+            }
+
             if (item.Kind is KeyItemKind.Entry or KeyItemKind.Counters) lastId = EntryId.Parse(item.Values[0]);
             if (item.Kind != KeyItemKind.Counters) sum += HashOf(item, key.Type == KeyType.List ? count : (long)item.Kind);
         }
 
-        return new KeyDigest(key with { Items = [] }, count, sum + lastId);
+        return new KeyDigest(key with { Items = [] }, count, sum + lastId) { FieldDates = dates, LastItemEndsAt = endsAt };
     }
 
     /// <summary>Returns how the target's key differs from this one, or null.</summary>
@@ -34,13 +56,19 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
     {
         _ when Key.Type != target.Key.Type => $"it is a {Key.Type.Name()} in the source, and a {target.Key.Type.Name()} in the target",
         _ when Sum != target.Sum && Count != target.Count => $"it has {Count} items in the source, and {target.Count} in the target",
+        _ when Sum != target.Sum && (FieldDates ?? target.FieldDates) is not null => "its content or the expiry of a field differs",
         _ when Sum != target.Sum => "its content differs",
+        _ when !HasFieldDatesOf(target) => "the expiry of a field differs",
         (null, not null) => "it expires only in the target",
         (not null, null) => "it expires only in the source",
         ({ } own, { } other) when !Key.IsExpiryAssumed && Math.Abs(own - other) > ExpiryToleranceMilliseconds =>
             $"its expiry differs by {Math.Abs(own - other) / 1000} s",
         _ => null,
     };
+
+    private bool HasFieldDatesOf(KeyDigest target) => FieldDates is null || FieldDates.All(own =>
+        Math.Abs(own.Value.Sum - (target.FieldDates?.GetValueOrDefault(own.Key).Sum ?? 0)) / own.Value.Fields
+        <= ExpiryToleranceMilliseconds);
 
     /// <summary>The pieces of a string count as one item.</summary>
     private static KeyDigest OfString(SourceKey key)

@@ -39,6 +39,30 @@ internal sealed record SourceKey(int Database, byte[] Name, KeyType Type, long? 
     /// <summary>True if the source does not know the date, and <see cref="ExpiresAt"/> comes from an option.</summary>
     public bool IsExpiryAssumed { get; init; }
 
+    /// <summary>The date that <see cref="WithoutExpiredFields"/> got, in milliseconds since 1970; else 0.</summary>
+    public long ReadAt { get; init; }
+
+    /// <summary>Returns a hash without the fields that have expired, and any other key as it is.</summary>
+    /// <param name="now">The present date, in milliseconds since 1970.</param>
+    /// <param name="onAllExpired">Called at the end of the items if all have expired.</param>
+    public SourceKey WithoutExpiredFields(long now, Action onAllExpired)
+    {
+        return Type == KeyType.Hash ? this with { ReadAt = now, Items = Living() } : this;
+
+        IEnumerable<KeyItem> Living()
+        {
+            (long all, long expired) = (0, 0);
+            foreach (KeyItem item in Items)
+            {
+                all++;
+                if (item.ExpiresAt <= now) expired++;
+                else yield return item;
+            }
+
+            if (all > 0 && expired == all) onAllExpired();
+        }
+    }
+
     /// <summary>Returns a key that cannot be moved. The reason is reported if somebody reads its items.</summary>
     public static SourceKey Bad(int database, byte[] name, string reason) => new(database, name, KeyType.String, null, Failing(reason));
 

@@ -18,7 +18,8 @@ internal sealed class KeyComparison(RespSession target, TimeProvider clock, Tran
     {
         try
         {
-            return stored is not null && KeyDigest.Of(stored) is { Count: > 0 } digest ? source.DifferenceTo(digest) : Missing;
+            KeyDigest? digest = stored is null ? null : KeyDigest.Of(stored with { ReadAt = source.Key.ReadAt });
+            return digest is { Count: > 0 } ? source.DifferenceTo(digest) : Missing;
         }
         catch (BadKeyException bad)
         {
@@ -37,7 +38,7 @@ internal sealed class KeyComparison(RespSession target, TimeProvider clock, Tran
                 string? difference = Compare(digest, stored);
                 if (difference is null) report.Count(KeyOutcome.Equal);
                 else if (difference != Missing) report.Name(KeyOutcome.Different, digest.Key, difference);
-                else if (digest.Key.ExpiresAt <= clock.GetUtcNow().ToUnixTimeMilliseconds()) report.Count(KeyOutcome.Expired);
+                else if (digest.EndsAt <= clock.GetUtcNow().ToUnixTimeMilliseconds()) report.Count(KeyOutcome.Expired);
                 else report.Name(KeyOutcome.Missing, digest.Key, difference);
             }
         }

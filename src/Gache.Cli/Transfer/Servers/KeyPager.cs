@@ -8,9 +8,11 @@ namespace Gache.Cli.Transfer.Servers;
 /// <param name="clock">Turns idle times into dates.</param>
 /// <param name="key">The key, without items.</param>
 /// <param name="estimatedBytes">Its size, from which the size of a page follows.</param>
-internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKey key, long estimatedBytes)
+/// <param name="fields">Adds the dates of a hash's fields.</param>
+internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKey key, long estimatedBytes, FieldExpiryReader fields)
 {
     private long pageItems;
+    private bool hasExpiringFields;
 
     /// <summary>Returns the items of the key. The enumeration may throw a <see cref="BadKeyException"/>.</summary>
     public IEnumerable<KeyItem> ReadItems()
@@ -45,6 +47,9 @@ internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKe
         RespCommand length = KeyReplies.ReadLength(key), end = OnConnection("EXEC");
         session.Run([length, OnConnection("MULTI"), end]);
 
+        // Fields go on expiring when all writers have stopped. A scan still has each field that stays.
+        if (hasExpiringFields && length.Reply.Number < lengthBefore) return false;
+
         // Only the length tells if the connection was lost with its WATCH, or if the user may not use transactions.
         return end.Reply.IsNull || (length.Reply.OrBadKey().Number ?? 0) != lengthBefore;
     }
@@ -72,7 +77,12 @@ internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKe
             RespValue page = ReadPage(command, () => [cursor, "COUNT", pageItems]);
             if (page.Items is not [var next, var items] || (!session.IsGache && session.Disruptions != disruptions))
                 throw new BadKeyException("the connection was lost while the key was read: run the command again");
-            foreach (KeyItem item in KeyReplies.ItemsOf(key.Type, items)) yield return item;
+            foreach (KeyItem item in fields.AddDates(KeyReplies.Fill(key, items))[0]!.Items)
+            {
+                hasExpiringFields |= item.ExpiresAt is not null;
+                yield return item;
+            }
+
             cursor = next.Bytes;
         }
         while (cursor is not [(byte)'0']);

@@ -13,6 +13,7 @@ internal sealed class KeyReader(RespSession session, TimeProvider clock)
     /// <summary>The assumed size of an item if the server does not tell the size of keys.</summary>
     private const long AssumedItemBytes = 1024;
 
+    private readonly FieldExpiryReader fields = new(session);
     private bool? hasExpireTime; // Redis 7 and later
 
     /// <summary>Returns a key for each name, in their order. Null stands for a key that does not exist.</summary>
@@ -21,22 +22,24 @@ internal sealed class KeyReader(RespSession session, TimeProvider clock)
         List<KeyOutline> outlines = Describe(database, names);
         for (int first = 0, end; first < outlines.Count; first = end)
         {
-            List<RespCommand> reads = [];
+            List<(SourceKey Key, RespCommand Command)> reads = [];
             long bytes = 0;
             for (end = first; end < outlines.Count && bytes < MaxPipelineBytes; end++)
             {
                 if (outlines[end] is not { Key: { } key, Bytes: > 0 and <= MaxWholeBytes } outline) continue;
-                reads.Add(KeyReplies.ReadWhole(key));
+                reads.Add((key, KeyReplies.ReadWhole(key)));
                 bytes += outline.Bytes;
             }
 
-            session.Run(reads);
+            session.Run([.. reads.Select(static one => one.Command)]);
+            SourceKey?[] wholes = fields.AddDates(
+                [.. reads.Select(static one => one.Command.Reply is { Error: null } reply ? KeyReplies.Fill(one.Key, reply) : null)]);
             for (int i = first, read = 0; i < end; i++)
             {
                 (SourceKey? key, long size) = outlines[i];
                 if (key is null || size == 0) yield return key;
-                else if (size <= MaxWholeBytes && reads[read++].Reply is { Error: null } reply) yield return KeyReplies.Fill(key, reply);
-                else yield return key with { Items = new KeyPager(session, clock, key, size).ReadItems() };
+                else if (size <= MaxWholeBytes && wholes[read++] is { } whole) yield return whole;
+                else yield return key with { Items = new KeyPager(session, clock, key, size, fields).ReadItems() };
             }
         }
     }

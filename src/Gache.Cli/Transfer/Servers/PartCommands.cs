@@ -132,6 +132,9 @@ internal static class PartCommands
             arguments.Add(item.Values[0]);
             if (type == KeyType.Hash) arguments.Add(item.Values[1]);
         }
+
+        foreach (KeyItem item in part.Items)
+            if (item.ExpiresAt is { } date) Add(arguments, "HPEXPIREAT", Math.Max(0, date), "FIELDS", "1", item.Values[0]);
     }
 
     private static void AddStreamItem(List<RespArgument> arguments, KeyItem item)

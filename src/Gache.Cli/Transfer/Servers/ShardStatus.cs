@@ -21,7 +21,6 @@ internal sealed partial class ShardStatus
         HasKeyspace = info.Text.Contains("# Keyspace", StringComparison.Ordinal);
         foreach (Match line in KeyspaceLine().Matches(info.Text))
             Databases[(int)NumberOf(line.Groups["database"])] = (NumberOf(line.Groups["keys"]), NumberOf(line.Groups["expiring"]));
-        HashesWithFieldExpiry = FieldExpiryCount().Matches(info.Text).Sum(static match => NumberOf(match.Groups["count"]));
     }
 
     /// <summary>The role in replication; empty if the server does not tell it.</summary>
@@ -35,9 +34,6 @@ internal sealed partial class ShardStatus
 
     /// <summary>The numbers of all keys and of those with an expiry, for each database that has keys.</summary>
     public SortedDictionary<int, (long Keys, long Expiring)> Databases { get; } = [];
-
-    /// <summary>The number of hashes with fields that expire.</summary>
-    public long HashesWithFieldExpiry { get; }
 
     /// <summary>Returns a field of <c>INFO</c>; null if the server does not tell it.</summary>
     public string? this[string name] => fields.GetValueOrDefault(name);
@@ -53,7 +49,4 @@ internal sealed partial class ShardStatus
 
     [GeneratedRegex("^db(?<database>[0-9]{1,9}):keys=(?<keys>[0-9]{1,15})(,expires=(?<expiring>[0-9]{1,15}))?", RegexOptions.Multiline)]
     private static partial Regex KeyspaceLine();
-
-    [GeneratedRegex("(subexpiry|keys_with_volatile_items)=(?<count>[0-9]{1,15})")]
-    private static partial Regex FieldExpiryCount();
 }

@@ -33,8 +33,6 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
         Dictionary<int, ShardStatus> before = session.IsGache ? [] : shards.ToDictionary(static slot => slot, Begin);
         if (selection is { Prefix: [], Database: null })
             report.ExpectedKeys = before.Values.Sum(static status => status.Databases.Values.Sum(static count => count.Keys));
-        if (before.Values.Sum(static status => status.HashesWithFieldExpiry) is > 0 and long hashes)
-            report.Warn($"{session.Name} has hashes with fields that expire ({hashes}). These fields come over without expiry");
 
         foreach (SourceKey key in ReadAndCount()) yield return key;
 

@@ -20,11 +20,17 @@ internal readonly ref struct Hash
     }
 
     /// <summary>The number of fields. A missing key has none.</summary>
-    public long Count => items?.Count ?? packed.Count / 2;
+    public long Count => items?.LiveCount ?? packed.Count / 2;
 
     /// <summary>Finds the hash of a key. If the key holds another type, writes the error and returns false.</summary>
-    public static bool TryOpen(CommandContext context, ReadOnlyMemory<byte> key, out Hash hash) =>
-        TryFind(context, key, out hash) || context.Fail(CommandErrors.WrongType);
+    public static bool TryOpen(CommandContext context, ReadOnlyMemory<byte> key, out Hash hash)
+    {
+        if (TryFind(context, key, out hash)) return true;
+
+        // A leader of an earlier version hands an unknown command back, and cannot send a large hash as one value.
+        bool isUnread = !context.Stored.HoldsItems && context.Keys.Find(key).Head is { Kind: ValueKind.Hash };
+        return context.Fail(isUnread ? "ERR this command needs gache cluster upgrade for so large a hash" : CommandErrors.WrongType);
+    }
 
     /// <summary>Finds the hash of a key. Returns false if the key holds another type.</summary>
     public static bool TryFind(CommandContext context, ReadOnlyMemory<byte> key, out Hash hash)
@@ -39,7 +45,7 @@ internal readonly ref struct Hash
         items is null ? PackedHash.TryGet(packed, field, out value) : HashItems.TryGet(items, field, out value);
 
     /// <summary>Sets the fields and values that follow a command's key. If one is too large, writes the error and returns false.</summary>
-    public bool TrySet(in RespArgs args, out int added)
+    public bool TrySet(in RespArgs args, out int added, bool keepsExpiry = false)
     {
         added = 0;
         for (int i = 2; i < args.Count && context.Stored.HoldsItems; i++)
@@ -54,10 +60,36 @@ internal readonly ref struct Hash
             return TryStore(changed, isSmaller: false);
         }
 
+        long before = target.Count;
         for (int i = 2; i < args.Count && !context.Keys.IsRefused; i += 2)
-            if (HashItems.Set(target, args.Span(i), args.Span(i + 1))) added++;
+            if (HashItems.Set(target, args.Span(i), args.Span(i + 1), keepsExpiry)) added++;
 
+        if (target.Count < before + added) context.Keys.Notify(KeyEvents.Hashes, "hexpired"u8, key); // it has replaced expired fields
         return true;
+    }
+
+    /// <summary>Returns the expiry of a field; null if there is no such field.</summary>
+    public Expiry? ExpiryOf(scoped ReadOnlySpan<byte> field)
+    {
+        if (items is not null) return HashItems.ExpiryOf(items, field);
+        context.Keys.Spend(packed.Items.Length);
+        return TryGet(field, out _) ? Expiry.Never : null;
+    }
+
+    /// <summary>Sets the expiry of the field that an argument names. The field must exist. A time that has passed removes it.</summary>
+    public void SetExpiry(in RespArgs args, int index, Expiry expiry)
+    {
+        if (expiry.RemainingAt(context.Keys.Date) == 0) Remove(args.Only([1, index]));
+        else if ((items ?? HashConversion.ConvertStored(context, key, packed)) is { } target)
+            HashItems.SetExpiry(target, args.Span(index), expiry);
+    }
+
+    /// <summary>Returns random ranks of fields, as <see cref="RandomRanks.Choose"/> does.</summary>
+    public long[] ChooseRanks(long count)
+    {
+        long[] ranks = RandomRanks.Choose(context, Count, count);
+        if (items is not null) HashItems.SkipExpired(context, items, ranks);
+        return ranks;
     }
 
     /// <summary>Removes the fields that follow a command's key. Returns how many the hash had.</summary>
@@ -69,6 +101,7 @@ internal readonly ref struct Hash
             for (int i = 2; i < args.Count && !context.Keys.IsRefused; i++)
                 if (HashItems.Remove(items, args.Span(i))) removed++;
 
+            if (items is { MayExpire: true, Exists: true, LiveCount: 0 }) items.Renew(items.Items, keptBytes: 0); // all others have expired
             return removed;
         }
 
@@ -97,7 +130,7 @@ internal readonly ref struct Hash
         for (PackedValue rest = packed; !rest.IsAtEnd;) Reply(rest.Next(), rest.Next(), parts);
     }
 
-    /// <summary>Replies with the fields that have these ranks, from 0 to below <see cref="Count"/>.</summary>
+    /// <summary>Replies with the fields that have these ranks.</summary>
     public void Reply(long[] ranks, HashParts parts)
     {
         int[] positions = PackedHash.PositionsOf(packed);

@@ -27,10 +27,12 @@ internal static class HashCommands
         Row("HINCRBYFLOAT", "key field number", 4, "adds to a field's number, which may have a fraction",
             ReadWrite, HashCounters.AddFloat, Fast),
         Row("HRANDFIELD", "key [count [WITHVALUES]]", -2, "returns random fields; a negative count allows repeats", Read, GetRandom),
-        Row("HSCAN", ItemScan.Syntax, -3, "returns fields with their values, page by page", Read, Scan),
+        Row("HSCAN", ItemScan.Syntax + " [NOVALUES]", -3, "returns fields with their values, page by page", Read, Scan),
+        .. FieldExpiryCommands.All,
     ];
 
-    private static CommandRow Row(
+    /// <summary>Returns the row of a command on a hash.</summary>
+    public static CommandRow Row(
         string name, string syntax, int arity, string summary, KeyAccess access, CommandFunction run, CommandTraits traits = default) =>
         new(name, CommandGroup.Hashes, syntax, arity, summary) { Keys = KeyPositions.One, Access = access, Run = run, Traits = traits };
 
@@ -102,7 +104,7 @@ internal static class HashCommands
         long count = 1;
         if (args.Count > 2 && !RandomRanks.TryReadCount(context, args, "WITHVALUES"u8, out count)) return;
         if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
-        long[] ranks = RandomRanks.Choose(context, hash.Count, count);
+        long[] ranks = hash.ChooseRanks(count);
         HashParts parts = args.Count < 4 ? HashParts.Fields : context.Reply.IsVersion3 ? HashParts.Pairs : HashParts.Both;
         if (args.Count > 2) context.Reply.Array(parts == HashParts.Both ? 2 * ranks.Length : ranks.Length);
         else if (ranks.Length == 0) context.Reply.Null();
@@ -114,7 +116,7 @@ internal static class HashCommands
         if (ItemScan.Begin(context, args) is not { } scan || !Hash.TryOpen(context, args[1], out Hash hash)) return;
         if (!scan.TryReadOptions(keyExists: hash.Count > 0)) return;
         long[] ranks = [.. hash.Page(scan)];
-        context.Reply.Array(2 * ranks.Length);
-        hash.Reply(ranks, HashParts.Both);
+        context.Reply.Array(scan.OmitsValues ? ranks.Length : 2 * ranks.Length);
+        hash.Reply(ranks, scan.OmitsValues ? HashParts.Fields : HashParts.Both);
     }
 }

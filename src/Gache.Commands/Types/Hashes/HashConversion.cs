@@ -37,9 +37,12 @@ internal static class HashConversion
     }
 
     /// <summary>Converts a small hash before a command sets many fields, so that these are not packed first. Else returns null.</summary>
-    public static Collection? ConvertBefore(CommandContext context, ReadOnlyMemory<byte> key, PackedValue hash, in RespArgs args)
+    public static Collection? ConvertBefore(CommandContext context, ReadOnlyMemory<byte> key, PackedValue hash, in RespArgs args) =>
+        context.AreTooManyToPack(args.Count / 2) && IsSmall(context, hash) ? ConvertStored(context, key, hash) : null;
+
+    /// <summary>Converts a hash whose bytes are in the store.</summary>
+    public static Collection? ConvertStored(CommandContext context, ReadOnlyMemory<byte> key, PackedValue hash)
     {
-        if (!context.AreTooManyToPack(args.Count / 2) || !IsSmall(context, hash)) return null;
         ByteWriter copy = CommandContext.BeginValue();
         PackedValue.WriteHead(copy, ValueKind.Hash);
         copy.WriteBytes(hash.Items);

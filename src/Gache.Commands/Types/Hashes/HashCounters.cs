@@ -52,5 +52,5 @@ internal static class HashCounters
         hash.TryGet(args.Span(2), out ReadOnlySpan<byte> value) ? value : "0"u8;
 
     private static bool TrySet(Hash hash, in RespArgs args, string number) =>
-        hash.TrySet(RespArgs.Of(args[0], args[1], args[2], Encoding.ASCII.GetBytes(number)), out _);
+        hash.TrySet(RespArgs.Of(args[0], args[1], args[2], Encoding.ASCII.GetBytes(number)), out _, keepsExpiry: true);
 }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Gache.Commands.Scratch;
 using Gache.Primitives;
+using Gache.Store.Effects;
 using Gache.Store.Items;
 
 namespace Gache.Commands.Types.Hashes;
@@ -31,14 +32,43 @@ internal static class HashItems
     }
 
     /// <summary>Sets a field. Returns true if it is new; if not, it keeps its place in the order.</summary>
-    public static bool Set(Collection hash, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)
+    public static bool Set(Collection hash, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value, bool keepsExpiry = false)
     {
         Span<byte> key = KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]);
         bool exists = hash.TryGet(key, out ReadOnlySpan<byte> old);
         ulong number = exists ? new HashItem(key, old).Number : BinaryPrimitives.ReadUInt64LittleEndian(hash.State);
         if (!exists) SetNextNumber(hash, number + 1);
+        Expiry? expiry = keepsExpiry && hash.MayExpire ? hash.ExpiryOf(key) : null;
         Put(hash, key, number, field, value);
+        if (expiry is { Kind: not ExpiryKind.Never } kept) hash.SetExpiry(key, kept);
         return !exists;
+    }
+
+    /// <summary>Returns the expiry of a field; null if there is no such field.</summary>
+    public static Expiry? ExpiryOf(Collection hash, ReadOnlySpan<byte> field) =>
+        hash.ExpiryOf(KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]));
+
+    /// <summary>Sets the expiry of a field that exists: a time in the future, or never. It needs feature level 4.</summary>
+    public static void SetExpiry(Collection hash, ReadOnlySpan<byte> field, Expiry expiry) =>
+        hash.SetExpiry(KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]), expiry);
+
+    /// <summary>Turns ranks among the fields that have not expired into ranks among all items.</summary>
+    public static void SkipExpired(CommandContext context, Collection hash, long[] ranks)
+    {
+        long[] expired = hash.ExpiredRanks();
+        for (int i = 0; i < ranks.Length && expired.Length > 0 && !context.Keys.IsRefused; i++)
+        {
+            context.Keys.Spend(WorkOfField);
+            int before = 0;
+            for (int end = expired.Length; before < end;)
+            {
+                int middle = before + ((end - before) / 2);
+                if (expired[middle] - middle <= ranks[i]) before = middle + 1;
+                else end = middle;
+            }
+
+            ranks[i] += before;
+        }
     }
 
     /// <summary>Sets a field, and gives it a place in the order.</summary>
@@ -65,8 +95,9 @@ internal static class HashItems
     public static long[] RanksByAge(CommandContext context, Collection hash)
     {
         context.Keys.Spend(hash.Items * WorkOfField);
-        Weighed[] fields = context.Stored.NewArray<Weighed>(hash.Items);
-        foreach (Item item in hash.Read()) fields[item.Rank] = new Weighed(Read(item).Number, (int)item.Rank);
+        Weighed[] fields = context.Stored.NewArray<Weighed>(hash.LiveCount);
+        int count = 0;
+        foreach (Item item in hash.Read()) fields[count++] = new Weighed(Read(item).Number, (int)item.Rank);
         fields = MergeSort.Sort(context.Stored, fields);
         long[] ranks = context.Stored.NewArray<long>(fields.Length);
         for (int i = 0; i < ranks.Length; i++) ranks[i] = fields[i].Index;

@@ -1,0 +1,121 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using Gache.Store.Blocks;
+using Gache.Store.Items;
+using Gache.Store.Memory;
+
+namespace Gache.Store.Time;
+
+/// <summary>The fields of each hash that expire, the earliest first: for each item tree a tree of (prefix, time, field).</summary>
+/// <remarks>It is derived from the items. Its trees have ranks, so each operation costs O(log n).</remarks>
+internal sealed class DueFields(NativeLedger ledger)
+{
+    private const int MaxNameBytes = ItemKeys.MaxBytes + sizeof(ulong);
+
+    private BlockForest? trees;
+
+    /// <summary>False if no field has ever had an expiry.</summary>
+    public bool WasUsed => trees is not null;
+
+    /// <summary>The memory that the trees use, in bytes.</summary>
+    public long UsedBytes => trees?.UsedBytes ?? 0;
+
+    /// <summary>Returns the memory that the expiry of an item takes, here and in its record.</summary>
+    public static long BytesOf(int keyBytes) => CollectionHead.BytesOfItem(keyBytes, 2 * sizeof(ulong));
+
+    /// <summary>Adds an item that is not here yet.</summary>
+    [SkipLocalsInit]
+    public void Add(int tree, ulong due, ReadOnlySpan<byte> key)
+    {
+        trees ??= new BlockForest(ledger);
+        Span<byte> name = Name(key, due, stackalloc byte[MaxNameBytes]);
+        Unsafe.SkipInit(out BlockPath path);
+        trees.Seek(tree, name, ref path);
+        trees.Put(ref path, new RecordDraft(name, 0, 0, default));
+        trees.Settle();
+    }
+
+    /// <summary>Removes an item.</summary>
+    [SkipLocalsInit]
+    public void Remove(int tree, ulong due, ReadOnlySpan<byte> key)
+    {
+        Unsafe.SkipInit(out BlockPath path);
+        trees!.Seek(tree, Name(key, due, stackalloc byte[MaxNameBytes]), ref path);
+        if (path.IsFound) trees.Remove(ref path);
+        trees.Settle();
+    }
+
+    /// <summary>Removes all items.</summary>
+    public void Clear()
+    {
+        trees?.Clear();
+        trees = null;
+    }
+
+    /// <summary>Returns the times that belong into a head.</summary>
+    public FieldDues DuesOf(int tree, in CollectionHead head)
+    {
+        (long times, long dates, long end) = (RankOf(tree, head.Id, 0), RankOf(tree, head.Id, Dates.First), RankOf(tree, head.Id + 1, 0));
+        bool allExpire = end - times == head.Items;
+        return new FieldDues(
+            times < dates ? DueAt(tree, times) : 0,
+            dates < end ? DueAt(tree, dates) : 0,
+            allExpire && times < dates ? DueAt(tree, dates - 1) : 0,
+            allExpire && dates < end ? DueAt(tree, end - 1) : 0);
+    }
+
+    /// <summary>Finds the expired fields of a hash. The result is valid until a change.</summary>
+    public ExpiredFields FindExpired(int tree, ulong id, PassedTime now)
+    {
+        (long times, long dates) = (RankOf(tree, id, 0), RankOf(tree, id, Dates.First));
+        return new(times, RankOf(tree, id, now.SlotTime + 1) - times, dates, RankOf(tree, id, Dates.Encode(now.Date + 1)) - dates);
+    }
+
+    /// <summary>Writes the key of the item that has a rank here, and returns the written part of the buffer.</summary>
+    public Span<byte> KeyAt(int tree, long rank, Span<byte> buffer)
+    {
+        ReadOnlySpan<byte> name = NameAt(tree, rank), prefix = ItemKeys.PrefixOf(name);
+        prefix.CopyTo(buffer);
+        name[(prefix.Length + sizeof(ulong))..].CopyTo(buffer[prefix.Length..]);
+        return buffer[..(name.Length - sizeof(ulong))];
+    }
+
+    private static Span<byte> Name(scoped ReadOnlySpan<byte> key, ulong due, Span<byte> buffer)
+    {
+        ReadOnlySpan<byte> prefix = ItemKeys.PrefixOf(key);
+        prefix.CopyTo(buffer);
+        BinaryPrimitives.WriteUInt64BigEndian(buffer[prefix.Length..], due);
+        key[prefix.Length..].CopyTo(buffer[(prefix.Length + sizeof(ulong))..]);
+        return buffer[..(key.Length + sizeof(ulong))];
+    }
+
+    private long RankOf(int tree, ulong id, ulong due)
+    {
+        Span<byte> prefix = ItemKeys.Prefix(id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
+        return trees is null ? 0 : trees.RankOf(tree, Name(prefix, due, stackalloc byte[ItemKeys.MaxPrefixBytes + sizeof(ulong)]));
+    }
+
+    private ulong DueAt(int tree, long rank)
+    {
+        ReadOnlySpan<byte> name = NameAt(tree, rank);
+        return BinaryPrimitives.ReadUInt64BigEndian(name[ItemKeys.PrefixOf(name).Length..]);
+    }
+
+    [SkipLocalsInit]
+    private ReadOnlySpan<byte> NameAt(int tree, long rank)
+    {
+        Unsafe.SkipInit(out BlockPath path);
+        trees!.SeekRank(tree, rank, ref path);
+        return path.Record.Key;
+    }
+}
+
+/// <summary>The expired fields of one hash, as two ranges of ranks in <see cref="DueFields"/>: with times to live, and dated.</summary>
+internal readonly record struct ExpiredFields(long FirstTimed, long Timed, long FirstDated, long Dated)
+{
+    /// <summary>The number of the fields.</summary>
+    public long Count => Timed + Dated;
+
+    /// <summary>Returns the rank of one of them. It rises with the index.</summary>
+    public long RankAt(long index) => index < Timed ? FirstTimed + index : FirstDated + index - Timed;
+}
