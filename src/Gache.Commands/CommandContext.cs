@@ -57,6 +57,12 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>Gets each error of a command that a script has caught, and that its client therefore does not see.</summary>
     public Action<string>? OnCaughtError { get; init; }
 
+    /// <summary>Gets each command that a script calls, with its database; null while nobody monitors them.</summary>
+    public Action<int, RespArgs>? OnScriptCall { get; init; }
+
+    /// <summary>Returns the text of INFO for a script.</summary>
+    public Func<RespArgs, string>? DescribeNode { get; init; }
+
     /// <summary>The error with which a function has refused the present call; null if none has.</summary>
     public string? Refusal { get; set; }
 

@@ -18,7 +18,7 @@ namespace Gache.Commands;
 public static class CommandTable
 {
     /// <summary>The version of Redis that gache reports, because some clients need one. Its commands are those of this version.</summary>
-    public const string RedisVersion = "7.2.0";
+    public const string RedisVersion = "7.4.0";
 
     /// <summary>The commands, in the order of the manual.</summary>
     public static IReadOnlyList<CommandRow> All { get; } =

@@ -7,13 +7,14 @@ public static class MissingCommands
 {
     private static readonly (string Instead, string Names)[] Table =
     [
-        ("gache loads no modules", "MODULE"),
+        ("gache loads no modules, so it has no JSON, search or vector commands",
+            "MODULE VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VREM VSETATTR VSIM"),
         ("a database is a part of its keys, so two cannot be swapped: let clients SELECT the other one", "SWAPDB"),
         ("use gache backup and restore", "SAVE BGSAVE BGREWRITEAOF LASTSAVE DUMP RESTORE MIGRATE"),
         ("a node answers it at its --sentinel-port", "SENTINEL"),
-        ("nodes find each other, and a client may ask any of them", "REPLICAOF SLAVEOF FAILOVER PSYNC SYNC REPLCONF"),
-        ("see --access-log, --slow-request and /metrics", "MONITOR DEBUG"),
-        ("curl HOST:PORT/access/me shows your rights, and gache access changes them", "ACL"),
+        ("nodes find each other, and a client may ask any of them", "REPLICAOF SLAVEOF FAILOVER"),
+        ("gache cannot be the primary of a Redis replica: gache export copies its keys", "PSYNC SYNC REPLCONF"),
+        ("it works on Redis's internals, which gache does not have: see MONITOR, SLOWLOG and /metrics", "DEBUG"),
         ("stop the process instead", "SHUTDOWN"),
     ];
 
@@ -23,7 +24,7 @@ public static class MissingCommands
     /// <summary>Further commands of Redis 7 and 8, and of Valkey, that gache does not have.</summary>
     private static readonly string[] WithoutHint =
     [
-        "LOLWUT", "PFDEBUG", "PFSELFTEST", "RESTORE-ASKING", "XACKDEL", "XDELEX", "VADD", "VSIM",
+        "LOLWUT", "PFDEBUG", "PFSELFTEST", "RESTORE-ASKING", "XACKDEL", "XDELEX",
     ];
 
     /// <summary>Returns the name of a missing command that a Redis server would execute; null for any other name.</summary>

@@ -14,9 +14,24 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     private const int Short = 512;
 
     private Memory<byte> space; // taken from the output
+    private IBufferWriter<byte>? unmuted; // the real output, while the writer is muted
+    private DroppingWriter? dropping;
     private int filled;
     private bool isGathering;
     private bool isBeforeFirst; // no reply was sent since the last commands arrived
+
+    /// <summary>True while all that is written is dropped.</summary>
+    public bool IsMuted
+    {
+        get => unmuted is not null;
+        set
+        {
+            if (value == IsMuted) return;
+            HandOver();
+            if (value) (unmuted, output) = (output, dropping ??= new DroppingWriter());
+            else (unmuted, output) = (null, unmuted!);
+        }
+    }
 
     /// <summary>True if the client asked for version 3 (HELLO 3).</summary>
     public bool IsVersion3 { get; set; }
@@ -61,7 +76,8 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     public void Redirect(IBufferWriter<byte> other)
     {
         HandOver();
-        output = other;
+        if (IsMuted) unmuted = other;
+        else output = other;
     }
 
     /// <summary>Lets the output grow at once for so many bytes. One that doubles would take three times their memory.</summary>
@@ -232,5 +248,18 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     {
         if (filled > 0) output.Advance(filled);
         (space, filled) = (default, 0);
+    }
+
+    private sealed class DroppingWriter : IBufferWriter<byte>
+    {
+        private readonly byte[] scratch = new byte[2 * Short];
+
+        public void Advance(int count)
+        {
+        }
+
+        public Memory<byte> GetMemory(int sizeHint = 0) => sizeHint <= scratch.Length ? scratch : new byte[sizeHint];
+
+        public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
     }
 }

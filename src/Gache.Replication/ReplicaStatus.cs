@@ -164,6 +164,12 @@ public sealed record ReplicaStatus
     /// <summary>The number of keys in the store that have a time to live.</summary>
     public long ExpiringKeyCount { get; init; }
 
+    /// <summary>The expired keys that this replica has removed since it loaded its data.</summary>
+    public long ExpiredKeys { get; init; }
+
+    /// <summary>The highest <see cref="StoreBytes"/> of any status of this replica.</summary>
+    public long PeakStoreBytes { get; init; }
+
     /// <summary>The sizes of the databases that have keys.</summary>
     public IReadOnlyList<Store.Scans.DatabaseSize> Databases { get; init; } = [];
 

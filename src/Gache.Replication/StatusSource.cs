@@ -33,6 +33,7 @@ internal sealed class StatusSource(
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly HashSet<NodeId> connectedPeers = [];
+    private (long ExpiredKeys, long PeakBytes) totals;
     private (ulong Revision, long Keys, long ExpiringKeys, long Bytes, uint Level) figures;
     private IReadOnlyList<DatabaseSize> databases = [];
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
@@ -48,6 +49,7 @@ internal sealed class StatusSource(
     {
         if (!state.IsLoading && !loan.IsOut) // otherwise another thread owns the store
         {
+            totals = (store.ExpiredKeys, Math.Max(totals.PeakBytes, store.Bytes));
             figures = (store.Revision, store.KeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
             databases = store.DatabaseSizes();
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
@@ -94,6 +96,8 @@ internal sealed class StatusSource(
             Conflict = members.Own.Conflict,
             DamagedFiles = files.Found,
             SlotEpoch = slotEpochs.Highest,
+            ExpiredKeys = totals.ExpiredKeys,
+            PeakStoreBytes = totals.PeakBytes,
             StoreBytes = figures.Bytes,
             MaxStoreBytes = space.MemoryBoundBytes,
             KeptAnswers = space.Answers.Count,

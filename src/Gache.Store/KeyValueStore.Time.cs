@@ -199,6 +199,9 @@ public sealed partial class KeyValueStore
         return expired;
     }
 
+    /// <summary>The keys that this object has removed because they had expired. It is no part of the replicated state.</summary>
+    public long ExpiredKeys { get; private set; }
+
     /// <summary>Removes an expired key. Like any removal, this takes a revision of its own.</summary>
     private void Expire(int slot, ReadOnlySpan<byte> key, bool isByFields = false)
     {
@@ -206,6 +209,7 @@ public sealed partial class KeyValueStore
         table.Remove(slot, key);
         Revision++;
         NoteChange(slot, key);
+        ExpiredKeys++;
         Tell(KeyChangeKind.Expire, slot, key);
         Notify(isByFields ? KeyEvents.Hashes : KeyEvents.Expired, isByFields ? "hexpired"u8 : "expired"u8, slot, key);
         if (isByFields) Notify(KeyEvents.Generic, "del"u8, slot, key);

@@ -5,12 +5,16 @@ namespace Gache.Commands.Scripts;
 /// <summary>The commands that a script may call: those on keys and channels, and a few that a client's node answers otherwise.</summary>
 public static class CallableCommands
 {
+    private const int WorkOfInfo = 200_000;
+    private const int WorkOfSection = 512;
+
     private static readonly CommandIndex<CommandRow> Index = new(
     [
         .. CommandTable.All.Where(static row => row.Script == ScriptArgument.None),
         Row("PING", -1, Ping),
         Row("ECHO", 2, static (context, in args) => context.Reply.Bulk(args.Span(1))),
         Row("TIME", 1, Time),
+        Row("INFO", -1, Describe),
         Row("SELECT", 2, Select),
         Row("WAIT", 3, static (context, in _) => context.Reply.Number(0)), // the script's own changes are nowhere yet
         Row("WAITAOF", 4, static (context, in _) => context.Reply.Raw("*2\r\n:0\r\n:0\r\n"u8)),
@@ -39,6 +43,12 @@ public static class CallableCommands
         context.Reply.Array(2);
         context.Reply.Bulk((time / 1_000_000).ToString(CultureInfo.InvariantCulture));
         context.Reply.Bulk((time % 1_000_000).ToString(CultureInfo.InvariantCulture));
+    }
+
+    private static void Describe(CommandContext context, in RespArgs args)
+    {
+        context.Stored.Spend(WorkOfInfo + ((long)args.Count * WorkOfSection));
+        if (!context.Stored.IsRefused) context.Reply.Bulk(context.DescribeNode?.Invoke(args) ?? "");
     }
 
     private static void Select(CommandContext context, in RespArgs args)

@@ -13,7 +13,7 @@ internal static class RedisLibrary
     [
         ("LOG_DEBUG", 0), ("LOG_VERBOSE", 1), ("LOG_NOTICE", 2), ("LOG_WARNING", 3),
         ("REPL_NONE", 0), ("REPL_AOF", 1), ("REPL_SLAVE", 2), ("REPL_REPLICA", 2), ("REPL_ALL", 3),
-        ("REDIS_VERSION_NUM", 0x07_02_00),
+        ("REDIS_VERSION_NUM", 0x07_04_00),
     ];
 
     /// <summary>The globals of all scripts. They are read-only, so no script leaves anything for another user (P13).</summary>
@@ -54,6 +54,9 @@ internal static class RedisLibrary
         foreach ((string name, double value) in Constants) redis[new LuaString(name)] = value;
 
         var additions = new LuaTable { [new LuaString("redis")] = redis, [new LuaString("server")] = redis }; // Valkey's name
+        var os = new LuaTable();
+        os.Define("clock", static call => call.Return(RunOf(call).ClockSeconds));
+        additions[new LuaString("os")] = os;
         return new LuaGlobals(additions)
         {
             CaughtError = static thrown => thrown.Table?[ScriptErrors.Field].Text ?? thrown,

@@ -37,6 +37,11 @@ internal sealed class ScriptRun
     /// <summary>True if the script has asked for replies in version 3 of the protocol.</summary>
     public bool IsVersion3 { get; set; }
 
+    /// <summary>The seconds of a clock that goes on while the script runs. Only their differences mean something.</summary>
+    public double ClockSeconds => context.Stored is AppliedKeys { Limits.Time: var time }
+        ? Math.Round((double)time.GetTimestamp() / time.TimestampFrequency, 6)
+        : 0;
+
     /// <summary>Runs the script of a command, and writes the reply.</summary>
     /// <param name="context">Has the script.</param>
     /// <param name="args">The command.</param>
@@ -94,6 +99,7 @@ internal sealed class ScriptRun
     {
         isError = true;
         if (Read(arguments, out RespArgs args, out CommandRow? row) is { } error) return ScriptErrors.TableOf(lua, NoteError(error));
+        context.OnScriptCall?.Invoke(context.Keys.Database, args);
         int from = context.Replies.Length;
         ReportWork();
         long workBefore = context.Stored.WorkLeft;

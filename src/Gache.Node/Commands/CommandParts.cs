@@ -39,6 +39,12 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>Stops the long script that runs at this node.</summary>
     public ScriptKill LongScript { get; } = new();
 
+    /// <summary>The last commands, for MONITOR.</summary>
+    public MonitorFeed Monitor { get; } = new(memory);
+
+    /// <inheritdoc cref="Gache.Commands.CommandContext.DescribeNode"/>
+    public Func<Gache.Commands.RespArgs, string>? DescribeNode { get; set; }
+
     /// <summary>The stops of the shard while this node leads it.</summary>
     public ShardStops Stops { get; } = new(log);
 

@@ -35,6 +35,7 @@ internal sealed class ShardRequest : StoreRequest
     private readonly BudgetShare share;
     private readonly ShardResult[] ends;
     private ItemWaits? waits;
+    private ScriptTrace? trace; // only while somebody monitors
 
     /// <summary>Creates the request.</summary>
     /// <param name="calls">The calls.</param>
@@ -88,6 +89,7 @@ internal sealed class ShardRequest : StoreRequest
     {
         if (calls[0].Options.Arrival != 0) waits?.EndTurn(calls[0].Options.Arrival);
         if (IsLong) Parts.Stops.Ended(calls[0], StoppedFor, EffectBytes, ends[0].Value.Length);
+        if (trace is not null && Refusal is null) trace.Show();
         if (Refusal is not { } refusal) return ends;
         if (IsFatal) return [.. ends.Select(static _ => ShardResult.Error(RedisErrors.EndedLeader))];
 
@@ -102,9 +104,11 @@ internal sealed class ShardRequest : StoreRequest
     {
         Array.Clear(ends); // all are deferred at first
         keys.Limits = Parts.Limits;
+        trace = Parts.Monitor.IsOn ? new ScriptTrace(Parts.Monitor) : null;
         var replies = new ReplyBuffer(share, keys);
         var context = new CommandContext(keys, replies)
         {
+            OnScriptCall = trace is null ? null : trace.Add, DescribeNode = Parts.DescribeNode,
             Subscribers = Parts.Subscribers, Random = Parts.Random, OnCaughtError = Parts.OnCaughtError,
             AllowsLongStrings = Parts.AllowsLongStrings,
         };
@@ -164,6 +168,7 @@ internal sealed class ShardRequest : StoreRequest
         }
 
         CommandEnd end = keys.EndCommand(out bool hasChanged);
+        trace?.EndCall(isUndone: end != CommandEnd.Done);
         if (end == CommandEnd.Done && mustQueue) return new ShardResult(ShardResultKind.MustQueue);
         if (end != CommandEnd.Done)
         {

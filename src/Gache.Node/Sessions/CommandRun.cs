@@ -47,6 +47,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             && plain.TryTake(session, plain.HasWrites ? count : ReserveCopies(count), grant);
         if (!isPlain) Plan(grant, unknown, foundScript);
         end = first + (isPlain ? plain.Count : commands.Count);
+        if (host.Monitor.IsOn) ShowToMonitors();
         return end > first;
     }
 
@@ -78,6 +79,12 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     {
         foreach (CommandOperation operation in operations) operation.Release();
         copying.Dispose();
+    }
+
+    private void ShowToMonitors()
+    {
+        for (int at = Math.Max(first, session.Monitored); at < end; session.Monitored = ++at)
+            if (RefusalOf(at) is null) session.ShowToMonitors(session.RowAt(at)!, session.Arrived[at], session.Database);
     }
 
     private void Plan(Grant grant, string? unknown, Script? foundScript)

@@ -34,8 +34,8 @@ internal static class NodeAnswer
             error = await session.Login.LogInAsync(login.Name, login.Secret).ConfigureAwait(false);
         int? watchedBefore = command.Has(CommandTraits.Watches) && session.Queue is null && !isMoved ? session.Watch.Count : null;
         if (command.IsSubscription && args.Count > RedisLogin.MaxUnmeteredArguments) error ??= ReserveChannels(session, args.Count);
-        bool isUnknown = false;
-        if (error is null && session.Queue is { } queue && !command.IsNeverQueued) error = queue.Add(invocation, reply);
+        bool isUnknown = false, isQueued = session.Queue is not null && !command.IsNeverQueued;
+        if (error is null && isQueued) error = session.Queue!.Add(invocation, reply);
         else if (error is null && command.AnswersAtOnce(args)) command.Answer!(session, args, reply);
         else if (error is null) isUnknown = await AnswerLaterAsync(session, command, args, permit).ConfigureAwait(false);
 
@@ -48,6 +48,9 @@ internal static class NodeAnswer
 
         CommandOutcome outcome = reply.Errors > errors ? CommandOutcome.OfError(reply.LastError!, isUnknown) : new(CommandOutcomeKind.Done);
         if (watchedBefore is { } kept && outcome.Error is not null) session.Watch.Lose(kept, outcome.Error);
+
+        // A command that has failed may be a mistake with a password in it.
+        if (!isQueued && (outcome.Error is null || command.LoginOf is not null)) session.ShowToMonitors(command, args, session.Database);
         session.End(command, args, outcome, session.Host.Timer.Now - began);
         session.IsEnding |= session.HasKilledItself;
         if (reply.Unflushed >= session.Host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);

@@ -39,6 +39,9 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <summary>The index of the first arrived command that has not ended.</summary>
     public int Next { get; set; }
 
+    /// <summary>The arrived commands before this index were given to MONITOR. Plain reads may be planned twice.</summary>
+    public int Monitored { get; set; }
+
     /// <summary>The deadline of the running commands.</summary>
     public CommandDeadline Deadline { get; } = new(host, connection, reply);
 
@@ -124,6 +127,15 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         IsStalled = outcome.Kind is CommandOutcomeKind.Refused or CommandOutcomeKind.Unknown;
         if (outcome.Error == RedisErrors.TooManyValues) host.FreeReplyMemory(); // so that the client's next try succeeds
         host.Ended(this, command, args, outcome, microseconds);
+    }
+
+    /// <summary>Gives a command to MONITOR. Logins lose their arguments, and commands for operators are left out.</summary>
+    public void ShowToMonitors(RedisCommand command, in RespArgs args, int database)
+    {
+        if (!host.Monitor.IsOn || command.Has(CommandTraits.Admin)) return;
+        if (command.AdminSubcommands.Length > 0 && command.AdminSubcommands.Contains(command.NameWith(args).Split('|')[^1])) return;
+        bool hasVersion = command.Takes(1) && (args.Is(1, "2"u8) || args.Is(1, "3"u8)); // as HELLO
+        host.Monitor.Add(database, connection.Address, args, firstSecret: command.LoginOf is null ? int.MaxValue : hasVersion ? 2 : 1);
     }
 
     /// <summary>Gives the finished run back to the host.</summary>

@@ -32,6 +32,7 @@ internal abstract class SessionHost : IDisposable
     protected SessionHost(ApiSettings settings, Router router, CommandParts parts, RequestTimer requests, CommandIndex<RedisCommand> rows)
     {
         (Settings, Router, Scripts, Timer, Rows) = (settings, router, parts.Scripts, requests, rows);
+        Monitor = parts.Monitor;
         (Queued, Running, Answers) = (NewBudget(), NewBudget(), NewBudget());
         Runner = new CommandRunner(router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout), Answers, parts);
         freePlaces = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MaxIdleRuns) - 1; // an idle run may keep 32 KiB
@@ -55,6 +56,9 @@ internal abstract class SessionHost : IDisposable
 
     /// <summary>The scripts that this node has compiled.</summary>
     public ScriptCache Scripts { get; }
+
+    /// <summary>The last commands, for MONITOR.</summary>
+    public MonitorFeed Monitor { get; protected init; }
 
     /// <summary>Measures how long commands take.</summary>
     public RequestTimer Timer { get; }

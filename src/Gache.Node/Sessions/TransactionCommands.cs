@@ -120,6 +120,7 @@ internal static class TransactionCommands
         {
             CallOptions options = session.Options;
             if (Array.Exists(onKeys, static call => call.Row.ReachOf is not null)) options = options with { Rights = grant.KeyRights };
+            if (session.Watch.Count == 0) ShowToMonitors(session, onKeys); // before the commands of their scripts
             var call = new CommandCall(onKeys, [.. session.Watch.All]) { IsTransaction = true, Options = options };
             CommandOperation operation = await session.CallAsync(permit, call).ConfigureAwait(false);
             replies = operation.Result.Value;
@@ -131,7 +132,13 @@ internal static class TransactionCommands
             }
         }
 
+        if (session.Watch.Count > 0) ShowToMonitors(session, onKeys); // only now is it sure that they have run
         await WriteRepliesAsync(session, queue, replies, reply).ConfigureAwait(false);
+    }
+
+    private static void ShowToMonitors(RedisSession session, ReadOnlySpan<Invocation> commands)
+    {
+        foreach (Invocation one in commands) session.ShowToMonitors((RedisCommand)one.Row, one.Args, one.Database);
     }
 
     /// <summary>Checks the rights again, because they may have ended since the commands were queued.</summary>
@@ -172,6 +179,7 @@ internal static class TransactionCommands
             else await command.Later!(session, call.Args, reply).ConfigureAwait(false);
             string? error = reply.Errors > errors ? reply.LastError : Replies.ErrorOf(next.Span);
             CommandOutcome outcome = error is null ? new(CommandOutcomeKind.Done, Reply: next) : CommandOutcome.OfError(error);
+            if (error is null && !IsForShard(call)) ShowToMonitors(session, [call]);
             session.Host.EndedInTransaction(call, outcome);
         }
     }

@@ -17,6 +17,7 @@ internal static class ClientCommand
     public static RedisCommand Row => new(
         "CLIENT", CommandGroup.Connection,
         "SETNAME name \\| GETNAME \\| SETINFO attribute value \\| ID \\| INFO \\| LIST [TYPE type] [ID id…] \\| KILL filter… "
+            + "\\| REPLY (ON \\| OFF \\| SKIP) "
             + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF) \\| STANDALONE",
         -2, "names the connection, or describes or ends connections; LIST needs `--observe`, "
             + "KILL and UNBLOCK need `--operate`")
@@ -40,6 +41,7 @@ internal static class ClientCommand
         if (args.Is(1, "SETNAME"u8) && args.Count == 3) OkOr(SetName(session, args), reply);
         else if (args.Is(1, "GETNAME"u8) && args.Count == 2) GetName(session, reply);
         else if (args.Is(1, "SETINFO"u8) && args.Count == 4) OkOr(SetInfo(session, args), reply);
+        else if (args.Is(1, "REPLY"u8) && args.Count == 3) SilentReplies.Answer(session, args, reply);
         else if (args.Is(1, "ID"u8) && args.Count == 2) reply.Number(session.Id);
         else if (args.Is(1, "INFO"u8) && args.Count == 2) Describe(session, reply);
         else if ((args.Is(1, "NO-EVICT"u8) || args.Is(1, "NO-TOUCH"u8)) && args.Count == 3) OkOr(ErrorOfSwitch(args), reply);

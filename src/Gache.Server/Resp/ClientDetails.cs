@@ -54,6 +54,9 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
     /// <summary>The seconds since the client connected.</summary>
     public long AgeSeconds => (Environment.TickCount64 - began) / 1_000;
 
+    private char Flag =>
+        session.Client.Monitor is not null ? 'O' : session.Blocked is not null ? 'b' : session.Subscriber is { Count: > 0 } ? 'P' : 'N';
+
     /// <summary>Returns the line that CLIENT INFO and CLIENT LIST show.</summary>
     public string Describe()
     {
@@ -61,7 +64,7 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
         (int used, int free) = session.Client.Arriving;
         Subscriber? subscriber = session.Subscriber;
         return $"id={session.Id} addr={Address} laddr={LocalAddress} fd=0 name={Name} age={AgeSeconds} idle={idleSeconds} "
-            + $"flags={(session.Blocked is not null ? 'b' : subscriber is { Count: > 0 } ? 'P' : 'N')} "
+            + $"flags={Flag} "
             + $"db={session.Database} sub={subscriber?.CountOf(TopicKind.Channel) ?? 0} "
             + $"psub={subscriber?.CountOf(TopicKind.Pattern) ?? 0} ssub={subscriber?.CountOf(TopicKind.Shard) ?? 0} "
             + $"multi={session.Queue?.Calls.Count ?? -1} "

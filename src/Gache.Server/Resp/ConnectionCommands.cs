@@ -9,6 +9,8 @@ namespace Gache.Server.Resp;
 /// <summary>Commands that set up, test and end a connection.</summary>
 internal static class ConnectionCommands
 {
+    private const string NoAclRules = "gache does not have Redis's ACL language: gache access shows and changes users and their rights";
+
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
@@ -23,6 +25,14 @@ internal static class ConnectionCommands
             {
                 if (args.Count > 3) reply.Error(CommandErrors.Syntax);
                 else reply.Ok();
+            },
+        },
+        Of("ACL", "WHOAMI", -2, "returns the name of the connection's user") with
+        {
+            Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
+            {
+                if (args.Is(1, "WHOAMI"u8) && args.Count == 2) reply.Bulk(session.Login.User);
+                else reply.Error($"{RedisCommands.UnknownSubcommand(args)}. {NoAclRules}");
             },
         },
         ClientCommand.Row,
@@ -68,11 +78,12 @@ internal static class ConnectionCommands
         Of("RESET", "", 1, "resets the connection: no login, no transaction, protocol version 2", Fast | ForSubscribers) with
         {
             IsForAll = true, IsNeverQueued = true,
-            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+            Answer = static (RedisSession session, in RespArgs _, RespWriter _) =>
             {
                 session.Reset();
                 session.Details.Name = "";
-                reply.Status("RESET"u8);
+                session.Client.Monitor = null;
+                SilentReplies.TurnOn(session, "RESET"u8);
             },
         },
     ];

@@ -40,20 +40,34 @@ internal sealed class InfoText
     private readonly bool isCluster;
     private readonly bool isReplica;
 
-    private InfoText(RedisSession session)
+    private InfoText(RedisServer server, Grant grant, (bool IsCluster, bool IsReplica) seenAs)
     {
-        (server, status) = (session.Server, session.Server.Shard?.Status);
-        session.Login.Identify(out grant);
-        (isCluster, isReplica) = session.SeenAs(grant);
+        (this.server, this.grant, status) = (server, grant, server.Shard?.Status);
+        (isCluster, isReplica) = seenAs;
     }
 
     /// <summary>Returns the wanted sections. It leaves out those that are unknown, or that the client may not see.</summary>
     public static string Write(RedisSession session, in RespArgs args)
     {
-        var info = new InfoText(session);
+        session.Login.Identify(out Grant grant);
+        return Write(new InfoText(session.Server, grant, session.SeenAs(grant)), args);
+    }
+
+    /// <summary>Returns the sections for a script. A call carries no roles, so a script may observe only if there are no users.</summary>
+    public static string WriteForScript(RedisServer server, in RespArgs args)
+    {
+        Grant grant = server.Access is null ? Grant.Open : Grant.Nobody;
+        return Write(new InfoText(server, grant, (grant.IsOpen && server.Settings.ShowsRedisCluster, IsReplica: false)), args);
+    }
+
+    /// <summary>Returns an id with the 40 digits that clients expect.</summary>
+    public static string IdOf(string id) => id.PadLeft(40, '0');
+
+    private static string Write(InfoText info, in RespArgs args)
+    {
         bool wantsAll = args.HasFrom(1, "ALL"u8) || args.HasFrom(1, "EVERYTHING"u8);
         bool wantsDefault = args.Count == 1 || args.HasFrom(1, "DEFAULT"u8);
-        foreach (Section section in session.Server.Sentinel is null ? Sections : SentinelSections)
+        foreach (Section section in info.server.Sentinel is null ? Sections : SentinelSections)
         {
             bool isWanted = wantsAll || (wantsDefault && section.IsDefault) || args.HasFrom(1, Encoding.ASCII.GetBytes(section.Name));
             if (!isWanted || info.grant.For(section.Needs) is null) continue;
@@ -63,9 +77,6 @@ internal sealed class InfoText
 
         return info.text.ToString();
     }
-
-    /// <summary>Returns an id with the 40 digits that clients expect.</summary>
-    public static string IdOf(string id) => id.PadLeft(40, '0');
 
     private void WriteServer()
     {
@@ -78,6 +89,7 @@ internal sealed class InfoText
         if (grant.For(Rights.Observe) is not null) Line("process_id", Environment.ProcessId);
         Line("run_id", IdOf(status?.Node.ToString() ?? ""));
         Line("tcp_port", server.Sentinel is null ? server.AdvertisedPort : $"{server.Settings.Sentinel!.Advertised.Port}");
+        Line("server_time_usec", (server.Router.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
         Line("uptime_in_seconds", seconds);
         Line("uptime_in_days", seconds / TimeSpan.SecondsPerDay);
     }
@@ -85,6 +97,8 @@ internal sealed class InfoText
     private void WriteClients()
     {
         Line("connected_clients", server.Sessions.Count);
+        Line("pubsub_clients", server.Sessions.Count(static one => one.Value.Subscriber is { Count: > 0 }));
+        Line("watching_clients", server.Sessions.Count(static one => one.Value.Watch.Count > 0));
         Line("maxclients", server.MaxClients);
         Line("blocked_clients", server.BlockedClients);
     }
@@ -93,6 +107,9 @@ internal sealed class InfoText
     {
         Size("used_memory", status?.StoreBytes ?? 0);
         Size("used_memory_rss", Environment.WorkingSet);
+        Size("used_memory_peak", status?.PeakStoreBytes ?? 0);
+        Line("used_memory_dataset", status?.StoreBytes ?? 0);
+        Size("used_memory_lua", server.Scripts.Bytes); // between runs the interpreter keeps only compiled scripts
         Size("maxmemory", status?.MaxStoreBytes ?? 0);
         Size("used_memory_scripts", server.Scripts.Bytes);
         Line("number_of_cached_scripts", server.Scripts.Count);
@@ -102,9 +119,14 @@ internal sealed class InfoText
     private void WritePersistence()
     {
         Line("loading", server.IsLoading ? 1 : 0);
+        Line("async_loading", 0);
+        if (grant.For(Rights.Observe) is not null)
+            Line("rdb_changes_since_last_save", status is null ? 0 : Math.Max(0, (long)status.AppliedIndex - (long)status.SnapshotIndex));
+
         Line("rdb_bgsave_in_progress", 0);
         Line("aof_enabled", 1);
         Line("aof_rewrite_in_progress", 0);
+        Line("aof_last_write_status", "ok"); // a failed write ends the process (P3)
     }
 
     private void WriteStats()
@@ -115,6 +137,7 @@ internal sealed class InfoText
         Line("instantaneous_ops_per_sec", counters.CallsPerSecond(server.UptimeMilliseconds));
         Line("total_net_input_bytes", counters.BytesIn);
         Line("total_net_output_bytes", counters.BytesOut);
+        Line("expired_keys", status?.ExpiredKeys ?? 0);
         Line("rejected_connections", counters.RefusedConnections);
         Line("evicted_keys", 0);
         Line("keyspace_hits", server.Lookups.Hits);

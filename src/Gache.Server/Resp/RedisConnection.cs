@@ -91,6 +91,12 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <inheritdoc cref="ClientDetails"/>
     public ClientDetails Details { get; }
 
+    /// <summary>The replies that the client wants.</summary>
+    public ReplyMode ReplyMode { get; set; }
+
+    /// <summary>Set after MONITOR.</summary>
+    public ClientMonitor? Monitor { get; set; }
+
     /// <inheritdoc/>
     public string Address => Details.Address;
 
@@ -145,8 +151,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         {
             while (!session.IsEnding && !stopping.IsCancellationRequested)
             {
-                ReadResult read = session.Subscriber is { Count: > 0 }
-                    ? await SendMessagesUntilAsync(ReadAsync().AsTask()).ConfigureAwait(false)
+                ReadResult read = Monitor is { } monitor ? await MonitorUntilAsync(monitor, ReadAsync().AsTask()).ConfigureAwait(false)
+                    : session.Subscriber is { Count: > 0 } ? await SendMessagesUntilAsync(ReadAsync().AsTask()).ConfigureAwait(false)
                     : await ReadAsync().ConfigureAwait(false);
                 if (stopping.IsCancellationRequested || (read.Buffer.IsEmpty && read.IsCompleted)) break;
                 if (keptBytes > LargeBytes) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
@@ -160,10 +166,11 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // other clients need this thread
                     }
 
-                    for (session.Next = 0; session.Next < calls.Count && !session.IsEnding;)
+                    for (session.Next = session.Monitored = 0; session.Next < calls.Count && !session.IsEnding;)
                     {
                         if (server.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
-                        await session.RunNextAsync().ConfigureAwait(false);
+                        if (ReplyMode == ReplyMode.On) await session.RunNextAsync().ConfigureAwait(false);
+                        else await SilentReplies.RunNextAsync(session).ConfigureAwait(false);
                         if (session.IsStalled && stopping.IsCancellationRequested) session.IsEnding = true; // each would wait as long
                         if (reply.Unflushed >= server.FlushAt) await FlushAsync().ConfigureAwait(false);
                     }
@@ -232,9 +239,26 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private async ValueTask<T> SendMessagesUntilAsync<T>(Task<T> reading)
     {
         (isReading, messages) = (true, messages ?? new MessageSender(session, reply, FlushAsync));
+        (bool wasMuted, reply.IsMuted) = (reply.IsMuted, false);
         T read = await messages.SendUntilAsync(reading).ConfigureAwait(false);
-        isReading = false;
+        (isReading, reply.IsMuted) = (false, wasMuted);
         return read;
+    }
+
+    private async ValueTask<ReadResult> MonitorUntilAsync(ClientMonitor monitor, Task<ReadResult> reading)
+    {
+        do
+        {
+            Task<Task> either = Task.WhenAny(reading, monitor.Round);
+            if (session.Subscriber is { Count: > 0 }) await SendMessagesUntilAsync(either).ConfigureAwait(false);
+            else await either.ConfigureAwait(false);
+            isReading = true;
+            if (monitor.Round.IsCompleted) await monitor.SendAsync().ConfigureAwait(false);
+            isReading = false;
+        }
+        while (!reading.IsCompleted && !session.IsEnding);
+
+        return await reading.ConfigureAwait(false);
     }
 
     /// <summary>Takes the bytes of a read. Returns those that the pipe still holds.</summary>
@@ -305,7 +329,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <summary>Refuses a command that never becomes a call.</summary>
     private void RefuseUnread(string error)
     {
-        reply.Error(error);
+        if (ReplyMode == ReplyMode.On) reply.Error(error);
+        else if (ReplyMode == ReplyMode.Skip) ReplyMode = ReplyMode.On;
         server.Refusals.Count(CommandOutcome.OfError(error), command: null);
     }
 

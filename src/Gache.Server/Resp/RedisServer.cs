@@ -36,6 +36,8 @@ internal sealed class RedisServer : SessionHost
         meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
         node.Commands.OnCaughtError = error => Refusals.Count(CommandOutcome.OfError(error), "a script's command");
         meter.CreateObservableCounter("gache.redis.refusals", Refusals.Read, null, "errors that Redis would not give, by kind");
+        node.Commands.DescribeNode = args => InfoText.WriteForScript(this, args);
+        AllNodes.ReplyTo(NodeQuestion.ReadMonitor, position => Monitor.Read(position.Span, Router.Time));
         ShardStops stops = node.Commands.Stops;
         meter.CreateObservableCounter("gache.redis.stops", () => stops.Count, null, "commands that stopped the shard for over a second");
         meter.CreateObservableCounter("gache.redis.stopped", () => stops.Time.TotalSeconds, "s", "the time of these stops");
@@ -45,7 +47,8 @@ internal sealed class RedisServer : SessionHost
 
     /// <summary>Creates the server of the Sentinel port.</summary>
     public RedisServer(ApiSettings settings, NodeParts node, NodeSentinel sentinel)
-        : this(settings, node, SentinelCommands.ByName, sentinel.Outage) => Sentinel = sentinel;
+        : this(settings, node, SentinelCommands.ByName, sentinel.Outage) =>
+        (Sentinel, Monitor) = (sentinel, new MonitorFeed(settings.Memory)); // nobody reads this feed
 
     private RedisServer(ApiSettings settings, NodeParts node, CommandIndex<RedisCommand> rows, Outage outage)
         : base(settings, node.Router, node.Commands, node.Timer, rows)

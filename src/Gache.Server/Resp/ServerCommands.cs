@@ -29,6 +29,7 @@ internal static class ServerCommands
                 args.Is(1, "GET"u8) ? args.Count <= 3 : args.Count == 2 && (args.Is(1, "LEN"u8) || args.Is(1, "RESET"u8)),
             Answer = static (RedisSession _, in RespArgs args, RespWriter reply) => reply.Error(RedisCommands.UnknownSubcommand(args)),
         },
+        ClientMonitor.Row,
         Of("LATENCY", "LATEST \\| HISTOGRAM [name…]", -2, "returns nothing, as Redis does with its latency monitor off", Admin) with
         {
             Needs = Rights.Observe,

@@ -12,6 +12,7 @@ internal static class RedisExamples
     public static IReadOnlyDictionary<string, string> Excluded { get; } = new Dictionary<string, string>
     {
         ["AUTH"] = "a node without users refuses every login, and a login asks no leader",
+        ["MONITOR"] = "it asks no leader, and its replies never end",
         ["FLUSHALL"] = "it would remove the keys of all other examples, so it has a test of its own",
     };
 
@@ -87,6 +88,7 @@ internal static class RedisExamples
         "~PUBSUB SHARDCHANNELS", "SUBSCRIBE @o | UNSUBSCRIBE", "PSUBSCRIBE @o | PUNSUBSCRIBE", "SSUBSCRIBE @o | SUNSUBSCRIBE",
 
         "~HELLO 3", "PING", "ECHO text", "QUIT", "RESET", "CLIENT SETNAME name", "READONLY | GET @o | READWRITE", "ASKING", "~ROLE",
+        "ACL WHOAMI", "~CLIENT LIST TYPE pubsub",
         "CLUSTER KEYSLOT key", "~CLUSTER COUNTKEYSINSLOT 1", "~CLUSTER SLOTS", "~CLUSTER SHARDS", "~CLUSTER NODES", "~CLUSTER INFO",
         "COMMAND COUNT", "CONFIG GET databases", "~INFO", "~SLOWLOG LEN", "LATENCY LATEST", "~TIME", "SET @s 1 | WAIT 1 0",
     ];

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
@@ -23,6 +24,7 @@ public sealed partial class MonitoringTests
         Assert.Equal(Default, SectionsOf(await client.AskLineAsync("INFO cpu default")));
         Assert.Equal(All, SectionsOf(await client.AskLineAsync("INFO cpu all")));
         Assert.Equal(All, SectionsOf(await client.AskLineAsync("INFO everything")));
+        Assert.Equal("Server Memory", SectionsOf(await client.AskLineAsync("EVAL return(redis.call('INFO','server','memory')) 0")));
         Assert.Equal("CPU Commandstats", SectionsOf(await client.AskLineAsync("INFO commandSTATS sentinel cpu cpu")));
     }
 
@@ -67,6 +69,29 @@ public sealed partial class MonitoringTests
         int sent = RespClient.Encode("SET", "k", new string('x', 200_000)).Length + RespClient.Encode("INFO").Length;
         Assert.Contains(
             $"total_net_input_bytes:{sent}\r\ntotal_net_output_bytes:5\r\n", await client.AskAsync("INFO"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Info_counts_expired_keys_and_keeps_the_peak_of_memory()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskAsync("SET", "k", new string('x', 900_000));
+        await Polling.UntilAsync(async () => (await client.AskAsync("INFO")).Contains("db0:keys=1", StringComparison.Ordinal));
+        long full = await FigureAsync("used_memory"), written = 0;
+        await client.AskLineAsync("DEL k");
+        await Polling.UntilAsync(async () => await FigureAsync("used_memory") < full);
+        Assert.InRange(await FigureAsync("used_memory_peak"), full, long.MaxValue);
+        Assert.InRange(await FigureAsync("rdb_changes_since_last_save"), 2, 100);
+        Assert.Equal(0, await FigureAsync("expired_keys"));
+        await Polling.UntilAsync(async () => // only dates pass at this shard
+        {
+            await client.AskLineAsync($"SET k{written++} v PXAT {DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + 50}");
+            return await FigureAsync("expired_keys") > 0;
+        });
+
+        async Task<long> FigureAsync(string name) =>
+            long.Parse((await client.AskAsync("INFO")).Split($"\n{name}:")[1].Split('\r')[0], CultureInfo.InvariantCulture);
     }
 
     [Fact]
@@ -146,6 +171,7 @@ public sealed partial class MonitoringTests
             ("operator", new AccessUser { Roles = Rights.Observe | Rights.Operate }));
         using RespClient app = await LogInAsync("app"), observer = await LogInAsync("observer"), chief = await LogInAsync("operator");
         Assert.Equal("Server Clients Persistence Replication Cluster", SectionsOf(await app.AskLineAsync("INFO all")));
+        Assert.Equal("Server", SectionsOf(await app.AskLineAsync("EVAL return(redis.call('INFO','server','memory')) 0")));
         Assert.Equal("[\"maxmemory-policy\" \"noeviction\"]", await app.AskLineAsync("CONFIG GET maxmemory*"));
         Assert.Equal(All, SectionsOf(await observer.AskLineAsync("INFO all")));
         Assert.StartsWith("[\"maxmemory\" ", await observer.AskLineAsync("CONFIG GET maxmemory*"), StringComparison.Ordinal);

@@ -256,6 +256,8 @@ public sealed class ProtocolTests
     [InlineData("JSON.GET k", "no modules")]
     [InlineData("CLIENT TRACKING ON", "no client tracking")]
     [InlineData("CONFIG SET maxmemory-policy allkeys-lru", "never evicts")]
+    [InlineData("PSYNC ? -1", "gache cannot be the primary")]
+    [InlineData("VSIM points ELE a", "gache loads no modules")]
     [InlineData("REPLICAOF NO ONE", "nodes find each other")]
     public async Task What_is_not_built_is_refused_in_words(string line, string reason)
     {

@@ -1,0 +1,58 @@
+using Gache.Commands;
+using Gache.Node.Sessions;
+
+namespace Gache.Server.Resp;
+
+/// <summary>The replies that a client wants (CLIENT REPLY).</summary>
+internal enum ReplyMode
+{
+    /// <summary>All of them.</summary>
+    On,
+
+    /// <summary>None.</summary>
+    Off,
+
+    /// <summary>All but that of the next command.</summary>
+    Skip,
+}
+
+/// <summary>Answers CLIENT REPLY, and runs commands without their replies. Messages and confirmed subscriptions are still sent.</summary>
+internal static class SilentReplies
+{
+    /// <summary>Answers the command.</summary>
+    public static void Answer(RedisSession session, in RespArgs args, RespWriter reply)
+    {
+        RedisConnection client = session.Client;
+        if (session.Queue is not null) reply.Error("ERR CLIENT REPLY can be no part of a transaction here");
+        else if (args.Is(2, "OFF"u8)) client.ReplyMode = ReplyMode.Off;
+        else if (args.Is(2, "SKIP"u8)) client.ReplyMode = client.ReplyMode == ReplyMode.Off ? ReplyMode.Off : ReplyMode.Skip;
+        else if (args.Is(2, "ON"u8)) TurnOn(session, "OK"u8);
+        else reply.Error(CommandErrors.Syntax);
+    }
+
+    /// <summary>Turns replies on, and writes a status as the first.</summary>
+    public static void TurnOn(RedisSession session, ReadOnlySpan<byte> status)
+    {
+        (session.Client.ReplyMode, session.Reply.IsMuted) = (ReplyMode.On, false);
+        session.Reply.Status(status);
+    }
+
+    /// <summary>Does what <see cref="RedisSession.RunNextAsync"/> does, for a client that does not want the next reply.</summary>
+    public static async ValueTask RunNextAsync(RedisSession session)
+    {
+        (RedisConnection client, int next) = (session.Client, session.Next);
+        bool skips = client.ReplyMode == ReplyMode.Skip;
+        bool isConfirmed = session.Queue is null && session.RowAt(next) is { IsSubscription: true } row
+            && row.Takes(session.Arrived[next].Count);
+
+        // A run writes the replies of all its commands in one way. So a skipped command runs alone.
+        List<RespArgs> later = skips ? session.Arrived[(next + 1)..] : [];
+        session.Arrived.RemoveRange(next + 1, later.Count);
+        if (skips) client.ReplyMode = ReplyMode.On;
+        session.Reply.IsMuted = !isConfirmed;
+        await session.RunNextAsync().ConfigureAwait(false);
+        session.Reply.IsMuted = false;
+        if (skips && session.Next == next) client.ReplyMode = ReplyMode.Skip; // the session has only looked for a script
+        session.Arrived.AddRange(later);
+    }
+}

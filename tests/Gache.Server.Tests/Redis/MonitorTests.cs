@@ -1,0 +1,120 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Gache.Commands;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
+using Gache.Node.Commands;
+using Gache.Primitives;
+using Gache.Server.Tests.Access;
+using Xunit;
+
+namespace Gache.Server.Tests.Redis;
+
+/// <summary>MONITOR: its lines, its rights (P13) and its bounds (P10).</summary>
+public sealed partial class MonitorTests
+{
+    [Fact]
+    public async Task A_monitor_sees_the_commands_of_all_nodes_although_one_is_silent()
+    {
+        await using PeerNodes nodes = await PeerNodes.StartAsync();
+        using RespClient monitor = await nodes.ConnectAsync(0), here = await nodes.ConnectAsync(0), there = await nodes.ConnectAsync(1);
+        nodes.IsDeadOneSilent = true;
+        Assert.Equal("OK", await monitor.AskAsync("MONITOR"));
+        await there.AskAsync("SET", "a", "\"\\\r\n\u0001\u00ff");
+        Assert.EndsWith(@"] ""SET"" ""a"" ""\""\\\r\n\x01\xff""", await monitor.ReadAsync(), StringComparison.Ordinal);
+        Assert.Contains(" flags=O ", await here.AskLineAsync("CLIENT LIST"), StringComparison.Ordinal);
+        await here.AskLineAsync("GET a");
+        await ExpectAsync(monitor, "0 GET a");
+        Assert.Equal("RESET", await monitor.AskAsync("RESET"));
+        Assert.Contains(" flags=N ", await monitor.AskLineAsync("CLIENT INFO"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Commands_of_scripts_and_transactions_are_shown_once_and_only_if_they_have_run()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient monitor = await RespClient.OpenAsync(node.EndPoint), client = await RespClient.OpenAsync(node.EndPoint);
+        await monitor.AskAsync("MONITOR");
+        const string RunsTwice = "redis.call('incr','n') local t = os.clock() while os.clock() - t < 0.15 do end";
+        await client.AskLineAsync("SELECT 2");
+        await client.AskAsync("EVAL", RunsTwice, "0");
+        await ExpectAsync(monitor, "2 SELECT 2", $"2 EVAL {RunsTwice} 0", "2 lua incr n");
+        await client.AskLinesAsync("MULTI", "INCR a", "EXEC", "WATCH a", "DEL a", "MULTI", "INCR b", "EXEC");
+        await ExpectAsync(monitor, "2 MULTI", "2 INCR a", "2 EXEC", "2 WATCH a", "2 DEL a", "2 MULTI", "2 EXEC");
+    }
+
+    [Fact]
+    public async Task A_monitor_needs_all_keys_all_the_time_and_sees_no_secret()
+    {
+        await using TestNode node = await SecuredNode.StartRealAsync(
+            ("root", new AccessUser { Roles = Rights.Admin }), ("some", new AccessUser { Roles = Rights.Observe, Read = [[(byte)'a']] }));
+        using RespClient monitor = await RespClient.OpenAsync(node.EndPoint), client = await RespClient.OpenAsync(node.EndPoint);
+        (string root, string some) = (SecuredNode.TokenOf("root"), SecuredNode.TokenOf("some"));
+        Assert.StartsWith("-NOPERM MONITOR", (await monitor.AskLinesAsync($"AUTH {some}", "MONITOR"))[1], StringComparison.Ordinal);
+        Assert.Equal(["OK", "\"root\"", "OK"], await monitor.AskLinesAsync($"AUTH {root}", "ACL WHOAMI", "MONITOR"));
+        await client.AskLinesAsync(
+            "AUTH 2", $"HELLO 2 AUTH root {root}", "AUHT secret", "ACL SETUSER a >secret", "CONFIG SET requirepass secret", "PING");
+        await ExpectAsync(monitor, "0 AUTH (redacted)", "0 HELLO 2 (redacted) (redacted) (redacted)", "0 PING");
+        Assert.Equal("OK", await monitor.AskAsync("AUTH", some));
+        Assert.True(await monitor.IsClosedAsync());
+    }
+
+    [Fact]
+    public async Task A_monitor_that_falls_behind_is_disconnected()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient monitor = await RespClient.OpenAsync(node.EndPoint), client = await RespClient.OpenAsync(node.EndPoint);
+        await monitor.SendAsync("MONITOR\nBLPOP go 0\n"u8.ToArray()); // it takes no lines while it is blocked
+        Assert.Equal("OK", await monitor.ReadAsync());
+        RespArgs large = RespArgs.Of(new byte[20_000].AsMemory());
+        for (int i = 0; i < 1_100; i++) node.Host.Parts.Commands.Monitor.Add(0, "test", large);
+        await client.AskLineAsync("RPUSH go 1");
+        await monitor.ReadAsync();
+        Assert.True(await monitor.IsClosedAsync());
+    }
+
+    [Fact]
+    public async Task The_feed_gives_each_line_once_and_ends_without_readers()
+    {
+        (var memory, var clock) = (new ByteBudget(1 << 20), new HastyClock());
+        var feed = new MonitorFeed(memory);
+        ReadOnlyMemory<byte> page = feed.Read([], clock);
+        for (int added = 0, seen = 0; added < 1_000;)
+        {
+            for (int i = 0; i < 100; i++) feed.Add(added++, "lua", RespArgs.Of(new byte[250].AsMemory()));
+            while ((page = feed.Read(page.Span, clock)).Length > MonitorPosition.Bytes)
+            {
+                foreach (string line in Encoding.ASCII.GetString(page.Span[MonitorPosition.Bytes..^2]).Split("\r\n"))
+                    Assert.Equal($"+0000000000.000000 [{seen++} lua] \"{string.Concat(Enumerable.Repeat(@"\x00", 250))}\"", line);
+            }
+
+            Assert.Equal(added, seen);
+        }
+
+        clock.Now = MonitorFeed.Lease;
+        await Polling.UntilAsync(() => !feed.IsOn && memory.Taken == 0);
+    }
+
+    private static async Task ExpectAsync(RespClient monitor, params string[] lines)
+    {
+        foreach (string line in lines) Assert.Equal(line, Decoration().Replace(await monitor.ReadAsync(), ""));
+    }
+
+    [GeneratedRegex(@"^\d{10}\.\d{6} \[| 127\.0\.0\.1:\d+|[\]""]")]
+    private static partial Regex Decoration();
+
+    /// <summary>Its time stands until the test moves it, and its timers fire at once.</summary>
+    private sealed class HastyClock : TimeProvider
+    {
+        public TimeSpan Now { get; set; }
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Now.Ticks;
+
+        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch + Now;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, TimeSpan.FromMilliseconds(1), period);
+    }
+}
