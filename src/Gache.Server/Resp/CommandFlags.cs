@@ -69,6 +69,9 @@ internal static class CommandFlags
     /// <param name="isFirst">True for the first key, which is the one that RENAME removes.</param>
     public static string[] FlagsOfKey(RedisCommand command, KeyAccess access, bool isFirst)
     {
+        if (command is { Group: CommandGroup.Lists or CommandGroup.Sets, AccessByPlace: (KeyAccess.ReadWrite, _) }) // it moves an item
+            return isFirst ? ["RW", "access", "delete"] : ["RW", "insert"];
+
         bool removes = command.Has(CommandTraits.Removes) && (isFirst || command.Merge == ReplyMerge.Sum);
         return access switch
         {

@@ -65,6 +65,7 @@ public sealed class CommandListTests
             ("GETKEYSANDFLAGS set a 1", """[["a" [OW update]]]"""),
             ("GETKEYSANDFLAGS set a 1 get", """[["a" [RW access update]]]"""),
             ("GETKEYSANDFLAGS del a b", """[["a" [RM delete]] ["b" [RM delete]]]"""),
+            ("GETKEYSANDFLAGS lmove a b left left", """[["a" [RW access delete]] ["b" [RW insert]]]"""),
             ("GETKEYSANDFLAGS copy a b", """[["a" [RO access]] ["b" [OW update]]]"""),
             ("GETKEYS eval script 2 a b c", """["a" "b"]"""),
             ("GETKEYS eval script 0 a", "[]"),
