@@ -13,7 +13,8 @@ public sealed class CacheKeys
 
     private CacheKeys(IEnumerable<(int Database, string Prefix)> parts)
     {
-        Prefixes = [.. parts.Select(static part => Databases.KeyOf(part.Database, Encoding.UTF8.GetBytes(part.Prefix)).ToArray())];
+        Prefixes =
+            [.. parts.Select(static part => (byte[])[.. Databases.PrefixOf(part.Database), .. Encoding.UTF8.GetBytes(part.Prefix)])];
         text = string.Join(',', parts.Select(static part => $"db{part.Database}/{part.Prefix}*").Order(StringComparer.Ordinal));
     }
 
