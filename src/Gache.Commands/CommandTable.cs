@@ -3,6 +3,7 @@ using Gache.Commands.Channels;
 using Gache.Commands.Scripts;
 using Gache.Commands.Scripts.Functions;
 using Gache.Commands.Types;
+using Gache.Commands.Types.Dumps;
 using Gache.Commands.Types.Geo;
 using Gache.Commands.Types.Hashes;
 using Gache.Commands.Types.HyperLogLogs;
@@ -27,7 +28,7 @@ public static class CommandTable
         .. HyperLogLogCommands.All, .. HashCommands.All, .. ListCommands.All, .. SetCommands.All,
         .. SortedSetCommands.All, .. GeoCommands.All,
         .. StreamCommands.All,
-        .. KeyCommands.All, .. CopyCommands.All, .. ObjectCommands.All, .. SortCommands.All,
+        .. KeyCommands.All, .. CopyCommands.All, .. DumpCommands.All, .. ObjectCommands.All, .. SortCommands.All,
         .. ScriptCommands.All, .. ChannelCommands.All,
     ];
 

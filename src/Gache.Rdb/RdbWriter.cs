@@ -13,6 +13,9 @@ public enum RdbLoss
 
     /// <summary>A stream has lost its counts of added and read entries, and its greatest deleted id.</summary>
     StreamCounters,
+
+    /// <summary>A stream has a string of 16,378 or 2,097,146 bytes. Redis 8.8 and Valkey 9.1 need another encoding for that.</summary>
+    NewerServers,
 }
 
 /// <summary>Writes a file of version 9, which Redis 5 to 8 and Valkey load. It cannot hold functions.</summary>

@@ -41,6 +41,25 @@ public sealed partial class RedisComparisonTests
     public Task Commands_on_strings_with_items_are_answered_as_a_real_server_does() =>
         RedisComparison.RunAsync(seed: 1, NextOnLongStrings, static (_, reply) => reply);
 
+    [Fact]
+    public Task The_options_of_RESTORE_are_answered_as_a_real_server_does() =>
+        RedisComparison.RunAsync(seed: 1, NextOnDumps, static (_, reply) => reply);
+
+    private static string[] NextOnDumps(Random random)
+    {
+        const string Set = "\u0002\u0001\u0006126043\u0006\u00007X9eAvbI";
+        string[] options = ["REPLACE", "replace", "ABSTTL", "IDLETIME 5", "IDLETIME -1", "FREQ 5", "FREQ 256", "FREQ", "x"];
+        IEnumerable<string> chosen = random.GetItems(options, random.Next(3)).SelectMany(static option => option.Split(' '));
+        return random.Next(5) switch
+        {
+            0 => ["DUMP", "none"],
+            1 or 2 => [Pick("DEL", "SMEMBERS", "PERSIST"), "k"],
+            _ => ["RESTORE", "k", Pick("0", "0", "90000000", "4102444800000", "-1", "x"), Pick(Set, Set, Set, Set[1..], ""), .. chosen],
+        };
+
+        string Pick(params string[] from) => from[random.Next(from.Length)];
+    }
+
     /// <summary>Returns a command near the edges of items, around the length from which a string has them.</summary>
     private static string[] NextOnLongStrings(Random random)
     {

@@ -55,6 +55,18 @@ public sealed class WriterTests
     }
 
     [Fact]
+    public void A_length_on_which_servers_disagree_is_read_in_both_forms_and_named_when_it_is_written()
+    {
+        byte[] text = new byte[16_378];
+        byte[] newer = Sealed([.. Hex("14 8000004008 08400000 0100 F0FA3F0000"), .. text, .. Hex("7FFF FF")]);
+        Assert.Equal(text, ((RdbElement)RdbPayload.Read(newer).Items.Single()).Bytes);
+
+        var stream = new RdbValue(RdbKind.Stream, [new RdbEntry(1, [[], text]), new RdbCounters(1, 1, 0)]);
+        Assert.Equal(Show(stream), Show(RdbPayload.Read(RdbPayload.Write(stream))));
+        Assert.Equal(RdbLoss.NewerServers, new RdbWriter(Stream.Null.Write, () => Stream.Null).Write(new RdbKey(0, [], null, stream)));
+    }
+
+    [Fact]
     public void A_payload_of_functions_holds_their_code_and_nothing_else()
     {
         List<byte[]> libraries = [Bytes("one"), new byte[900]];

@@ -66,12 +66,16 @@ internal static class BackupCommand
             Description = "The key that the cluster had at the time of the backup [the file that key rotate has left beside --cluster-key]",
             HelpName = "FILE",
         };
+        var downtime = new Option<bool>("--count-downtime")
+        {
+            Description = "Counts the time since the backup against each time to live, so that expired keys do not come back",
+        };
         var command = new Command("restore",
             "Makes a new cluster with the data of a backup.\n"
             + "The new cluster and the old one are separate, so the old one may keep running.\n"
             + "Keys with a time to live, such as locks, get the time that was left when the backup was taken.")
         {
-            file, folder, shards, key, retired,
+            file, folder, shards, downtime, key, retired,
         };
         command.WithExamples("gache restore nightly.gache --raft-dir ./restored");
         command.SetAction(parse => RunAsync(terminal, async stop =>
@@ -81,8 +85,8 @@ internal static class BackupCommand
             RestoredUsers users = await Task.Run(() => new RestoredUsers(parse.GetValue(key), parse.GetValue(retired))) // a FIFO may block
                 .WaitAsync(stop).ConfigureAwait(false);
             return await RestoreRun.RunAsync(
-                parse.GetRequiredValue(file), parse.GetRequiredValue(folder), count, users, terminal.Output, terminal.Errors, stop)
-                .ConfigureAwait(false);
+                parse.GetRequiredValue(file), parse.GetRequiredValue(folder), count, parse.GetValue(downtime), users,
+                terminal.Output, terminal.Errors, stop).ConfigureAwait(false);
         }));
         return command;
     }

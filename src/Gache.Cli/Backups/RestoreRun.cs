@@ -17,6 +17,7 @@ internal static class RestoreRun
     /// <param name="file">The backup, or <see cref="BackupCommand.Pipe"/>.</param>
     /// <param name="folder">The new data folder, or the folder of several.</param>
     /// <param name="shards">The number of shards.</param>
+    /// <param name="countsDowntime">True if the time since the backup counts against each time to live.</param>
     /// <param name="users">Carries the users over.</param>
     /// <param name="output">Gets what to type next.</param>
     /// <param name="errors">Gets the progress.</param>
@@ -24,10 +25,15 @@ internal static class RestoreRun
     /// <returns>The exit code.</returns>
     /// <exception cref="BackupFailedException">The backup or the folder cannot be used.</exception>
     public static async Task<int> RunAsync(
-        string file, string folder, int shards, RestoredUsers users, TextWriter output, TextWriter errors, CancellationToken stop)
+        string file, string folder, int shards, bool countsDowntime, RestoredUsers users, TextWriter output, TextWriter errors,
+        CancellationToken stop)
     {
         string root = Path.GetFullPath(folder);
-        var restore = new ClusterRestore(shards, TimeProvider.System.GetUtcNow(), Random.Shared) { CarryAccess = users.Carry };
+        var restore = new ClusterRestore(shards, TimeProvider.System.GetUtcNow(), Random.Shared)
+        {
+            CarryAccess = users.Carry,
+            CountsDowntime = countsDowntime,
+        };
         string[] folders = shards == 1 ? [root] : [.. Enumerable.Range(1, shards).Select(number => Path.Combine(root, FormattableString.Invariant($"shard{number}")))];
         if (FolderLock.DataIn(root).Except(folders).Concat(folders.SelectMany(FolderLock.DataIn)).Any())
             throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{root} is not empty: name a new folder with --raft-dir");
@@ -71,6 +77,7 @@ internal static class RestoreRun
         }
 
         output.WriteLine($"done: {root} has the {BackupProgress.Number(keys)} keys of the backup, as a new cluster that no other node knows.");
+        if (countsDowntime) output.WriteLine("Keys that have expired since the backup are in that count, but no client will get them.");
         foreach (string line in Next(folder, shards, users.KeyOption).Concat(users.Notes)) output.WriteLine(line);
         return ServerExitCode.Stopped;
     }

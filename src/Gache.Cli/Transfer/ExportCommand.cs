@@ -22,48 +22,60 @@ internal static class ExportCommand
             HelpName = "URL",
             Description = $"write to Redis or Valkey: redis[s]://[USER@]HOST[:PORT]; the password is in {RedisUrl.PasswordVariable}",
         };
+        var format = new Option<string?>("--format")
+        {
+            HelpName = "jsonl|rdb", Description = "JSON lines, or a dump for Redis and Valkey [rdb if FILE ends with .rdb, else jsonl]",
+        };
         var command = new Command(
             "export",
-            "Writes keys as JSON lines, or copies them to Redis.\n"
+            "Writes keys as JSON lines or RDB, or copies them to Redis.\n"
             + "It reads one key after the other. For a copy of one moment, use gache backup.")
         {
-            file, to,
+            file, format, to,
         };
         var options = new TransferOptions();
         options.AddTo(command);
         command.WithExamples(
             "gache export --prefix app/ > app.jsonl",
             "gache export | gzip > all.jsonl.gz",
+            "gache export --format rdb > dump.rdb",
             "gache export --to redis://old:6379 --overwrite");
         command.SetAction((parse, _) =>
         {
             (string? path, string? url) = (parse.GetValue(file), parse.GetValue(to));
             if (url is null && path is not null && path.Contains("://", StringComparison.Ordinal)) (path, url) = (null, path);
+            string? chosen = parse.GetValue(format)?.Trim().ToLowerInvariant();
+            bool isRdb = chosen is null ? path?.EndsWith(".rdb", StringComparison.OrdinalIgnoreCase) is true : chosen == "rdb";
+            bool usesStdout = url is null && (path is null or "-" || UserFile.IsStdout(path));
             string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
                 : path is not null && url is not null ? "give one target: a FILE, or --to redis://HOST:PORT"
                 : path is [.., '/'] ? "FILE names a folder: to choose keys, use --prefix"
                 : path is [.., '.', 'g', 'z'] ? "gache export does not compress: use gache export | gzip > FILE"
+                : chosen is not (null or "jsonl" or "rdb") ? $"--format {chosen} is not known: give jsonl or rdb"
+                : chosen is not null && url is not null ? "--format is for a file, and --to writes none: give one of them"
+                : isRdb && usesStdout && terminal.IsScreen ? "RDB is not text: give a FILE, as in gache export dump.rdb"
                 : null;
             if (wrong is not null) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, wrong));
-            bool usesStdout = url is null && (path is null or "-" || UserFile.IsStdout(path));
 
             // Progress that is redrawn in place would tear the lines on the same screen.
             Terminal beside = usesStdout ? terminal with { Output = terminal.Errors, IsScreen = false } : terminal;
             return options.RunAsync(parse, beside, clock, url, writesFile: url is null, (run, gache, redis) =>
             {
                 if (redis is not null) run.Move(gache, redis);
-                else Write(run, gache, usesStdout ? null : path, terminal);
+                else Write(run, gache, usesStdout ? null : path, isRdb, terminal);
             });
         });
         return command;
     }
 
-    private static void Write(TransferRun run, RespEndpoint gache, string? path, Terminal terminal)
+    private static void Write(TransferRun run, RespEndpoint gache, string? path, bool isRdb, Terminal terminal)
     {
         try
         {
             using OutputFile? file = path is null ? null : OutputFile.Open(path, isSecret: false);
-            run.Export(gache, file is null ? terminal.OutputBytes.Write : file.Write);
+            Action<ReadOnlySpan<byte>> write = file is null ? terminal.OutputBytes.Write : file.Write;
+            if (isRdb) run.ExportRdb(gache, write);
+            else run.Export(gache, write);
             if (file is null) terminal.OutputBytes.Flush();
             else file.Finish();
         }

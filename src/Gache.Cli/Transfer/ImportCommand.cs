@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
+using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Primitives.Files;
@@ -15,7 +16,7 @@ internal static class ImportCommand
     {
         var file = new Argument<string?>("FILE")
         {
-            Description = "a file of gache export, etcdctl get -w json or consul kv export, also with gzip; - is stdin",
+            Description = "dump.rdb, a backup, or JSON of gache export, etcdctl or consul; also with gzip; - is stdin",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var from = new Option<string?>("--from")
@@ -26,17 +27,19 @@ internal static class ImportCommand
         Option<TimeSpan?> leaseTtl = TimeOption.Create(
             "--lease-ttl", "the time to live for keys with a lease of etcd; without it they are left out",
             TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
+        var downtime = new Option<bool>("--count-downtime") { Description = "leave out the keys of a backup that have expired since" };
         var command = new Command(
             "import",
             "Copies keys from a file, Redis, etcd or Consul into the cluster.\n"
             + "Keys that exist are skipped and counted. After a break, run the same command again.")
         {
-            file, from, leaseTtl,
+            file, from, leaseTtl, downtime,
         };
         var options = new TransferOptions();
         options.AddTo(command);
         command.WithExamples(
-            "gache import app.jsonl",
+            "gache import dump.rdb",
+            "gache import nightly.gache --prefix user:",
             "gache import --from redis://old:6379 --dry-run",
             "gache import --from redis://old:6379 --verify",
             "etcdctl get '' --prefix -w json | gache import -");
@@ -46,13 +49,14 @@ internal static class ImportCommand
             if (url is null && path is not null && path.Contains("://", StringComparison.Ordinal)) (path, url) = (null, path);
             string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
                 : (path is null) == (url is null) ? "give one source: a FILE, - for stdin, or --from redis://HOST:PORT"
+                : url is not null && parse.GetValue(downtime) ? KeyFile.DowntimeNeedsBackup
                 : null;
             if (wrong is not null) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, wrong));
             return options.RunAsync(parse, terminal, clock, url, writesFile: false, (run, gache, redis) =>
             {
                 using FileStream? opened = path is null or "-" ? null : Open(path);
                 if (redis is not null) run.Move(redis, gache);
-                else run.Move(opened ?? terminal.InputBytes, parse.GetValue(leaseTtl), gache);
+                else run.Move(opened ?? terminal.InputBytes, parse.GetValue(leaseTtl), parse.GetValue(downtime), gache);
             });
         });
         return command;

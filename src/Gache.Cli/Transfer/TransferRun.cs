@@ -28,6 +28,14 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         lines.Flush();
     }
 
+    /// <summary>Writes the keys of a server as an RDB file.</summary>
+    public void ExportRdb(RespEndpoint from, Action<ReadOnlySpan<byte>> write)
+    {
+        using RespSession source = RespSession.Open(from, clock);
+        if (ServerLibraries.Read(source).Count > 0) report.Warn("the file cannot hold functions: use FUNCTION DUMP and FUNCTION RESTORE");
+        RdbExport.Write(KeysOf(source), write, report, clock);
+    }
+
     /// <summary>Moves the keys of one server to another, or compares them.</summary>
     public void Move(RespEndpoint from, RespEndpoint to)
     {
@@ -39,16 +47,19 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     /// <summary>Moves the keys of a file to a server, or compares them.</summary>
     /// <param name="file">The file.</param>
     /// <param name="leaseTtl">The time to live for keys with a lease of etcd; null leaves them out.</param>
+    /// <param name="countsDowntime">True if the time since a backup counts against each time to live.</param>
     /// <param name="to">The server.</param>
-    public void Move(Stream file, TimeSpan? leaseTtl, RespEndpoint to)
+    public void Move(Stream file, TimeSpan? leaseTtl, bool countsDowntime, RespEndpoint to)
     {
         using RespSession target = RespSession.Open(to, clock);
-        var reader = new KeyFile(file, report)
+        var reader = new KeyFile(file, report, clock)
         {
             LeaseExpiresAt = (clock.GetUtcNow() + leaseTtl)?.ToUnixTimeMilliseconds(),
+            CountsDowntime = countsDowntime,
             IsCompared = mode == TransferMode.Verify,
         };
         Deliver(reader.Read(selection), null, target);
+        ServerLibraries.Deliver(reader.Libraries, target, mode, overwrites, report);
     }
 
     private IEnumerable<SourceKey> KeysOf(RespSession source) =>
@@ -75,7 +86,8 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         }
 
         var writer = new KeyWriter(target, clock, report, overwrites, runId: Guid.NewGuid().ToString("N"));
-        foreach (List<KeyPart> batch in ReadAhead.InBatches(keys.SelectMany(key => KeyPart.Split(key, Fail)), static part => part.Bytes))
+        IEnumerable<KeyPart> parts = keys.SelectMany(key => KeyPart.Split(key, Fail)).Select(writer.Prepare);
+        foreach (List<KeyPart> batch in ReadAhead.InBatches(parts, static part => part.Bytes))
         {
             if (mode == TransferMode.DryRun) writer.Rehearse(batch);
             else writer.Write(batch);

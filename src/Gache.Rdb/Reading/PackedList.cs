@@ -64,6 +64,9 @@ internal sealed class PackedList
     public static int BackLengthBytes(int length) =>
         length <= 127 ? 1 : length < 16_383 ? 2 : length < 2_097_151 ? 3 : length < 268_435_455 ? 4 : 5;
 
+    /// <summary>Returns true if that length begins with a byte 0, which Redis 8.8 and Valkey 9.1 leave out.</summary>
+    public static bool IsDisputed(int length) => length is 16_383 or 2_097_151 or 268_435_455;
+
     /// <summary>Returns true if another value follows. At the end it checks their number.</summary>
     public bool HasMore() => at < end || ((announced ?? count) == count ? false : throw Damaged());
 
@@ -105,9 +108,8 @@ internal sealed class PackedList
         text = number is not null ? default
             : Take(first < 0xC0 ? first & 0x3F : first < 0xF0 ? ((first & 0x0F) << 8) | TakeByte() : TakeInt32());
 
-        // At the three limits of BackLengthBytes its first byte is 0, and some servers leave that out.
         int length = at - start;
-        bool isShort = length is 16_383 or 2_097_151 or 268_435_455 && bytes[at] != 0;
+        bool isShort = IsDisputed(length) && bytes[at] != 0;
         Take(BackLengthBytes(length) - (isShort ? 1 : 0));
         return number;
     }

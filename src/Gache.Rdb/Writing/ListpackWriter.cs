@@ -11,6 +11,9 @@ internal sealed class ListpackWriter
     private readonly RdbOutput values = new();
     private int count;
 
+    /// <summary>True if a value had a length on whose encoding servers disagree. It was written as Redis 5 to 8.6 do.</summary>
+    public bool HasDisputedLength { get; private set; }
+
     /// <summary>Adds a number.</summary>
     public void Add(long number)
     {
@@ -49,6 +52,7 @@ internal sealed class ListpackWriter
     {
         int last = PackedList.BackLengthBytes(length) - 1;
         for (int i = last; i >= 0; i--) values.WriteByte((length >> (7 * i)) | (i == last ? 0 : 0x80));
+        HasDisputedLength |= PackedList.IsDisputed(length);
         count++;
     }
 }

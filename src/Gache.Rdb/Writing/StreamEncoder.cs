@@ -25,6 +25,9 @@ internal sealed class StreamEncoder(RdbOutput body)
     /// <summary>True if a reader could not derive the counters from the entries.</summary>
     public bool NeedsCounters => groups.Count > 0 || (counters is not null && (counters.Added > entries || counters.MaxDeletedId != 0));
 
+    /// <inheritdoc cref="ListpackWriter.HasDisputedLength"/>
+    public bool HasDisputedLength => listpack.HasDisputedLength;
+
     /// <summary>Adds the next item.</summary>
     public void Add(RdbItem item)
     {

@@ -63,6 +63,7 @@ internal sealed class ValueEncoder(RdbKind kind, RdbOutput body, long? earliestF
         if (stream.NeedsCounters && !keepsCounters) Loss = RdbLoss.StreamCounters;
         bool hasCounters = stream.NeedsCounters && keepsCounters;
         count = stream.Finish(hasCounters);
+        if (stream.HasDisputedLength) Loss = RdbLoss.NewerServers;
         return hasCounters ? RdbCode.StreamWithCounters : RdbCode.Stream;
     }
 

@@ -38,6 +38,9 @@ public sealed class BackupLoader
     /// <summary>The value of <see cref="ReservedKeys.Access"/>, once its slot is loaded; null if there is none.</summary>
     public byte[]? Access { get; private set; }
 
+    /// <summary>Each time to live is shortened by this many milliseconds.</summary>
+    public ulong DowntimeMilliseconds { get; init; }
+
     /// <summary>Loads the present frame of a backup.</summary>
     /// <param name="kind">The frame that <see cref="BackupReader.ReadAsync"/> returned.</param>
     /// <param name="backup">The backup.</param>
@@ -54,6 +57,14 @@ public sealed class BackupLoader
         }
     }
 
+    /// <summary>Removes complete slots from the store again.</summary>
+    public void Withdraw(SlotSet slots)
+    {
+        slots.Keep(wanted);
+        if (slots.Contains(AccessSlot)) Access = null;
+        if (restored is not null && slots.Count > 0) GiveAway(slots); // a check has forgotten them already
+    }
+
     /// <summary>Empties owned slots, so that they can be imported.</summary>
     private void GiveAway(SlotSet slots)
     {
@@ -63,13 +74,6 @@ public sealed class BackupLoader
             Do(new SlotCommand(CommandKind.Hand, slot, store.SlotAt(slot).Epoch, Source).Encode());
             Do(new SlotCommand(CommandKind.Release, slot, store.SlotAt(slot).Epoch, Number: int.MaxValue).Encode());
         }
-    }
-
-    private void Withdraw(SlotSet slots)
-    {
-        slots.Keep(wanted);
-        if (slots.Contains(AccessSlot)) Access = null;
-        if (restored is not null && slots.Count > 0) GiveAway(slots); // a check has forgotten them already
     }
 
     private void TakeRecords(int slot, bool isFirst, ReadOnlySpan<byte> records)
@@ -107,7 +111,9 @@ public sealed class BackupLoader
         }
 
         ulong revision = copied.Revision + RecoveryRaise.At(now, copied.Revision).Revisions;
-        Do(new SlotCommand(CommandKind.TakeOver, slot, state.Epoch, Source, state.Transfer.Stream, revision, copied.Checksum, copied.Time).Encode());
+        ulong time = copied.Time + DowntimeMilliseconds;
+        Do(new SlotCommand(CommandKind.TakeOver, slot, state.Epoch, Source, state.Transfer.Stream, revision, copied.Checksum, time)
+            .Encode());
     }
 
     private void Do(byte[] command) => Invariant.Holds(TryDo(command), $"a slot could not be loaded: command {command[0]} was refused");

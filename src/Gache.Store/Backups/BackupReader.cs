@@ -50,6 +50,9 @@ public sealed class BackupReader
     /// <summary>The slots of the present <see cref="BackupFrameKind.Withdrawal"/>.</summary>
     public (int First, int Last) Withdrawn { get; private set; }
 
+    /// <summary>Returns true if a file begins like a backup. Eight bytes are enough.</summary>
+    public static bool Recognizes(ReadOnlySpan<byte> start) => start.StartsWith(BackupFormat.Magic);
+
     /// <summary>Reads the head of a backup.</summary>
     /// <exception cref="BackupDamagedException">The bytes are no backup, or this version does not know its format.</exception>
     /// <exception cref="IOException">The stream failed.</exception>

@@ -73,6 +73,7 @@ internal static class RedisExamples
         "XREAD STREAMS @x 1-1", "XREAD BLOCK 10 STREAMS @x $", "XGROUP CREATE @x other 0", "XINFO GROUPS @x",
         "XREADGROUP GROUP g d BLOCK 0 STREAMS @x >", "XACK @x g 1-1", "XPENDING @x g", "XCLAIM @x g d 0 1-1", "XAUTOCLAIM @x g d 0 0",
 
+        "DUMP @z", "RESTORE @o 0 \u0002\u0001\u0006126043\u0006\u00007X9eAvbI", // a set
         "DEL @s @l", "UNLINK @s", "EXISTS @s @o", "TOUCH @s", "TYPE @s", "RENAME @s @o", "RENAMENX @s @o", "COPY @s @o", "MOVE @s 1",
         "EXPIRE @s 900 NX", "PEXPIRE @s 900000 NX", "EXPIREAT @s 3155760000 NX", "PEXPIREAT @s 3155760000000 NX", "TTL @s", "PTTL @s",
         "PERSIST @e", "EXPIRETIME @e", "PEXPIRETIME @e", "OBJECT ENCODING @s", "~MEMORY USAGE @s",

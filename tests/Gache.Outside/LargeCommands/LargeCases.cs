@@ -74,6 +74,8 @@ internal sealed class LargeCases(int all)
         "SORT_RO l ALPHA", "SORT l DESC STORE m", "COPY m c", $"LTRIM c {half} {half + few}", "LRANGE c 0 -1",
         $"LPOP l {half}", $"LPUSHX l [0 {half} %]", $"RPOP l {half}", $"RPUSHX l [0 {half} %]", $"LMPOP 1 l LEFT COUNT {all - few}",
         "LRANGE l 0 -1",
+        new("DUMP m", Agreement.Shape), "EVAL \"return redis.call('RESTORE', 'c', 0, redis.call('DUMP', 'm'), 'REPLACE')\" 2 c m",
+        "LRANGE c 0 -1", "RESTORE c 0 \u0002\u0001\u0006126043\u0006\u00007X9eAvbI REPLACE", "SMEMBERS c",
         "RENAMENX m n", $"BLMPOP 1 1 n RIGHT COUNT {all - few}", $"LPUSH n [0 {half} x %]", "LREM n 0 x", "LRANGE n 0 -1", "DEL l m n c",
     ];
 

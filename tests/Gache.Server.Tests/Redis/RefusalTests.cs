@@ -50,7 +50,7 @@ public sealed partial class RefusalTests
             ("unsupported-command", ["EVAL return(coroutine.running()) 0"]),
             ("unsupported-command", ["CLIENT TRACKING ON"]),
             ("unsupported-command", ["MULTI", "DBSIZE", "EXEC"]),
-            ("unsupported-command", ["EVAL return(redis.call('DUMP','k')) 0"]),
+            ("unsupported-command", ["EVAL return(redis.call('MIGRATE','k')) 0"]),
         ];
         foreach ((_, string[] lines) in cases) await client.AskLinesAsync(lines);
         await client.AskLinesAsync("SET k v", "INCR k", "LPUSH k v", "GET", "TYPO", "SENTINEL MASTERS", "CLIENT MAINT_NOTIFICATIONS ON");

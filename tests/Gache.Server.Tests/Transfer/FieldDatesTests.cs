@@ -1,4 +1,3 @@
-using Gache.Server.Tests.Redis;
 using Xunit;
 
 namespace Gache.Server.Tests.Transfer;
@@ -11,7 +10,7 @@ public sealed class FieldDatesTests
     [Fact]
     public async Task A_date_goes_through_a_file_and_is_compared()
     {
-        await using TransferRig rig = await StartAsync();
+        await using TransferRig rig = await TransferRig.StartRealAsync();
         Assert.Equal("copied=1", (await rig.ImportAsync(Line)).Counts);
         Assert.Equal(Line, (await rig.ExportAsync()).Lines.TrimEnd());
         (string Change, string Counts)[] cases =
@@ -29,7 +28,7 @@ public sealed class FieldDatesTests
     [Fact]
     public async Task Expired_fields_are_left_out_even_if_they_fill_the_first_part()
     {
-        await using TransferRig rig = await StartAsync();
+        await using TransferRig rig = await TransferRig.StartRealAsync();
         string old = string.Join(',', Enumerable.Range(0, 1_500).Select(static i => $"[{i},1,1000000000000]"));
         string file = $$"""
             {"key":"h","type":"hash","value":[{{old}},["b","2",null]]}
@@ -43,16 +42,10 @@ public sealed class FieldDatesTests
     [Fact]
     public async Task A_large_hash_keeps_its_dates_from_one_server_to_another()
     {
-        await using TransferRig from = await StartAsync(), to = await StartAsync();
+        await using TransferRig from = await TransferRig.StartRealAsync(), to = await TransferRig.StartRealAsync();
         string value = new('x', 40_000);
         for (int i = 0; i < 30; i++) await from.Client.AskLineAsync($"HSETEX h EXAT {4070908800 + i} FIELDS 1 {i} {value}");
         Assert.Equal("copied=1", (await from.ExportAsync("--to", $"redis://127.0.0.1:{to.Port}", "--json")).Counts);
         Assert.Equal("[:4070908800 :4070908829]", await to.Client.AskLineAsync("HEXPIRETIME h FIELDS 2 0 29"));
-    }
-
-    private static async Task<TransferRig> StartAsync()
-    {
-        RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
-        return new TransferRig(node, await node.ConnectAsync());
     }
 }

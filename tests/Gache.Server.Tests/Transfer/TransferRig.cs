@@ -33,6 +33,13 @@ internal sealed class TransferRig(RedisNode node, RespClient client) : IAsyncDis
         return new TransferRig(node, await node.ConnectAsync());
     }
 
+    /// <summary>Starts a real replica, which has the latest feature level.</summary>
+    public static async Task<TransferRig> StartRealAsync()
+    {
+        RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        return new TransferRig(node, await node.ConnectAsync());
+    }
+
     /// <summary>Returns the lines of a list of numbers, in parts of 1,000.</summary>
     public static string[] LinesOfList(string key, int parts) =>
     [

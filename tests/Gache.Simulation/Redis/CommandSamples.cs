@@ -47,6 +47,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
         "XREADGROUP GROUP g f COUNT 2 STREAMS x >", "XACK x g 1-0 1-1", "XPENDING x g", "XCLAIM x g f 0 1-1 1-2", "XAUTOCLAIM x g f 0 0",
         "SORT l ALPHA LIMIT 0 9 STORE o", "SORT_RO t ALPHA DESC",
         "RENAME k o", "RENAME h o", "RENAME t o", "RENAME z o", "COPY l o REPLACE", "COPY x o REPLACE", "EVAL there-and-back 2 k o",
+        "DUMP k", "EVAL dump-and-restore 2 k o", "RESTORE t 0 \u0002\u0001\u0006126043\u0006\u00007X9eAvbI REPLACE", // a set
         "DEL k", "DEL k k", "UNLINK k k k", "EXISTS k k", "TOUCH k", "TYPE k",
         "EXPIRE k 900000", "EXPIRE k 900000 NX", "EXPIRE k 0", "PEXPIRE k 900000000 XX", "EXPIREAT k 3155760000", "EXPIREAT k 1",
         "PEXPIREAT k 3155760000000", "TTL k", "PTTL k", "PERSIST k", "EXPIRETIME k", "PEXPIRETIME k",

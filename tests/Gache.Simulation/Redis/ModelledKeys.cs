@@ -70,6 +70,10 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
 
         bool isRight = proof is not null ? expected.Wire == ":1\r\n"
             : expected.Wire == reply.Wire || (mayDiffer && expected.Number > 0 && reply.Number > 0);
+        isRight |= command.Row.Name == "DUMP" && HasDates(expected) && HasDates(reply);
         if (!isRight) redis.World.Fail(new("a reply differs from the model", $"{line} -> {reply}, but {proof ?? "there"} -> {expected}"));
+
+        // Only the payloads of these versions hold dates, of deliveries or of fields. The checksum and the line end follow the version.
+        static bool HasDates(RedisReply dump) => dump.Wire is ['$', ..] and { Length: > 12 } && dump.Wire[^12] is (char)10 or (char)12;
     }
 }

@@ -19,6 +19,7 @@ internal static class SampleScripts
         ["fail"] = Compile("redis.call('SET', KEYS[1], ARGV[1]) redis.call('SELECT', 3) redis.call('INCR', KEYS[1]) error('late')"),
         ["has-member"] = Compile("return redis.call('ZSCORE', KEYS[1], ARGV[1]) and 1 or 0"),
         ["there-and-back"] = Compile("redis.call('RENAME', KEYS[1], KEYS[2]) return redis.call('RENAME', KEYS[2], KEYS[1])"),
+        ["dump-and-restore"] = Compile("return redis.call('RESTORE', KEYS[2], 0, redis.call('DUMP', KEYS[1]) or '', 'REPLACE')"),
         ["grow-hash"] = Compile("""
             for i = 0, 9 do redis.call('HSET', KEYS[1], 'f' .. i, i) end
             redis.call('HSET', KEYS[1], 'long', string.rep('x', 2950))

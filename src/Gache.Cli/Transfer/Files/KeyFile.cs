@@ -1,13 +1,18 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Rdb;
+using Gache.Store.Backups;
 
 namespace Gache.Cli.Transfer.Files;
 
 /// <summary>Finds out the format of a file, and reads its keys.</summary>
 /// <param name="file">The file or pipe.</param>
 /// <param name="report">Gets warnings and bad lines.</param>
-internal sealed class KeyFile(Stream file, TransferReport report)
+/// <param name="clock">The clock for times to live.</param>
+internal sealed class KeyFile(Stream file, TransferReport report, TimeProvider clock)
 {
+    /// <summary>The message for <c>--count-downtime</c> with another source than a backup.</summary>
+    public const string DowntimeNeedsBackup = "--count-downtime is for a backup of gache. Other sources have dates, which always count";
+
     private const string Name = "the RDB file";
 
     /// <summary><c>redis-cli --rdb -</c> leaves the server's mark of so many hexadecimal digits behind the end.</summary>
@@ -15,6 +20,9 @@ internal sealed class KeyFile(Stream file, TransferReport report)
 
     /// <summary>The expiry for keys with a lease of etcd, in milliseconds since 1970; null leaves them out.</summary>
     public long? LeaseExpiresAt { get; init; }
+
+    /// <summary>True if the time since a backup counts against each time to live.</summary>
+    public bool CountsDowntime { get; init; }
 
     /// <summary>True if the keys are compared with those of a server.</summary>
     public bool IsCompared { get; init; }
@@ -29,12 +37,14 @@ internal sealed class KeyFile(Stream file, TransferReport report)
         try
         {
             FileStart start = FileStart.Read(file);
+            if (BackupReader.Recognizes(start.Head)) return ReadBackup(file.CanSeek ? null : Spool(start.Whole), selection);
+            if (CountsDowntime) throw new TransferException(DowntimeNeedsBackup, ToolExitCode.Usage);
             IEnumerable<SourceKey> keys = RdbReader.Recognizes(start.Head)
                 ? ReadRdb(file.CanSeek ? CheckRdb() : start.Whole, selection)
                 : new KeyFileReader(TextBytes.Open(start), report, LeaseExpiresAt).ReadAll();
             return keys.Where(selection.Has);
         }
-        catch (Exception failure) when (failure is IOException or InvalidDataException)
+        catch (Exception failure) when (failure is IOException or InvalidDataException or UnauthorizedAccessException)
         {
             throw new TransferException($"the input cannot be read: {FileStart.ReasonOf(failure)}");
         }
@@ -54,10 +64,23 @@ internal sealed class KeyFile(Stream file, TransferReport report)
     private SourceKey Comparable(SourceKey key) =>
         IsCompared && key.Type == KeyType.Stream ? key with { Items = WithoutLostEntries(key.Items) } : key;
 
-    private Stream Rewind()
+    private static FileStream Spool(Stream pipe)
     {
-        file.Position = 0;
-        return FileStart.Read(file).Whole;
+        FileStream copy = NamelessFile.CreateStream();
+        pipe.CopyTo(copy);
+        return copy;
+    }
+
+    private Stream Rewind(Stream? copy = null)
+    {
+        (copy ?? file).Position = 0;
+        return FileStart.Read(copy ?? file).Whole;
+    }
+
+    private IEnumerable<SourceKey> ReadBackup(FileStream? copy, KeySelection selection)
+    {
+        using FileStream? owned = copy;
+        foreach (SourceKey key in new BackupKeys(() => Rewind(copy), clock, CountsDowntime).Read(selection)) yield return Comparable(key);
     }
 
     /// <summary>Finds damage before any key is written: a further import would skip a wrong key. Returns the file from its start.</summary>
@@ -77,7 +100,8 @@ internal sealed class KeyFile(Stream file, TransferReport report)
         foreach (SourceKey key in keys.ReadAll()) yield return Comparable(key);
         CheckEnd(keys);
         if (keys.Notes.GetValueOrDefault("aof-base") == 1) report.Warn("this is the base of an append-only file, without later writes");
-        Libraries = keys.Libraries;
+        if (takesAll) Libraries = keys.Libraries;
+        else if (keys.Libraries.Count > 0) report.Warn("the file's functions are left out, because --prefix or --db chooses keys");
     }
 
     private void CheckEnd(RdbKeys keys)

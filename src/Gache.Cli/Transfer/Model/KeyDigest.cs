@@ -58,7 +58,7 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
         _ when Sum != target.Sum && Count != target.Count => $"it has {Count} items in the source, and {target.Count} in the target",
         _ when Sum != target.Sum && (FieldDates ?? target.FieldDates) is not null => "its content or the expiry of a field differs",
         _ when Sum != target.Sum => "its content differs",
-        _ when !HasFieldDatesOf(target) => "the expiry of a field differs",
+        _ when !Key.IsExpiryAssumed && !HasFieldDatesOf(target) => "the expiry of a field differs",
         (null, not null) => "it expires only in the target",
         (not null, null) => "it expires only in the source",
         ({ } own, { } other) when !Key.IsExpiryAssumed && Math.Abs(own - other) > ExpiryToleranceMilliseconds =>

@@ -18,6 +18,9 @@ internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bo
     /// <summary>About the memory that the part takes, in bytes.</summary>
     public long Bytes { get; private init; }
 
+    /// <summary>The whole key as <c>RESTORE</c> takes it; null if it is written in another way.</summary>
+    public byte[]? Payload { get; init; }
+
     /// <summary>True if the part is the whole key.</summary>
     public bool IsWhole => Index == 0 && IsLast;
 

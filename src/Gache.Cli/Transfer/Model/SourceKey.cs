@@ -36,7 +36,7 @@ internal sealed record SourceKey(int Database, byte[] Name, KeyType Type, long? 
     /// <summary>The line of the file at which the key begins; 0 if it comes from a server.</summary>
     public long Line { get; init; }
 
-    /// <summary>True if the source does not know the date, and <see cref="ExpiresAt"/> comes from an option.</summary>
+    /// <summary>True if the source does not know the date, and <see cref="ExpiresAt"/> follows from the present.</summary>
     public bool IsExpiryAssumed { get; init; }
 
     /// <summary>The date that <see cref="WithoutExpiredFields"/> got, in milliseconds since 1970; else 0.</summary>

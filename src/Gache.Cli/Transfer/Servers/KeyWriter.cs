@@ -1,5 +1,6 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Rdb;
 
 namespace Gache.Cli.Transfer.Servers;
 
@@ -18,6 +19,12 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     private KeyDraft? draft; // of the large key whose parts are being written
     private long drafts;
     private byte[]? scriptHash; // null until the server has stored the script
+    private volatile bool restores = session.IsGache && !overwrites; // RESTORE does not tell whether it has replaced a key
+
+    /// <summary>Gives a small collection its payload, which is faster than a script. Another thread may call this.</summary>
+    public KeyPart Prepare(KeyPart part) => restores && part is { IsWhole: true, Key.Type: not KeyType.String }
+        ? part with { Payload = RdbPayload.Write(RdbItems.ToValue(part.Key.Type, part.Items, clock.GetUtcNow().ToUnixTimeMilliseconds())) }
+        : part;
 
     /// <summary>Writes the next parts. The parts of one key come in their order.</summary>
     public void Write(List<KeyPart> parts)
@@ -86,19 +93,22 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     }
 
     /// <summary>Sends the script's text where a node did not know its hash. The hash saves a quarter of the node's time.</summary>
+    /// <remarks>It also stands in for a refused <c>RESTORE</c>: the node may be older, or a line may name a member twice.</remarks>
     private void ResendWithScript(KeyPart[] parts, RespCommand[] commands)
     {
         List<RespCommand> again = [];
         for (int i = 0; i < commands.Length; i++)
         {
-            if (commands[i].Reply.Error is not { } error || RespErrors.CodeOf(error) != "NOSCRIPT") continue;
+            if (commands[i].Reply.Error is not { } error) continue;
+            if (parts[i].Payload is not null && RespErrors.CodeOf(error) == "ERR") restores = false;
+            else if (RespErrors.CodeOf(error) != "NOSCRIPT") continue;
             bool hadUnknownOutcome = commands[i].HadUnknownOutcome;
-            again.Add(commands[i] = PartCommands.WriteWhole(parts[i], overwrites, scriptHash: null));
+            again.Add(commands[i] = PartCommands.WriteWhole(parts[i] with { Payload = null }, overwrites, scriptHash: null));
             commands[i].HadUnknownOutcome = hadUnknownOutcome;
         }
 
         session.Run(again);
-        if (scriptHash is not null || parts.Length < ManyKeys) return;
+        if (restores || scriptHash is not null || parts.Length < ManyKeys) return;
         RespValue hash = session.Run(new RespCommand(null, "SCRIPT", "LOAD", PartCommands.WholeScript));
         if (hash.Error is null) scriptHash = hash.Bytes;
     }
@@ -121,7 +131,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
 
     private static KeyOutcome OutcomeOf(RespValue reply) => reply switch
     {
-        { Error: not null } => KeyOutcome.Failed,
+        { Error: { } error } => RespErrors.CodeOf(error) == "BUSYKEY" ? KeyOutcome.Skipped : KeyOutcome.Failed,
         { IsNull: true } or { Number: PartCommands.Skipped } => KeyOutcome.Skipped,
         { Number: PartCommands.Replaced } => KeyOutcome.Replaced,
         _ => KeyOutcome.Copied,
@@ -129,7 +139,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
 
     private void Count(SourceKey key, RespValue reply)
     {
-        if (reply.Error is { } error) Refuse(key, error);
+        if (OutcomeOf(reply) == KeyOutcome.Failed) Refuse(key, reply.Error!);
         else report.Count(OutcomeOf(reply));
     }
 

@@ -84,6 +84,7 @@ internal static class PartCommands
             return RespCommand.On(key.Database, "SET", key.Name, [part.Items[0].Values[0], "NX", .. expiry]);
         }
 
+        if (part.Payload is { } payload) return RespCommand.On(key.Database, "RESTORE", key.Name, key.ExpiresAt ?? 0, payload, "ABSTTL");
         List<RespArgument> arguments = scriptHash is null ? ["EVAL", WholeScript] : ["EVALSHA", scriptHash];
         arguments.AddRange("1", key.Name, overwrites ? "1" : "0");
         AddItems(arguments, part);

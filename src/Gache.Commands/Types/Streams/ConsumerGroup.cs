@@ -117,6 +117,10 @@ internal sealed class ConsumerGroup
         return consumer;
     }
 
+    /// <summary>Stores the dates of a consumer that has joined.</summary>
+    public void Put(ReadOnlySpan<byte> name, Consumer consumer) =>
+        Put(ConsumerKey(name), [consumer.Number, (ulong)consumer.SeenAt, (ulong)consumer.ActiveAt]);
+
     /// <summary>Notes that a consumer has asked for entries, whether it got some, and whether they became its pending ones.</summary>
     public void NoteVisit(ReadOnlySpan<byte> name, Consumer consumer, bool gotEntries, bool isActive)
     {
@@ -214,9 +218,6 @@ internal sealed class ConsumerGroup
     private GroupKey ConsumerKey(ReadOnlySpan<byte> name) => KeyOf(Stream, Part(ConsumersTag), name);
 
     private GroupKey OwnedKey(PendingEntry entry) => Part(OwnedTag).Number(entry.Owner).Id(entry.Id);
-
-    private void Put(ReadOnlySpan<byte> name, Consumer consumer) =>
-        Put(ConsumerKey(name), [consumer.Number, (ulong)consumer.SeenAt, (ulong)consumer.ActiveAt]);
 
     private void Put(in GroupKey at, ReadOnlySpan<ulong> numbers)
     {

@@ -51,6 +51,25 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
         return isStream;
     }
 
+    /// <summary>Returns the length of what <see cref="Pack"/> makes of fields and values.</summary>
+    public static long PackedBytesOf(byte[][] fields)
+    {
+        long bytes = VarintBytes(fields.Length);
+        foreach (byte[] one in fields) bytes += VarintBytes(one.Length) + one.Length;
+        return bytes;
+
+        static int VarintBytes(int number) => 1 + (int.Log2(number) / 7);
+    }
+
+    /// <summary>Returns copies of the fields and values of an entry.</summary>
+    public static byte[][] Unpack(ReadOnlySpan<byte> packed)
+    {
+        var reader = new ByteReader(packed);
+        byte[][] fields = new byte[reader.ReadVarUInt64()][];
+        for (int i = 0; i < fields.Length; i++) fields[i] = reader.ReadBytes((int)reader.ReadVarUInt64()).ToArray();
+        return fields;
+    }
+
     /// <summary>Creates the key if it is missing.</summary>
     public void Create()
     {

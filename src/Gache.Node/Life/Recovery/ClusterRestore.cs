@@ -50,6 +50,9 @@ public sealed class ClusterRestore
     /// <summary>Returns the value of <see cref="ReservedKeys.Access"/> for the new cluster. It is called if the backup has one.</summary>
     public Func<byte[], byte[]> CarryAccess { get; init; } = static access => access;
 
+    /// <summary>True if the time since the backup began counts against each time to live.</summary>
+    public bool CountsDowntime { get; init; }
+
     /// <summary>Reads a whole backup, and then writes the folders of some shards. Their data is in memory meanwhile.</summary>
     /// <param name="backup">The backup, of which only the head was read.</param>
     /// <param name="targets">The shards, each with its empty folder.</param>
@@ -70,7 +73,7 @@ public sealed class ClusterRestore
         KeyValueStore[] stores = [.. targets.Select(_ => new KeyValueStore())];
         try
         {
-            BackupLoader[] loaders = [.. targets.Select((target, i) => Prepare(stores[i], target.Shard))];
+            BackupLoader[] loaders = [.. targets.Select((target, i) => Prepare(stores[i], target.Shard, backup.Begun))];
             BackupFrameKind kind;
             while ((kind = await backup.ReadAsync(cancel).ConfigureAwait(false)) != BackupFrameKind.End)
             {
@@ -93,7 +96,7 @@ public sealed class ClusterRestore
         }
     }
 
-    private BackupLoader Prepare(KeyValueStore store, RestoredShard shard)
+    private BackupLoader Prepare(KeyValueStore store, RestoredShard shard, DateTimeOffset begun)
     {
         // A lone shard owns all slots from the start. With several shards, the first one knows the owners, as if it had granted the slots.
         if (Shards.Count > 1) Do(store, new SlotsCommand(CommandKind.Found, default, shard == Shards[0], shard.Slots));
@@ -103,7 +106,8 @@ public sealed class ClusterRestore
                 Do(store, new SlotsCommand(CommandKind.Grant, other.Who.Shard, false, other.Slots));
         }
 
-        return new BackupLoader(store, shard.Slots, now);
+        ulong downtime = CountsDowntime && now > begun ? (ulong)(now - begun).TotalMilliseconds : 0;
+        return new BackupLoader(store, shard.Slots, now) { DowntimeMilliseconds = downtime };
     }
 
     private static void Write(IFileSystem files, DataFolder folder, FolderIdentity who, KeyValueStore store)

@@ -1,0 +1,53 @@
+using System.IO.Hashing;
+using Gache.Cli.Transfer.Model;
+using Gache.Rdb;
+using Gache.Store;
+
+namespace Gache.Cli.Transfer.Files;
+
+/// <summary>Writes keys as an RDB file, and says what that cannot hold.</summary>
+internal static class RdbExport
+{
+    /// <summary>Writes the whole file. If the source throws, the file gets no end, so that no server loads a part.</summary>
+    public static void Write(IEnumerable<SourceKey> keys, Action<ReadOnlySpan<byte>> write, TransferReport report, TimeProvider clock)
+    {
+        var writer = new RdbWriter(write, NamelessFile.CreateStream);
+        long now = clock.GetUtcNow().ToUnixTimeMilliseconds();
+        foreach (SourceKey key in Distinct(keys))
+        {
+            try
+            {
+                RdbLoss? loss = writer.Write(new RdbKey(key.Database, key.Name, key.ExpiresAt, RdbItems.ToValue(key.Type, key.Items, now)));
+                if (loss is not null) report.Count(KeyOutcome.Copied);
+                if (WarningOf(loss) is { } warning) report.Warn($"{warning}. gache export --to has no such limit");
+            }
+            catch (BadKeyException bad)
+            {
+                report.Name(KeyOutcome.Failed, key, bad.Message);
+            }
+        }
+
+        writer.Finish();
+    }
+
+    /// <summary>No server starts on a file that has a key twice. After a failover gache's scan may repeat its present slot.</summary>
+    private static IEnumerable<SourceKey> Distinct(IEnumerable<SourceKey> keys)
+    {
+        (int lastSlot, HashSet<UInt128> seen) = (-1, []);
+        foreach (SourceKey key in keys)
+        {
+            int slot = Databases.SlotOf(key.Database, key.Name);
+            if (slot != lastSlot) (lastSlot, seen) = (slot, []);
+            if (seen.Add(XxHash128.HashToUInt128(key.Name, key.Database))) yield return key;
+        }
+    }
+
+    private static string? WarningOf(RdbLoss? loss) => loss switch
+    {
+        RdbLoss.FieldExpiry => "the file cannot hold the expiry of fields, so they will stay for ever",
+        RdbLoss.StreamCounters => "the file cannot hold how many entries of a stream were added and read, so a group's lag may be unknown",
+        RdbLoss.NewerServers =>
+            "do not load the file in Redis 8.8, Valkey 9.1 or later: a stream has a string of a length that they encode in another way",
+        _ => null,
+    };
+}

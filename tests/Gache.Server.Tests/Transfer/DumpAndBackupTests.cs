@@ -1,0 +1,159 @@
+using System.IO.Compression;
+using System.Text;
+using Gache.Cli.Terminals;
+using Gache.Cli.Transfer;
+using Gache.Cli.Transfer.Files;
+using Gache.Cli.Transfer.Model;
+using Gache.Commands;
+using Gache.Primitives;
+using Gache.Store;
+using Gache.Store.Backups;
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+using Gache.Store.Slots;
+using Gache.Store.Time;
+using Xunit;
+
+namespace Gache.Server.Tests.Transfer;
+
+/// <summary>RDB files and backups as the other side of <c>export</c> and <c>import</c>.</summary>
+public sealed class DumpAndBackupTests
+{
+    private static readonly string[] Writes =
+    [
+        "SET s v PXAT 4102444800000", "HSET h a 1 b 2", "RPUSH l a b a", "SADD t a", "ZADD z 0.1 a inf b", "XADD x 1-1 f v",
+        "XGROUP CREATE x g 0", "XREADGROUP GROUP g c STREAMS x >", "COPY z z DB 12",
+    ];
+
+    private static readonly string[] Reads =
+        ["GET s", "PEXPIRETIME s", "HGETALL h", "LRANGE l 0 -1", "SMEMBERS t", "ZRANGE z 0 -1 WITHSCORES", "XRANGE x - +", "XPENDING x g"];
+
+    [Fact]
+    public async Task An_export_as_RDB_names_its_losses_and_comes_back_unless_it_is_damaged()
+    {
+        await using TransferRig from = await TransferRig.StartRealAsync(), to = await TransferRig.StartRealAsync();
+        await from.Client.AskLinesAsync([.. Writes, "HEXPIRE h 9000 FIELDS 1 a"]);
+        using var output = new MemoryStream();
+        TransferResult export = await TransferRig.RunAsync([], output, "export", "--format", "RDB", "--at", $"127.0.0.1:{from.Port}");
+        Assert.Contains("cannot hold the expiry of fields", export.Errors, StringComparison.Ordinal);
+        byte[] file = output.ToArray();
+
+        TransferResult cut = await to.ImportAsync(file[..^20]), longer = await to.ImportAsync([.. file, .. "*1\r\n"u8]);
+        Assert.Contains($"at byte {file.Length - 20}: it ends too early", cut.Errors, StringComparison.Ordinal);
+        Assert.Contains("as in an append-only file", longer.Errors, StringComparison.Ordinal);
+        Assert.Equal((1, 1, ":0"), (cut.ExitCode, longer.ExitCode, await to.Client.AskAsync("DBSIZE")));
+
+        using var packed = new MemoryStream();
+        using (var gzip = new GZipStream(packed, CompressionMode.Compress)) gzip.Write(file);
+        Assert.Equal("copied=1", (await to.ImportAsync(file, "--db", "12")).Counts);
+        Assert.Equal("copied=6 skipped=1", (await to.ImportAsync(packed.ToArray())).Counts);
+        Assert.Equal("equal=7", (await to.ImportAsync(file, "--verify")).Counts);
+        Assert.Equal(await from.Client.AskLinesAsync(Reads), await to.Client.AskLinesAsync(Reads));
+    }
+
+    [Fact]
+    public async Task Functions_and_the_expiry_of_fields_come_over_and_a_missing_type_is_named()
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        byte[] code = "#!lua name=l\nredis.register_function('f', function() return 7 end)"u8.ToArray();
+        byte[] file =
+        [
+            .. "REDIS0014"u8, 0xF5, 0x40, (byte)code.Length, .. code, 28, 1, (byte)'r', 0, 0,
+            24, 1, (byte)'h', .. BitConverter.GetBytes(4102444800000), 1, 1, 1, (byte)'a', 0, 0xFF, .. new byte[8],
+        ];
+        Assert.Contains("#!lua name=l", (await rig.ImportAsync(file, "--verify")).Errors, StringComparison.Ordinal);
+
+        TransferResult import = await rig.ImportAsync(file);
+        Assert.Equal("copied=1 failed=1", import.Counts);
+        Assert.Contains("gache does not have the type array", import.Errors, StringComparison.Ordinal);
+        Assert.Equal([":7", "[:4102444800000]"], await rig.Client.AskLinesAsync("FCALL f 0", "HPEXPIRETIME h FIELDS 1 a"));
+    }
+
+    [Fact]
+    public void A_key_that_a_scan_repeats_is_in_the_file_once()
+    {
+        var terminal = new Terminal(TextReader.Null, TextWriter.Null, TextWriter.Null, IsScreen: false, CanAsk: false, HasColour: false);
+        using var report = new TransferReport(terminal, TimeProvider.System, TransferMode.Export);
+        using var file = new MemoryStream();
+        SourceKey key = new(0, "{t}a"u8.ToArray(), KeyType.String, null, [new(KeyItemKind.Plain, "v"u8.ToArray())]);
+        SourceKey[] scanned = [key, key with { Name = "{t}b"u8.ToArray() }, key, key with { Database = 1 }];
+        RdbExport.Write(scanned, file.Write, report, TimeProvider.System);
+        Assert.Equal(3, new RdbKeys(new MemoryStream(file.ToArray()), "the file").ReadAll().Count());
+    }
+
+    [Fact]
+    public async Task A_line_that_RESTORE_refuses_is_written_by_the_script()
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        Assert.Equal("copied=1", (await rig.ImportAsync("""{"key":"t","type":"set","value":["a","a"]}""")).Counts);
+    }
+
+    [Fact]
+    public async Task Keys_come_back_from_the_last_copy_of_their_slot_in_a_backup()
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        byte[] backup = BackupOfAnHourAgo(["SET s withdrawn", "SET gone 1"], [.. Writes, "DEL gone"]);
+        await rig.Client.AskLinesAsync(Writes);
+        string[] expected = await rig.Client.AskLinesAsync(Reads);
+        await rig.Client.AskLineAsync("DEL s h l t z x");
+
+        TransferResult cut = await rig.ImportAsync(backup[..^1]);
+        Assert.Equal((1, ""), (cut.ExitCode, cut.Counts));
+        Assert.Equal("copied=1 skipped=1", (await rig.ImportAsync(backup, "--prefix", "z")).Counts);
+        Assert.Equal("copied=5 skipped=2", (await rig.ImportAsync(backup)).Counts);
+        Assert.Equal(expected, await rig.Client.AskLinesAsync(Reads));
+    }
+
+    [Fact]
+    public async Task The_time_since_a_backup_counts_only_on_request()
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        byte[] backup = BackupOfAnHourAgo(["SET link 1 EX 900", "SET session 1 EX 4500", "HSET h a 1 b 2", "HEXPIRE h 900 FIELDS 1 a"]);
+        string[] reads = ["EXISTS link", "HLEN h", "EXPIRE session 901 GT"];
+        Assert.Equal("copied=2 expired=1", (await rig.ImportAsync(backup, "--count-downtime")).Counts);
+        Assert.Equal([":0", ":1", ":1"], await rig.Client.AskLinesAsync(reads));
+        Assert.Equal("copied=1 replaced=2", (await rig.ImportAsync(backup, "--overwrite")).Counts);
+        Assert.Equal([":1", ":2", ":0"], await rig.Client.AskLinesAsync(reads));
+        Assert.Contains("is for a backup", (await rig.ImportAsync("{}", "--count-downtime")).Errors, StringComparison.Ordinal);
+
+        using var restored = new KeyValueStore();
+        var loader = new BackupLoader(restored, SlotSet.All, DateTimeOffset.UtcNow) { DowntimeMilliseconds = 3_600_000 };
+        CancellationToken cancel = TestContext.Current.CancellationToken;
+        BackupReader reader = await BackupReader.OpenAsync(new MemoryStream(backup), cancel);
+        for (BackupFrameKind kind; (kind = await reader.ReadAsync(cancel)) != BackupFrameKind.End;) loader.Take(kind, reader);
+        Assert.Equal([":0", ":1", ":1"], reads.Select(line => Run(restored, line)).ToList());
+    }
+
+    /// <summary>Returns a backup that has all slots once for each round of commands, and withdraws them in between.</summary>
+    private static byte[] BackupOfAnHourAgo(params string[][] rounds)
+    {
+        using var store = new KeyValueStore();
+        store.Apply(1, FeatureLevels.Encode(FeatureLevels.Latest));
+        var backup = new BackupWriter(new ClusterId(1), DateTimeOffset.UtcNow.AddHours(-1));
+        foreach (string[] lines in rounds)
+        {
+            if (store.KeyCount > 0) backup.WriteWithdrawal(0, Slot.Count - 1, store.KeyCount);
+            foreach (string line in lines) Run(store, line);
+            var copier = new SlotCopier(SlotSet.All, new ShardId(2), maxKeptBytes: 1 << 20);
+            while (copier.CopyNext(store, now: 1, backup) == CopyState.More) continue;
+            copier.Abandon();
+        }
+
+        backup.WriteEnd();
+        return backup.Pending.ToArray();
+    }
+
+    private static string Run(KeyValueStore store, string line)
+    {
+        RespArgs args = RespArgs.Of([.. line.Split(' ').Select(Encoding.ASCII.GetBytes)]);
+        var call = new CommandCall([new(CommandTable.Find(args.Span(0))!, args)]) { Options = new(false, 1 << 20, 1 << 20) };
+        var keys = new Rehearsal(store, 1 << 20);
+        var reply = ReplyBuffer.Unbudgeted(keys, 1 << 20);
+        keys.Begin(new Moment(StoreTime: 1, Date: 1));
+        keys.BeginCommand(call.Slot, outdated: null);
+        call.Execute(new CommandContext(keys, reply));
+        Assert.Equal(CommandEnd.Done, keys.EndCommand(out _));
+        foreach (byte[] entry in keys.End()) store.Apply(store.AppliedIndex + 1, entry);
+        return Encoding.ASCII.GetString(reply.Written.Span).TrimEnd();
+    }
+}
