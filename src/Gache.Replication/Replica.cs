@@ -88,6 +88,7 @@ public sealed class Replica : ITransportEvents
     private readonly SlowLeader slow;
     private readonly MemberRequests requests;
     private readonly LevelSwitch levels;
+    private readonly SettingsEntries settings;
     private readonly QuietTime quiet;
     private readonly StatusSource status;
 
@@ -126,6 +127,7 @@ public sealed class Replica : ITransportEvents
         reads = new ReadQueue(state, limits, answers, waits, followerReads, freshness, parts.Time);
         expiry = new TimeEntries(state, reads.Overdue);
         levels = new LevelSwitch(state, members);
+        settings = new SettingsEntries(state, levels);
         transfer = new LeadershipTransfer(state, writes, answers, waits);
         stall = new Stall(state, reads.Freshness);
         slow = new SlowLeader(state, stall, transfer, parts.Time);
@@ -581,7 +583,7 @@ public sealed class Replica : ITransportEvents
     private bool Enqueue(Operation operation)
     {
         operation.DeadlineTick = state.NowTick + (operation is RequestOperation { Request.IsLong: true }
-            ? parts.Options.LongRequestTicks
+            ? state.LongRequestTicks
             : ReplicaOptions.InTicks(parts.Options.RequestTimeout));
         operation.Caller = CallerThread.Current;
         parts.Pacer.Writer.Count(operation.Count, operation.IsWrite ? operation.Caller : null);
@@ -935,6 +937,7 @@ public sealed class Replica : ITransportEvents
         if (rehearser.IsLongPending) return NextProposal.AfterApply;
         if (snapshots.WantsFixedIndex) snapshots.LeadToFixedIndex();
         if (!expiry.TryBeginTerm()) return NextProposal.AfterApply;
+        settings.ProposeIfDue();
         if (evictor is not null && Evict(evictor) is { } held) return held;
         if (rehearser.IsLongDue) return rehearser.IsLogApplied ? NextProposal.LongRequest : NextProposal.AfterApply;
         (int Commands, long Bytes) rehearsed = default;
@@ -998,6 +1001,7 @@ public sealed class Replica : ITransportEvents
     {
         bool isLeft = applier.Apply();
         if (state.IsLoading) return false;
+        state.Settings.NoteStored(store.Settings.Cluster);
         History.Signal(parts.HandOver);
         space.Wrote(taker.Pump(state.IsLeader, isUrgent: space.IsOwnLow));
         if (space.IsLookDue) LookAtTheDisk();

@@ -14,8 +14,8 @@ public sealed record ReplicaOptions
     /// <summary>How long a request may take. After that it is answered without a result.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long the rehearsal of a long request may take. The request itself must see to that.</summary>
-    public TimeSpan MaxCommandTime { get; init; } = TimeSpan.FromSeconds(5);
+    /// <summary>The settings that the replica shares with the rest of its node; null for its own, with the default options.</summary>
+    public LiveSettings? Settings { get; init; }
 
     /// <summary>The most bytes that one large command may write. The store may hold them beside the records that they replace.</summary>
     public long MaxGroupBytes { get; init; } = long.MaxValue;
@@ -89,7 +89,8 @@ public sealed record ReplicaOptions
     public TimeSpan CheckFilesEvery { get; init; } = TimeSpan.FromDays(1);
 
     /// <summary>How long a long request may wait for its turn, and how long it may take from then on.</summary>
-    internal long LongRequestTicks => Math.Max(InTicks(CommandLimits.TimeoutFor(MaxCommandTime) / 2), InTicks(RequestTimeout));
+    internal long LongRequestTicks(TimeSpan maxCommandTime) =>
+        Math.Max(InTicks(CommandLimits.TimeoutFor(maxCommandTime) / 2), InTicks(RequestTimeout));
 
     internal static long InTicks(TimeSpan time) => Math.Max(1, (time.Ticks + Tick.Ticks - 1) / Tick.Ticks);
 }

@@ -33,6 +33,12 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
 
     public ReplicaOptions Options { get; } = parts.Options;
 
+    /// <summary>The settings in force at this node.</summary>
+    public LiveSettings Settings { get; } = parts.Options.Settings ?? new(new());
+
+    /// <summary>How long a long request may wait, and how long it may then take.</summary>
+    public long LongRequestTicks => Options.LongRequestTicks(Settings.Values.MaxCommandTime);
+
     public ILogger Logger { get; } = parts.Logger;
 
     public ReplicaCounters Counters { get; } = new();

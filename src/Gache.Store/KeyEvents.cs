@@ -49,3 +49,13 @@ public enum KeyEvents
     /// <summary><c>m</c>: reads of missing keys. They are never reported, because reads do not pass the log.</summary>
     Misses = 1 << 13,
 }
+
+/// <summary>Properties of <see cref="KeyEvents"/>.</summary>
+public static class KeyEventSets
+{
+    private const KeyEvents Channels = KeyEvents.ByKey | KeyEvents.ByEvent;
+
+    /// <summary>Returns true if any change is reported. That takes a kind of channel, and a class that has events.</summary>
+    public static bool AreOn(this KeyEvents events) =>
+        (events & Channels) != 0 && (events & ~(Channels | KeyEvents.Modules | KeyEvents.Misses)) != 0;
+}

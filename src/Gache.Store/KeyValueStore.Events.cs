@@ -1,4 +1,5 @@
 using Gache.Store.Changes;
+using Gache.Store.Commands;
 
 namespace Gache.Store;
 
@@ -7,6 +8,19 @@ public sealed partial class KeyValueStore
 {
     /// <summary>The keyspace notifications that this shard publishes. It is replicated state, because each takes a revision.</summary>
     public KeyEvents Events { get; private set; }
+
+    /// <summary>Changes up to this revision may be from below feature level 4, where a shard publishes no notifications.</summary>
+    /// <remarks>It is no replicated state, and only falls. Any thread may read it.</remarks>
+    public ulong LastRevisionWithoutEvents
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    } = ulong.MaxValue;
+
+    private void NoteLevel()
+    {
+        if (FeatureLevel >= FeatureLevels.Fourth) LastRevisionWithoutEvents = Math.Min(LastRevisionWithoutEvents, Revision);
+    }
 
     /// <summary>Publishes an event if its class is on. That raises <see cref="Revision"/>, so call it after the change is told.</summary>
     private void Notify(KeyEvents kind, ReadOnlySpan<byte> name, int slot, ReadOnlySpan<byte> key)

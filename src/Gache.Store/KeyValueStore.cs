@@ -60,13 +60,13 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>The part of <see cref="Bytes"/> that keys, values and stored answers use. A snapshot of them is about as long.</summary>
     public long ContentBytes => table.Blocks.UsedBytes + ledger.ValueBytes;
 
-    /// <summary>The checksum of the whole replicated state: all records, the revision counter, the feature level, and the state of the slots.</summary>
+    /// <summary>The checksum of the whole replicated state: records, revision counter, feature level, settings and slots.</summary>
     public UInt128 Checksum
     {
         get
         {
             Span<byte> state = stackalloc byte[16 + sizeof(ulong) + sizeof(uint) + 16 + 16 + 16];
-            BinaryPrimitives.WriteUInt128LittleEndian(state, table.Checksum);
+            BinaryPrimitives.WriteUInt128LittleEndian(state, table.Checksum + ChecksumOfSettings);
             BinaryPrimitives.WriteUInt64LittleEndian(state[16..], Revision);
             BinaryPrimitives.WriteUInt32LittleEndian(state[24..], FeatureLevel);
             bool isUntold = ownership.Checksum == 0 && grants.IsUntold && clocks.AreUntouched;
@@ -110,6 +110,7 @@ public sealed partial class KeyValueStore : IDisposable
         if (clocks.PassedDate != 0) clocks.PassedDate = PassedDate;
         time.Apply(view.StoreTimeMilliseconds);
         if (view.Kind is CommandKind.Effects or CommandKind.EffectsPart) return ApplyEffects(command);
+        if (view.Kind == CommandKind.Settings) return ApplySettings(view); // no key expires between an upgrade and its notifications
         DeleteWhatIsOver(view.Kind == CommandKind.Time ? DeletedByATime : DeletedBesideACommand);
 
         if (view.Kind.IsOfSlots()) return ApplySlots(view, out int taken) ? new ApplyResult(ApplyStatus.Done, Revision, false, taken) : new ApplyResult(ApplyStatus.Outdated, Revision, false);
@@ -134,6 +135,7 @@ public sealed partial class KeyValueStore : IDisposable
         uint level = FeatureLevels.Parse(view.Value);
         Invariant.Holds(level is > 0 and <= FeatureLevels.Latest, $"entry {AppliedIndex} switches to level {level}, which this version does not know: start the newer one that wrote it");
         FeatureLevel = Math.Max(FeatureLevel, level);
+        NoteLevel();
         return new ApplyResult(ApplyStatus.Done, Revision, false);
     }
 
@@ -178,7 +180,10 @@ public sealed partial class KeyValueStore : IDisposable
         if (table.Capture is { IsAbandoned: true } abandoned) abandoned.Abandon();
         Invariant.Holds(table.Capture is null && restore is null, "a snapshot begins while another one is taken or restored");
         Invariant.Holds(!isInsideGroup, "a snapshot begins inside a group of entries");
-        var head = new SnapshotHead(AppliedIndex, Revision, StoreTimeMilliseconds, FeatureLevel, KeyCount, Checksum, EncodeSlots());
+        var head = new SnapshotHead(AppliedIndex, Revision, StoreTimeMilliseconds, FeatureLevel, KeyCount, Checksum, EncodeSlots())
+        {
+            Settings = encodedSettings,
+        };
         table.Capture = new SnapshotCapture(head, table, ledger, preimageBytesMax);
         return table.Capture;
     }
@@ -211,6 +216,7 @@ public sealed partial class KeyValueStore : IDisposable
         Revision = head.Revision;
         FeatureLevel = head.FeatureLevel;
         RestoreSlots(head.Slots);
+        RestoreSettings(head.Settings.Span);
         time.Restore(head.StoreTimeMilliseconds);
         ScheduleAll();
         if (Checksum != expectedChecksum || Checksum != head.Checksum)
@@ -221,6 +227,7 @@ public sealed partial class KeyValueStore : IDisposable
 
         restore.Dispose();
         restore = null;
+        NoteLevel();
         TellReplaced();
     }
 
@@ -232,6 +239,7 @@ public sealed partial class KeyValueStore : IDisposable
         restore = null;
         table.Clear();
         ResetSlots();
+        RestoreSettings(default);
         (AppliedIndex, isInsideGroup) = (0, false);
         Revision = 0;
         FeatureLevel = FeatureLevels.First;

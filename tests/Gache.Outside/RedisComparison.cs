@@ -2,14 +2,15 @@ using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside;
 
-/// <summary>Sends the same random commands to gache and to a real <c>redis-server</c>, and compares the replies.</summary>
+/// <summary>Sends the same random commands to gache and to a real <c>redis-server</c>, and compares replies and notifications.</summary>
 internal static class RedisComparison
 {
     private const int Commands = 10_000;
     private const int MostDifferences = 20;
+    private const int CommandsBetweenEvents = 50;
 
     /// <summary>Runs one comparison on new servers.</summary>
-    /// <param name="seed">Chooses the commands. An even seed uses version 3 of the protocol.</param>
+    /// <param name="seed">Chooses the commands. An even seed uses version 3 of the protocol. Seed 1 turns notifications on.</param>
     /// <param name="next">Returns the next command.</param>
     /// <param name="normalize">Takes a command and its reply, and removes what may differ, such as the order of a set.</param>
     public static async Task RunAsync(int seed, Func<Random, string[]> next, Func<string[], string, string> normalize)
@@ -20,6 +21,8 @@ internal static class RedisComparison
         await node.StartReadyAsync();
         using RespClient theirs = await redis.ConnectAsync();
         using RespClient ours = await RespClient.OpenAsync(node.Port);
+        using KeyspaceListener? theirEvents = seed == 1 ? await KeyspaceListener.StartAsync(redis.Port) : null;
+        using KeyspaceListener? ourEvents = seed == 1 ? await KeyspaceListener.StartAsync(node.Port) : null;
         if (seed % 2 == 0)
         {
             await theirs.AskAsync("HELLO", "3");
@@ -29,6 +32,7 @@ internal static class RedisComparison
         var random = new Random(seed);
         var log = new List<string>();
         var differences = new List<string>();
+        int compared = 0;
         while (log.Count < Commands)
         {
             string[][] batch = [.. Enumerable.Range(0, random.Next(1, 20)).Select(_ => next(random))];
@@ -43,6 +47,13 @@ internal static class RedisComparison
                 if (normalize(words, expected) != normalize(words, answer) && differences.Count < MostDifferences)
                     differences.Add($"gache answered {Shorten(answer)} after:\n{string.Join('\n', log.TakeLast(8))}");
             }
+
+            if (theirEvents is null || ourEvents is null || log.Count < Math.Min(Commands, compared + CommandsBetweenEvents)) continue;
+            string wanted = string.Join(", ", await theirEvents.TakeAsync()), heard = string.Join(", ", await ourEvents.TakeAsync());
+            if (wanted != heard && differences.Count < MostDifferences)
+                differences.Add($"Redis notified {wanted}\ngache notified {heard}\nof {string.Join('\n', log.Skip(compared))}");
+
+            compared = log.Count;
         }
 
         Assert.True(differences.Count == 0, string.Join("\n\n", differences));

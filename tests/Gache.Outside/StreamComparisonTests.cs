@@ -57,7 +57,8 @@ public sealed partial class StreamComparisonTests
     {
         random = given;
         if (planned.Count == 0) Plan(Pick(Keys), Pick(Groups), Pick(Consumers));
-        return planned.Dequeue();
+        string[] next = planned.Dequeue();
+        return next[0] == "XREAD" ? [.. next.Select(static word => word == "+" ? "-" : word)] : next; // Redis 7.0 lacks XREAD with +
     }
 
     private void Plan(string key, string group, string consumer)

@@ -136,7 +136,7 @@ public sealed class OptionsTests
             Assert.Equal((new HostPort("0.0.0.0", 7007), new HostPort("node8.test", 8008)), (options.RaftListen, Assert.Single(options.RaftJoin)));
             Assert.Equal(("/data", 2 << 20, 2L << 30), (options.RaftDir, options.MaxValueBytes, options.MaxMemoryBytes));
             Assert.Equal(TimeSpan.FromMilliseconds(1_500), options.RequestTimeout);
-            Assert.Equal(TimeSpan.FromSeconds(30), options.MaxCommandTime);
+            Assert.Equal(TimeSpan.FromSeconds(30), options.Defaults.MaxCommandTime);
             Assert.Equal(TimeSpan.FromSeconds(1), options.ElectionTimeout);
             Assert.Equal(["a.test", "b.test"], options.AllowedHosts);
             Assert.Equal(["http://app.test"], options.AllowedOrigins);

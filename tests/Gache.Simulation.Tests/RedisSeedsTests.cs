@@ -39,6 +39,17 @@ public class RedisSeedsTests
         ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts(), RedisPlot.LargeCommands),
     };
 
+    /// <summary>Subscribers of keyspace notifications.</summary>
+    internal static WorldOptions OfNotifications { get; } = OfShards with
+    {
+        Duration = TimeSpan.FromSeconds(40),
+        Events = Store.KeyEvents.ByEvent | Store.KeyEvents.Strings,
+        ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts(), RedisPlot.Notifications),
+    };
+
+    [Fact]
+    public void No_seed_loses_or_doubles_a_keyspace_notification() => Play(OfNotifications, RedisPlot.Notifications, count: 1);
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -95,6 +106,7 @@ public class RedisSeedsTests
         TestContext.Current.TestOutputHelper?.WriteLine($"{counts}");
         string[] checks = plot == RedisPlot.CalmQueues ? [RedisCounts.Jobs, RedisCounts.Wakings] :
             plot == RedisPlot.FullCache ? [RedisCounts.Evictions, RedisCounts.Tallies, RedisCounts.Jobs] :
+            plot == RedisPlot.Notifications ? [RedisCounts.Messages] :
             plot == RedisPlot.LargeCommands ? [RedisCounts.Groups, RedisCounts.Tallies] :
         [
             RedisCounts.Tallies, RedisCounts.Conflicts, RedisCounts.SumsAcrossSlots, RedisCounts.Orders, RedisCounts.Expiries,

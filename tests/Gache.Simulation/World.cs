@@ -100,6 +100,9 @@ public sealed class World
     /// <summary>The number of files created for histories of changes.</summary>
     internal int HistoryFiles { get; set; }
 
+    /// <inheritdoc cref="WorldOptions.Events"/>
+    internal KeyEvents KeyEvents => options.Events;
+
     /// <inheritdoc cref="WorldOptions.FollowersRead"/>
     internal bool FollowersRead => options.FollowersRead;
 

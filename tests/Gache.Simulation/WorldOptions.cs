@@ -13,6 +13,9 @@ public sealed record WorldOptions
     /// <summary>The options of all replicas.</summary>
     public ReplicaOptions Replica { get; init; } = NodeSizes.Replica;
 
+    /// <summary>The keyspace notifications that all nodes have as their option.</summary>
+    public Store.KeyEvents Events { get; init; }
+
     /// <summary>How long faults happen, in the world's time.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromMinutes(10);
 

@@ -24,6 +24,9 @@ internal static class WatchWire
     /// <summary>In the same place: the caller also knows changes of strings that have items.</summary>
     private const uint KnowsStringsFlag = 1u << 30;
 
+    /// <summary>In the same place: the filter is <see cref="WatchFilter.WithoutEvents"/>. To earlier versions that is all keys.</summary>
+    private const uint WithoutEventsFlag = 1u << 27;
+
     public static readonly byte[] NotNowAnswer = [NotNow];
 
     /// <summary>Encodes the question: from which place would a watch that starts now miss nothing of these slots?</summary>
@@ -70,7 +73,8 @@ internal static class WatchWire
         writer.WriteBoolean(filter.IsPrefix);
         writer.WriteUInt16((ushort)filter.Bytes.Length);
         writer.WriteBytes(filter.Bytes.Span);
-        writer.WriteUInt32(maxBytes == 0 ? 0 : (uint)maxBytes | KnowsCollectionsFlag | KnowsStringsFlag);
+        uint flags = KnowsCollectionsFlag | KnowsStringsFlag | (filter == WatchFilter.WithoutEvents ? WithoutEventsFlag : 0);
+        writer.WriteUInt32(maxBytes == 0 ? 0 : (uint)maxBytes | flags);
         WriteRuns(writer, places);
         return writer.Written.ToArray();
     }
@@ -84,11 +88,12 @@ internal static class WatchWire
         bool isPrefix = reader.ReadBoolean();
         ReadOnlySpan<byte> key = reader.ReadBytes(reader.ReadUInt16());
         uint asked = reader.ReadUInt32();
-        maxBytes = (int)Math.Min(asked & ~(KnowsCollectionsFlag | KnowsStringsFlag), WatchBounds.MaxInFlightBytes);
+        maxBytes = (int)Math.Min(asked & ~(KnowsCollectionsFlag | KnowsStringsFlag | WithoutEventsFlag), WatchBounds.MaxInFlightBytes);
         known = (asked & KnowsStringsFlag) != 0 ? KnownHeads.All
             : (asked & KnowsCollectionsFlag) != 0 ? KnownHeads.OfCollections
             : KnownHeads.None;
         filter = isPrefix ? WatchFilter.OfPrefix(key) : WatchFilter.OfKey(key);
+        if ((asked & WithoutEventsFlag) != 0) filter = WatchFilter.WithoutEvents;
         places = [];
         return reader.IsValid && TryReadRuns(ref reader, places);
     }

@@ -56,7 +56,7 @@ internal static class BitFieldCommands
         if (!context.TryFindString(args[1], out StoredString key)) return;
         long length = writes ? operations.Max(static one => one.Verb == Verb.Get ? 0 : Bits.BytesFor(one.Offset, one.Width)) : 0;
         var results = new long?[operations.Count];
-        bool hasChanged = length > key.Length;
+        bool grows = length > key.Length, hasChanged = false;
         if (writes && !key.TakesItems(length))
         {
             if (!StringDraft.TryBegin(context, key.Read(), length, out StringDraft draft)) return;
@@ -70,6 +70,7 @@ internal static class BitFieldCommands
                 if (context.Keys.IsRefused || !operations[i].TryApply(ref key, ref hasChanged, out results[i])) return;
         }
 
+        for (int i = 0; grows && i < results.Length; i++) hasChanged |= operations[i].Verb != Verb.Get && results[i] is not null;
         if (hasChanged) context.Keys.Notify(KeyEvents.Strings, "setbit"u8, args[1]);
         context.Reply.Array(results.Length);
         foreach (long? result in results)

@@ -27,8 +27,8 @@ internal sealed partial class ChannelHub
     private readonly MessageQueues queues;
     private readonly OwnSubscribers? reports;
     private readonly Source messages = new(WatchFilter.Messages);
-    private readonly Source changes = new(WatchFilter.OfPrefix([]));
-    private KeyspaceEvents events = KeyspaceEvents.Off;
+    private readonly Source changes = new(WatchFilter.WithoutEvents);
+    private KeyEvents events;
 
     /// <summary>Creates the hub. It watches nothing before the first subscription.</summary>
     /// <param name="router">Finds and calls other nodes.</param>
@@ -50,8 +50,8 @@ internal sealed partial class ChannelHub
     /// <summary>True if all messages come from <see cref="Publish"/>. Such a hub needs no shard, and no other node knows of it.</summary>
     public bool IsLocal => reports is null;
 
-    /// <summary>The keyspace notifications for the subscribers of this node.</summary>
-    public KeyspaceEvents Events
+    /// <summary>The keyspace notifications that this node derives from the changes of shards below feature level 4.</summary>
+    public KeyEvents Events
     {
         get => events;
         set
@@ -221,7 +221,7 @@ internal sealed partial class ChannelHub
             ChangeFeed? before, after;
             lock (gate)
             {
-                bool isNeeded = source.Users > 0 && (source == messages || events.IsOn);
+                bool isNeeded = source.Users > 0 && (source == messages || events.AreOn());
                 before = source.Feed;
                 after = source.Feed = isNeeded ? before ?? new ChangeFeed((feed, batch) => Take(source, feed, batch)) : null;
             }
@@ -258,24 +258,32 @@ internal sealed partial class ChannelHub
         Subscriber[] changed;
         lock (gate)
         {
-            while (source.Feed == feed && batch.TryTake(out WatchedChange change))
-            {
-                if (change.Kind != KeyChangeKind.Message)
-                {
-                    // No event fits a collection: the command is unknown.
-                    if (change.Collection is { IsString: false } || PackedValue.Is(change.Value)) continue;
-                    foreach (ChannelMessage one in events.Of(change.Kind, change.Key)) queues.Deliver(one, change.Slot, change.Revision);
-                }
-                else if (change.Key[ReservedKeys.Messages.Length..] is var topic && queues.MayHaveReceiver(topic))
-                {
-                    queues.Deliver(new ChannelMessage(topic.ToArray(), change.Value.ToArray(), key: null), change.Slot, change.Revision);
-                }
-            }
-
+            while (source.Feed == feed && batch.TryTake(out WatchedChange change)) Deliver(change);
             changed = TakeChanged();
         }
 
         Notify(changed);
+    }
+
+    private void Deliver(in WatchedChange change)
+    {
+        if (change.Kind != KeyChangeKind.Message)
+        {
+            DeliverEvent(change, events, KeyspaceEvents.NameOf(change, events), change.Key);
+            return;
+        }
+
+        ReadOnlySpan<byte> topic = change.Key[ReservedKeys.Messages.Length..];
+        if (EventTopic.TryRead(topic, out KeyEvents channels, out ReadOnlySpan<byte> name))
+            DeliverEvent(change, channels, name, change.Value);
+        else if (queues.MayHaveReceiver(topic))
+            queues.Deliver(new ChannelMessage(topic.ToArray(), change.Value.ToArray(), key: null), change.Slot, change.Revision);
+    }
+
+    private void DeliverEvent(in WatchedChange change, KeyEvents channels, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)
+    {
+        if (changes.Users == 0) return; // no subscription can match
+        foreach (ChannelMessage one in KeyspaceEvents.MessagesOf(channels, name, key)) queues.Deliver(one, change.Slot, change.Revision);
     }
 
     private void Notify(Subscriber[] changed)

@@ -1,30 +1,29 @@
 using System.Text;
 using Gache.Commands.Channels;
+using Gache.Replication.History;
 using Gache.Store;
 using Gache.Store.Changes;
 
 namespace Gache.Node.Channels;
 
-/// <summary>The keyspace notifications that are on, as the letters of Redis's <c>notify-keyspace-events</c>.</summary>
-/// <param name="Letters">The letters, in the order in which Redis shows them.</param>
-internal sealed record KeyspaceEvents(string Letters)
+/// <summary>The forms that keyspace notifications have in Redis: the letters of their setting, and their messages.</summary>
+internal static class KeyspaceEvents
 {
     private const string Classes = "g$lshzxetd";
-    private const string AllLetters = Classes + "nKEm";
+    private const string Letters = Classes + "nKEm"; // one for each bit of KeyEvents
 
-    /// <summary>No notifications.</summary>
-    public static KeyspaceEvents Off { get; } = new("");
-
-    /// <summary>True if any change is reported.</summary>
-    public bool IsOn => Letters.AsSpan().ContainsAny("KE") && Letters.AsSpan().ContainsAny("Ag$x");
-
-    /// <summary>Reads the letters. Returns null if one is unknown. Those of events that gache lacks are accepted.</summary>
-    public static KeyspaceEvents? Parse(string letters)
+    /// <summary>Reads the letters of <c>notify-keyspace-events</c>. Returns null if one is unknown.</summary>
+    public static KeyEvents? Parse(string letters)
     {
         letters = letters.Replace("A", Classes, StringComparison.Ordinal);
-        if (!letters.All(AllLetters.Contains)) return null;
-        return new(string.Concat(AllLetters.Where(letters.Contains)).Replace(Classes, "A", StringComparison.Ordinal));
+        return letters.All(Letters.Contains)
+            ? (KeyEvents)letters.Aggregate(0, static (all, letter) => all | (1 << Letters.IndexOf(letter, StringComparison.Ordinal)))
+            : null;
     }
+
+    /// <summary>Returns the letters, in the order in which Redis shows them.</summary>
+    public static string LettersOf(KeyEvents events) =>
+        string.Concat(Letters.Where((_, bit) => ((int)events & (1 << bit)) != 0)).Replace(Classes, "A", StringComparison.Ordinal);
 
     /// <summary>Returns true if notifications can reach a topic.</summary>
     public static bool MayReach(byte[] topic)
@@ -35,26 +34,29 @@ internal sealed record KeyspaceEvents(string Letters)
         return beginning.AsSpan().StartsWith(first) || first.StartsWith(beginning);
     }
 
-    /// <summary>Returns the notifications of a change. Every new string is a <c>set</c>, because the history knows no commands.</summary>
-    public List<ChannelMessage> Of(KeyChangeKind kind, ReadOnlySpan<byte> storedKey)
+    /// <summary>Returns the event for a change that a shard below feature level 4 has made; empty for none.</summary>
+    /// <remarks>Its history knows no commands. So every new string is a <c>set</c>, and no event fits a changed collection.</remarks>
+    public static ReadOnlySpan<byte> NameOf(scoped in WatchedChange change, KeyEvents wanted) => change.Kind switch
     {
-        (char letter, string name) = kind switch
-        {
-            KeyChangeKind.Put => ('$', "set"),
-            KeyChangeKind.Delete => ('g', "del"),
-            _ => ('x', "expired"),
-        };
+        KeyChangeKind.Put when change.Collection is { IsString: false } || PackedValue.Is(change.Value) => default,
+        KeyChangeKind.Put when wanted.HasFlag(KeyEvents.Strings) => "set"u8,
+        KeyChangeKind.Delete when wanted.HasFlag(KeyEvents.Generic) => "del"u8,
+        KeyChangeKind.Expire when wanted.HasFlag(KeyEvents.Expired) => "expired"u8,
+        _ => default,
+    };
+
+    /// <summary>Returns the messages of an event, one for each kind of channel.</summary>
+    public static List<ChannelMessage> MessagesOf(KeyEvents channels, ReadOnlySpan<byte> name, ReadOnlySpan<byte> storedKey)
+    {
         int database = Databases.Of(storedKey);
-        if (database == Databases.None || !Letters.AsSpan().ContainsAny('A', letter)) return [];
-        byte[] key = Databases.NameOf(storedKey).ToArray(), happened = Encoding.ASCII.GetBytes(name);
+        if (database == Databases.None || name.IsEmpty) return [];
+        byte[] key = Databases.NameOf(storedKey).ToArray(), happened = name.ToArray();
         List<ChannelMessage> messages = [];
-        if (Has('K')) messages.Add(Message("keyspace", key, happened));
-        if (Has('E')) messages.Add(Message("keyevent", happened, key));
+        if (channels.HasFlag(KeyEvents.ByKey)) messages.Add(Message("keyspace", key, happened));
+        if (channels.HasFlag(KeyEvents.ByEvent)) messages.Add(Message("keyevent", happened, key));
         return messages;
 
         ChannelMessage Message(string space, byte[] end, byte[] payload) =>
             new(Topics.Of(TopicKind.Channel, [.. Encoding.ASCII.GetBytes($"__{space}@{database}__:"), .. end]), payload, key);
     }
-
-    private bool Has(char letter) => Letters.Contains(letter, StringComparison.Ordinal);
 }

@@ -5,6 +5,7 @@ using Gache.Node.Batches;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Store;
+using Gache.Store.Settings;
 
 namespace Gache.Node.Clients;
 
@@ -99,8 +100,8 @@ internal sealed record ApiSettings
     /// <summary>True if clients of the Redis protocol may empty database 0.</summary>
     public bool AllowsRedisFlush { get; init; }
 
-    /// <summary>The keyspace notifications with which the node starts.</summary>
-    public Channels.KeyspaceEvents KeyspaceEvents { get; init; } = Channels.KeyspaceEvents.Off;
+    /// <summary>The options that the cluster's settings override. That of the slow log is <see cref="SlowRequest"/>.</summary>
+    public SettingValues Defaults { get; init; } = new();
 
     /// <summary>The Sentinel port; null if there is none.</summary>
     public SentinelOptions? Sentinel { get; init; }
@@ -125,9 +126,6 @@ internal sealed record ApiSettings
 
     /// <summary>How long a command of the Redis protocol may take before its client gets an error. Clients wait a little longer.</summary>
     public TimeSpan RedisTimeout { get; init; } = TimeSpan.FromSeconds(4);
-
-    /// <summary>How long one command may hold the store.</summary>
-    public TimeSpan MaxCommandTime { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The memory for the store, and the live heap up to which a large command may go on, in bytes.</summary>
     public (long StoreBytes, long HeapBytes) LargeCommandMemory { get; init; } = (long.MaxValue, long.MaxValue);

@@ -11,9 +11,9 @@ internal sealed class RequestTimer(ApiSettings settings, Action countSlow, Func<
 
     private const long Second = 1_000_000; // microseconds
 
-    private readonly Func<long> clock = microseconds ?? (settings.IsAccessLogged
-        ? static () => (long)(TimeProvider.System.GetTimestamp() * (1e6 / TimeProvider.System.TimestampFrequency))
-        : static () => Environment.TickCount64 * 1_000);
+    private static readonly Func<long> Coarse = static () => Environment.TickCount64 * 1_000;
+
+    private Func<long> clock = microseconds ?? (settings.IsAccessLogged ? Exact : Coarse);
 
     private readonly long slowMicroseconds =
         settings.SlowRequest == TimeSpan.Zero ? long.MaxValue : (long)settings.SlowRequest.TotalMicroseconds;
@@ -34,6 +34,14 @@ internal sealed class RequestTimer(ApiSettings settings, Action countSlow, Func<
 
     /// <summary>Returns true if a request that took so many microseconds is slow.</summary>
     public bool IsSlow(long took) => took >= slowMicroseconds;
+
+    /// <summary>Changes to an exact clock for good, because times of a few milliseconds matter. The time does not jump.</summary>
+    public void BecomeExact()
+    {
+        if (clock != Coarse) return;
+        long offset = Coarse() - Exact();
+        clock = () => Exact() + offset;
+    }
 
     /// <summary>Counts a slow request.</summary>
     /// <param name="others">The end of its line, which counts the requests that got none; empty if there were none.</param>
@@ -57,4 +65,6 @@ internal sealed class RequestTimer(ApiSettings settings, Action countSlow, Func<
             return true;
         }
     }
+
+    private static long Exact() => (long)(TimeProvider.System.GetTimestamp() * (1e6 / TimeProvider.System.TimestampFrequency));
 }

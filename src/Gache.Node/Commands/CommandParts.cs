@@ -34,7 +34,7 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     public Action<string>? OnCaughtError { get; set; }
 
     /// <summary>The measured limits of commands; null if only their work is counted.</summary>
-    public CommandLimits? Limits { get; init; }
+    public CommandLimits? Limits { get; set; }
 
     /// <summary>Stops the long script that runs at this node.</summary>
     public ScriptKill LongScript { get; } = new();

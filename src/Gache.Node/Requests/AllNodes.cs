@@ -23,6 +23,9 @@ internal enum NodeQuestion : byte
 
     /// <summary>Returns the next lines for MONITOR.</summary>
     ReadMonitor = 6,
+
+    /// <summary>Exchanges the cluster's settings.</summary>
+    MergeSettings = 16,
 }
 
 /// <summary>One node's reply to a question.</summary>

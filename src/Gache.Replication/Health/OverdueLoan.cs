@@ -14,18 +14,18 @@ internal sealed class OverdueLoan(StepState state, StoreLoan loan)
     private readonly RaftCore core = state.Core;
 
     // No rehearsal with its undoing, and no apply, takes so long.
-    private readonly long limitTicks = state.Options.LongRequestTicks;
+    private long LimitTicks => state.Options.LongRequestTicks(state.Settings.LongestCommandTime);
 
     /// <summary>The reason why this node cannot serve; null unless the store is overdue.</summary>
-    public Alarm? Alarm => loan.IsOut && loan.Ticks >= limitTicks ? new Alarm(AlarmCode.StoreBlocked, Describe()) : null;
+    public Alarm? Alarm => loan.IsOut && loan.Ticks >= LimitTicks ? new Alarm(AlarmCode.StoreBlocked, Describe()) : null;
 
     /// <summary>Counts ticks that have passed during a loan.</summary>
     public void Tick(long passed)
     {
-        bool wasOverdue = loan.Ticks >= limitTicks;
-        if (passed == 0 || (loan.Ticks += passed) < limitTicks) return;
+        bool wasOverdue = loan.Ticks >= LimitTicks;
+        if (passed == 0 || (loan.Ticks += passed) < LimitTicks) return;
         if (!wasOverdue) state.Logger.StoreBlocked(Describe());
-        if (loan.Ticks >= EndFactor * limitTicks) state.End(new NodeEnd(NodeEndReason.Broken, Describe()));
+        if (loan.Ticks >= EndFactor * LimitTicks) state.End(new NodeEnd(NodeEndReason.Broken, Describe()));
         else if (state.IsLeader) Resign();
     }
 

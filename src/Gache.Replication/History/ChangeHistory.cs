@@ -103,6 +103,9 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         set => Volatile.Write(ref listener, value);
     }
 
+    /// <inheritdoc cref="KeyValueStore.LastRevisionWithoutEvents"/>
+    internal ulong LastRevisionWithoutEvents => store.LastRevisionWithoutEvents;
+
     /// <summary>The slots whose changes are known. <see cref="Look"/> reads this together with <see cref="Top"/>.</summary>
     internal Coverage Coverage => coverage;
 

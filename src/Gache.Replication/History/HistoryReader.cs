@@ -127,18 +127,20 @@ public static class HistoryReader
                 if (piece.IsRead) from = Math.Min(from, piece.From);
             }
 
-            if (from >= look.Top)
+            ulong last = filter == WatchFilter.WithoutEvents ? history.LastRevisionWithoutEvents : ulong.MaxValue;
+            if (from >= Math.Min(look.Top, last))
             {
                 for (int i = 0; i < pieces.Count; i++) pieces[i] = Advance(pieces[i], look.Top);
                 return Answer(look, pieces, default, look.End, isAtEnd: true);
             }
 
-            if (TryScan(look, filter, pieces, from, maxBytes) is { } answer) return answer;
+            if (TryScan(look, filter, pieces, from, last, maxBytes) is { } answer) return answer;
         }
     }
 
     /// <summary>Searches the chunks. Returns null if the first one was deleted before the search began.</summary>
-    private static HistoryAnswer? TryScan(in HistoryLook look, WatchFilter filter, List<HistoryPiece> pieces, ulong from, int maxBytes)
+    private static HistoryAnswer? TryScan(
+        in HistoryLook look, WatchFilter filter, List<HistoryPiece> pieces, ulong from, ulong last, int maxBytes)
     {
         HistoryChunk[] list = look.Chunks.List;
         int first = 0;
@@ -168,6 +170,7 @@ public static class HistoryReader
                     if (record.Revision > from && record.Kind != HistoryChunk.SlotMark)
                     {
                         bool isWanted = filter.Includes(record.Slot) && filter.Matches(record.Key) && IsNew(pieces, record)
+                            && record.Revision <= last
                             && (record.Kind == (byte)KeyChangeKind.Message) == filter.IsForMessages;
                         bool isFull = looked > MaxLookedBytes || (isWanted && found is not null && found.Length + record.Bytes > maxBytes);
                         if (isFull)

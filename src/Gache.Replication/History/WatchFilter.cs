@@ -17,6 +17,9 @@ public sealed class WatchFilter
     /// <remarks>It is sent as an ordinary prefix. So a shard of an earlier version answers it, with nothing.</remarks>
     public static WatchFilter Messages { get; } = OfPrefix(ReservedKeys.Messages);
 
+    /// <summary>The filter for the changes of all keys that a shard has made below feature level 4. They have no notifications.</summary>
+    public static WatchFilter WithoutEvents { get; } = OfPrefix([]);
+
     /// <summary>True if this filter equals <see cref="Messages"/>.</summary>
     public bool IsForMessages { get; }
 

@@ -153,7 +153,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
 
         space.Look();
         (rehearsal.MaxGroupBytes, rehearsal.MaxGrowthBytes) = (space.MaxGroupBytes, space.FreeMemoryBytes);
-        next.DeadlineTick = state.NowTick + state.Options.LongRequestTicks;
+        next.DeadlineTick = state.NowTick + state.LongRequestTicks;
         Refusal? noSpace = Begin(isLong: true);
         var run = lent = new LongRun(next, core.LastIndex, core.Term, state.NowTick);
         loan.Begin(() =>

@@ -180,6 +180,7 @@ internal sealed class ApiHost : IAsyncDisposable
         if (Parts.Access is { } access) await access.DisposeAsync().ConfigureAwait(false);
         await app.DisposeAsync().ConfigureAwait(false);
         joinClient.Dispose();
+        Parts.SettingsExchange.Dispose();
         meter.Dispose();
         clients.Dispose();
         tracing?.Dispose();

@@ -1,5 +1,6 @@
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Life;
 using Gache.Primitives;
@@ -9,6 +10,7 @@ using Gache.Replication.Membership;
 using Gache.Replication.Transport;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Options;
+using Gache.Store;
 
 namespace Gache.Server.Hosting;
 
@@ -18,7 +20,7 @@ internal static class NodeStart
     /// <summary>Opens the folder and starts to listen. The caller must start the node.</summary>
     public static ShardNode Open(
         ServerOptions options, MemoryPlan memory, JoinClient joins, ClusterKeys? keys, CallPart calls, ClusterPart? cluster,
-        ILoggerFactory log)
+        LiveSettings settings, ILoggerFactory log)
     {
         var node = new ShardNodeOptions
         {
@@ -31,7 +33,7 @@ internal static class NodeStart
             Replica = memory.Replica with
             {
                 RequestTimeout = options.RequestTimeout,
-                MaxCommandTime = options.MaxCommandTime,
+                Settings = settings,
                 MaxGroupBytes = memory.LargeCommandHeapBytes,
                 Evict = options.Evict,
             },
@@ -74,10 +76,10 @@ internal static class NodeStart
     private static SharedOptions SharedOptionsOf(ServerOptions options, MemoryPlan memory) => SharedOptions.Of(
         ("--evict", options.Evict?.ToString() ?? "not set"),
         ("--max-value", ByteSize.Format(memory.MaxValueBytes)),
-        ("--max-command-time", $"{(long)options.MaxCommandTime.TotalMilliseconds}ms"),
+        ("--max-command-time", $"{(long)options.Defaults.MaxCommandTime.TotalMilliseconds}ms"),
         ("--redis-mode", options.RedisMode == RedisMode.Standalone ? "standalone" : "cluster"),
         ("--redis-flush", options.AllowsRedisFlush ? "on" : "off"),
-        ("--redis-notify", options.KeyspaceEvents.IsOn ? options.KeyspaceEvents.Letters : "off"),
+        ("--redis-notify", options.Defaults.Events.AreOn() ? KeyspaceEvents.LettersOf(options.Defaults.Events) : "off"),
         ("--sentinel-name", options.Sentinel?.Name ?? "none (no --sentinel-port)"),
         ("--requirepass", options.HasPassword ? "set" : "not set"));
 

@@ -159,10 +159,11 @@ internal sealed partial class ServerProcess(
         ShardNode? node = null;
         try
         {
-            node = NodeStart.Open(options, memory, new JoinClient(http), keys, calls, cluster, log);
+            node = NodeStart.Open(options, memory, new JoinClient(http), keys, calls, cluster, host.Parts.Live, log);
             if (cluster is null) ClusterLink.CheckThatNoneIsNeeded(node);
             cluster?.Attach(node, host, memory.WatchBytes);
             node.Start();
+            if (host.Settings.IsJoinable) host.Parts.SettingsExchange.Start();
         }
         catch (Exception failure) when (NodeStart.ExitCodeOf(failure) is not null)
         {
@@ -268,7 +269,7 @@ internal sealed partial class ServerProcess(
         MovesRedisClients = options.MovesRedisClients,
         RedisMode = options.RedisMode,
         AllowsRedisFlush = options.AllowsRedisFlush,
-        KeyspaceEvents = options.KeyspaceEvents,
+        Defaults = options.Defaults,
         Sentinel = options.Sentinel,
         CloseClientsAfter = options.CloseClientsAfter,
         Evicts = options.Evict is not null,
@@ -276,7 +277,6 @@ internal sealed partial class ServerProcess(
         ForwardTimeout = options.RequestTimeout + TimeSpan.FromSeconds(1),
         LeaderTimeout = Router.LeaderTimeoutFor(options.RequestTimeout),
         RedisTimeout = options.RequestTimeout * 4 / 5,
-        MaxCommandTime = options.MaxCommandTime,
         OtlpEndpoint = options.OtlpEndpoint,
         IsAccessLogged = options.IsAccessLogged,
         SlowRequest = options.SlowRequest,

@@ -1,9 +1,9 @@
 using System.Net;
-using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Store.Eviction;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Options;
@@ -33,8 +33,8 @@ internal abstract record GivenOptions
     /// <summary>True if clients of the Redis protocol may empty database 0.</summary>
     public bool AllowsRedisFlush { get; set; }
 
-    /// <summary>The keyspace notifications for subscribers at this node.</summary>
-    public KeyspaceEvents KeyspaceEvents { get; set; } = KeyspaceEvents.Off;
+    /// <summary>The options that the cluster's settings override.</summary>
+    public SettingValues Defaults { get; set; } = new();
 
     /// <summary>The largest value in bytes; null if it follows the memory and the feature level.</summary>
     public int? MaxValueBytes { get; set; }
@@ -47,9 +47,6 @@ internal abstract record GivenOptions
 
     /// <summary>How long a request may take before it is answered 503 or 504.</summary>
     public TimeSpan RequestTimeout { get; set; } = OptionTable.DefaultRequestTimeout;
-
-    /// <summary>How long a command, a transaction or a script may run.</summary>
-    public TimeSpan MaxCommandTime { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The least time for which a leader may be silent before an election begins.</summary>
     public TimeSpan ElectionTimeout { get; set; } = OptionTable.DefaultElectionTimeout;

@@ -75,8 +75,8 @@ internal static class OptionTable
         new("redis-flush", null, "off", "lets FLUSHDB and FLUSHALL empty database 0, which also holds the keys of HTTP clients",
             OptionValues.RedisFlush),
         new("redis-notify", "LETTERS", "none",
-            "keyspace notifications for this node's subscribers, as in Redis: K or E for the kind of channel, "
-            + "and $ (set), g (del), x (expired) or A (all)",
+            "keyspace notifications, as in Redis: K or E for the kind of channel, "
+            + "and A or some of g$lshzxetn for the events; CONFIG SET overrides it",
             OptionValues.RedisNotify),
         new("sentinel-port", "PORT", "none",
             "port at which this node answers as a Redis Sentinel, usually 26379; it turns on --redis-mode standalone",

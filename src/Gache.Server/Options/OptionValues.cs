@@ -4,6 +4,7 @@ using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Store;
 using Gache.Store.Eviction;
 using Gache.Store.Slots;
 
@@ -176,10 +177,10 @@ internal static class OptionValues
 
     public static string? RedisNotify(OptionsDraft draft, string value)
     {
-        if (KeyspaceEvents.Parse(value) is not { IsOn: true } events)
-            return "use K or E together with $, g, x or A, for example KEA; the case of the letters matters";
+        if (KeyspaceEvents.Parse(value) is not { } events || !events.AreOn())
+            return "use K or E together with A or some of g$lshzxetn, for example KEA; the case of the letters matters";
 
-        draft.KeyspaceEvents = events;
+        draft.Defaults = draft.Defaults with { Events = events };
         return null;
     }
 
@@ -241,7 +242,8 @@ internal static class OptionValues
 
     public static string? RequestTimeout(OptionsDraft draft, string value) => TimeLimit(value, time => draft.RequestTimeout = time);
 
-    public static string? MaxCommandTime(OptionsDraft draft, string value) => TimeLimit(value, time => draft.MaxCommandTime = time);
+    public static string? MaxCommandTime(OptionsDraft draft, string value) =>
+        TimeLimit(value, time => draft.Defaults = draft.Defaults with { MaxCommandTime = time });
 
     private static string? TimeLimit(string value, Action<TimeSpan> set)
     {

@@ -8,7 +8,9 @@ using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
+using Gache.Node.Settings;
 using Gache.Primitives;
+using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Resp.Sentinel;
@@ -60,6 +62,7 @@ internal sealed class RedisServer : SessionHost
         // A Sentinel port speaks only for itself, so other nodes cannot ask it.
         AllNodes = rows == RedisCommands.ByName ? node.AllNodes : new AllNodes(Router, settings.AdvertisedApi);
         SlowLog = new SlowLog(AllNodes, Router.Time, hasPeers: settings.IsJoinable);
+        node.Live.Follow(SlowLog.Use);
         ConnectedClients.Serve(this);
         if (settings.IsJoinable) SessionIdBase = node.Commands.Random.NextInt64(MaxSessionIdBase); // no other process has these ids
     }
@@ -120,6 +123,12 @@ internal sealed class RedisServer : SessionHost
 
     /// <summary>The last slow commands.</summary>
     public SlowLog SlowLog { get; }
+
+    /// <inheritdoc cref="NodeParts.Live"/>
+    public LiveSettings Live => node.Live;
+
+    /// <inheritdoc cref="NodeParts.SettingsExchange"/>
+    public SettingsExchange SettingsExchange => node.SettingsExchange;
 
     /// <summary>Asks all living nodes.</summary>
     public AllNodes AllNodes { get; }
@@ -184,7 +193,7 @@ internal sealed class RedisServer : SessionHost
         Counters.Count(command, outcome.Error, microseconds);
         if (Sentinel is null) CountOutcome(command, args, outcome);
         bool isSlow = Timer.IsSlow(microseconds);
-        if (isSlow && command is not null) SlowLog.Add(session, command, args, microseconds);
+        if (SlowLog.Takes(microseconds) && command is not null) SlowLog.Add(session, command, args, microseconds);
         if (isSlow || Timer.LogsAll || AccessLog is not null) log.Ended(session, command, args, outcome.Error, microseconds);
     }
 

@@ -55,7 +55,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params string[] 
         new("memory-full", "the store is full. Delete keys, let them expire, name a cache in --evict, or raise --max-memory", "OOM "),
         new("disk-full", "a disk of the shard is nearly full. Free space there; /readyz names the node", "MISCONF "),
         new("cross-shard", "its keys are in different shards. Give them the same {tag}", "CROSSSLOT "),
-        new("unsupported-setting", "gache has options instead of CONFIG SET. Turn that off in the library, and see gache --help",
+        new("unsupported-setting", "CONFIG SET does not have this setting. Turn that off in the library, and see gache --help",
             "ERR CONFIG has only", "ERR gache never evicts"),
         Unsupported,
         FeatureLevel,

@@ -101,7 +101,7 @@ internal static class ScanCommands
         var listing = new KeyListing(session, args.Span(1).ToArray());
         await session.Server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
         ApiSettings settings = session.Server.Settings;
-        long endsAt = session.Server.NowMilliseconds + (long)settings.MaxCommandTime.TotalMilliseconds;
+        long endsAt = session.Server.NowMilliseconds + (long)session.Server.Live.Values.MaxCommandTime.TotalMilliseconds;
         List<byte[]> pages = []; // encoded, so they take no more memory than the reply
         var page = new ByteWriter();
         var writer = new RespWriter(page);

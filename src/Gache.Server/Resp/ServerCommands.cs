@@ -16,8 +16,11 @@ internal static class ServerCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("COMMAND", CommandSyntax, -1, "describes commands; without a subcommand, all of them") with { Answer = CommandList.Answer },
-        Of("CONFIG", "GET pattern… \\| SET notify-keyspace-events letters", -2,
-            "returns the settings that clients and tools ask for; SET needs `--admin`", Admin) with { Answer = ConfigCommand.Answer },
+        Of("CONFIG", "GET pattern… \\| SET name value…", -2,
+            "returns settings, or changes them for the whole cluster; SET needs `--admin`", Admin) with
+        {
+            Answer = ConfigCommand.Answer, Later = ConfigChange.AnswerAsync, WaitsIf = static args => args.Is(1, "SET"u8),
+        },
         Of("INFO", "[section…]", -1, "describes the node; counters, memory, CPU and keys need `--observe`", Dangerous) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) => reply.Bulk(InfoText.Write(session, args)),

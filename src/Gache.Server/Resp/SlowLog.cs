@@ -4,19 +4,17 @@ using Gache.Node.Access;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Primitives;
+using Gache.Store.Settings;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Keeps the last commands that took longer than <c>--slow-request</c>, and answers SLOWLOG.</summary>
+/// <summary>Keeps the last commands that took longer than <c>slowlog-log-slower-than</c>, and answers SLOWLOG.</summary>
 /// <remarks>
 /// Only a client that may read all keys sees arguments (P13). A token is never kept: commands on the connection keep only their name, and
 /// unknown commands, such as a misspelt AUTH, are left out.
 /// </remarks>
 internal sealed class SlowLog
 {
-    /// <summary>The most entries (P10). The oldest one makes room.</summary>
-    public const int MaxEntries = 128;
-
     private const int MaxArguments = 32;
     private const int MaxArgumentBytes = 128;
     private const int MaxEntryBytes = (MaxArguments * (MaxArgumentBytes + 48)) + 512; // as a reply
@@ -26,6 +24,8 @@ internal sealed class SlowLog
     private readonly TimeProvider time;
     private readonly bool hasPeers;
     private long nextId;
+    private long leastMicroseconds = long.MaxValue;
+    private int maxEntries;
 
     /// <summary>Creates the log.</summary>
     /// <param name="nodes">Brings the questions about it.</param>
@@ -55,14 +55,29 @@ internal sealed class SlowLog
     public static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         long count = DefaultCount;
-        if (args.Is(1, "LEN"u8)) reply.Number((await AskAsync(MaxEntries).ConfigureAwait(false)).Length);
+        int all = session.Server.Live.Values.SlowLogLength;
+        if (args.Is(1, "LEN"u8)) reply.Number((await AskAsync(all).ConfigureAwait(false)).Length);
         else if (args.Is(1, "RESET"u8)) await ResetAsync(session, reply).ConfigureAwait(false);
         else if (args.Count == 3 && (!Numbers.TryParse(args.Span(2), out count) || count < -1))
             reply.Error("ERR count should be greater than or equal to -1");
-        else Write(session, await AskAsync(count is -1 or > MaxEntries ? MaxEntries : (int)count).ConfigureAwait(false), reply);
+        else Write(session, await AskAsync(count == -1 || count > all ? all : (int)count).ConfigureAwait(false), reply);
 
         Task<SlowCommand[]> AskAsync(int most) => NewestAsync(session.Server.AllNodes, most, session.TimeForOtherNodes());
     }
+
+    /// <summary>Takes new settings. The oldest entries go if there are too many (P10).</summary>
+    public void Use(SettingValues values)
+    {
+        lock (entries)
+        {
+            leastMicroseconds = values.SlowLogMicroseconds < 0 ? long.MaxValue : values.SlowLogMicroseconds;
+            maxEntries = values.SlowLogLength;
+            while (entries.Count > maxEntries) entries.Dequeue();
+        }
+    }
+
+    /// <summary>Returns true if a command that took so long belongs into the log.</summary>
+    public bool Takes(long microseconds) => microseconds >= leastMicroseconds;
 
     /// <summary>Adds a slow command.</summary>
     public void Add(RedisSession session, RedisCommand command, in RespArgs args, long microseconds)
@@ -80,9 +95,9 @@ internal sealed class SlowLog
         DateTimeOffset now = time.GetUtcNow();
         lock (entries)
         {
-            if (entries.Count == MaxEntries) entries.Dequeue();
             if (hasPeers) nextId = Math.Max(nextId, (now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
             entries.Enqueue(new(nextId++, now.ToUnixTimeSeconds(), microseconds, words, args.Count, client.Address, client.Name));
+            if (entries.Count > maxEntries) entries.Dequeue();
         }
     }
 

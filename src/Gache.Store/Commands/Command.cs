@@ -109,7 +109,8 @@ public static class Command
             return command.Length == HeadBytes;
         }
 
-        if (kind.IsOfSlots() || kind.IsOfKeys() || kind is CommandKind.Level or CommandKind.Effects or CommandKind.EffectsPart)
+        if (kind.IsOfSlots() || kind.IsOfKeys()
+            || kind is CommandKind.Level or CommandKind.Effects or CommandKind.EffectsPart or CommandKind.Settings)
         {
             view = new CommandView(kind, time, default, command[HeadBytes..]);
             return true;

@@ -76,6 +76,9 @@ public enum CommandKind : byte
 
     /// <summary>Has effects of a large command. It counts only together with the following entries, up to one of the kind above.</summary>
     EffectsPart = 24,
+
+    /// <summary>Changes the settings that the shard keeps (see <see cref="Store.Settings.ShardSettings"/>).</summary>
+    Settings = 25,
 }
 
 /// <summary>Groups of command kinds.</summary>
@@ -86,7 +89,7 @@ internal static class CommandKinds
 
     /// <summary>Returns true if a command of this kind can have no options. An addition needs them for the number to add, and a touch for the time to live.</summary>
     public static bool IsPlain(this CommandKind kind) =>
-        kind is (>= CommandKind.Set and <= CommandKind.Recover) or (>= CommandKind.Txn and <= CommandKind.EffectsPart);
+        kind is (>= CommandKind.Set and <= CommandKind.Recover) or (>= CommandKind.Txn and <= CommandKind.Settings);
 
     /// <summary>Returns true if the command changes one key. Only such a command can have options.</summary>
     public static bool IsOfKey(this CommandKind kind) => kind is CommandKind.Set or CommandKind.Put or CommandKind.Delete or CommandKind.Add or CommandKind.Touch;

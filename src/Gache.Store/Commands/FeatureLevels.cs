@@ -21,7 +21,7 @@ public static class FeatureLevels
     /// <summary>Adds effects, receipts, dates of expiry, transactions on several slots, and the deletion of all of database 0.</summary>
     public const uint Third = 3;
 
-    /// <summary>Adds groups of entries, the expiry of fields, and the release of kept answers by numbered writes.</summary>
+    /// <summary>Adds groups of entries, settings, the expiry of fields, and the release of kept answers by numbered writes.</summary>
     public const uint Fourth = 4;
 
     /// <summary>The latest level that this version can apply.</summary>
@@ -34,7 +34,7 @@ public static class FeatureLevels
         CommandKind.Adopt => Second,
         CommandKind.Txn when TxnCommand.SpansSlots(command) => Third,
         CommandKind.Effects => Third,
-        CommandKind.EffectsPart => Fourth,
+        CommandKind.EffectsPart or CommandKind.Settings => Fourth,
         CommandKind.DeleteRange when DeleteRangeCommand.Parse(command[Command.HeadBytes..]) is { Prefix.IsEmpty: true } => Third,
         CommandKind.Txn when (command[Command.HeadBytes] & TxnView.SecondLevelFlag) != 0 => Second,
         _ => First,

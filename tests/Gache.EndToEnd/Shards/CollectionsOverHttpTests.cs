@@ -98,7 +98,7 @@ public sealed class CollectionsOverHttpTests
             (await cluster.Client.SendAsync(HttpMethod.Post, owner.Url + "/cluster/upgrade", "{}"u8.ToArray())).Status == 200);
         await cluster.ReadyAsync();
         using RespClient redis = await RespClient.OpenAsync(released.Port), events = await RespClient.OpenAsync(owner.Port);
-        await events.AskLinesAsync("CONFIG SET notify-keyspace-events EA", "SUBSCRIBE __keyevent@0__:set");
+        await events.AskLinesAsync("CONFIG SET notify-keyspace-events EA", "SUBSCRIBE __keyevent@0__:setbit");
         await using Watching there = new([present], $"prefix={Tag}"), old = new([released], $"prefix={Tag}");
         await Task.WhenAll(there.StandsAsync(), old.StandsAsync());
 
@@ -111,7 +111,7 @@ public sealed class CollectionsOverHttpTests
             Assert.Equal([.. new byte[20_000], 0x80], BytesOf(key));
         }
 
-        Assert.Equal("[\"message\" \"__keyevent@0__:set\" \"{b}bits\"]", await events.ReadAsync());
+        Assert.Equal("[\"message\" \"__keyevent@0__:setbit\" \"{b}bits\"]", await events.ReadAsync());
         Assert.Equal(":0", await redis.AskLineAsync("SETBIT {b}bits 79999999 1"));
         await Wait.UntilAsync("the long string is told", () => Task.FromResult(there.Changes.Count() == 2));
         Assert.Equal("string 10000000", Describe(there.Changes.Last().Data));

@@ -160,7 +160,7 @@ public sealed class DatabaseTests
     public async Task A_flush_is_one_entry_unless_that_would_take_too_long(int maxMilliseconds, bool isOneEntry)
     {
         await using RedisNode node = await StartInMemoryAsync(
-            Way.Leader, all => WithFlush(all) with { MaxCommandTime = TimeSpan.FromMilliseconds(maxMilliseconds) });
+            Way.Leader, all => WithFlush(all) with { Defaults = new() { MaxCommandTime = TimeSpan.FromMilliseconds(maxMilliseconds) } });
         node.First.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
         node.First.Fill(Enumerable.Range(0, isOneEntry ? 3_000 : 100_001).Select(static i => $"{(i % 2 == 0 ? "" : "\0gache/7/")}{i}"));
         using RespClient client = await node.ConnectAsync();

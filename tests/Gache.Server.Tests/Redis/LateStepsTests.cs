@@ -121,7 +121,8 @@ public sealed class LateStepsTests
     public async Task Keys_ends_after_the_longest_time_of_a_command()
     {
         const int Pages = 50;
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { MaxCommandTime = TimeSpan.FromSeconds(0.2) });
+        await using TestNode node = await TestNode.StartAsync(
+            settings => settings with { Defaults = new() { MaxCommandTime = TimeSpan.FromSeconds(0.2) } });
         node.Shard.LooksAtKeys = true;
         node.Shard.Fill(Enumerable.Range(0, Pages * ScanQuery.MaxKeysOfPage).Select(static i => $"{i}"));
         int pages = 0;

@@ -130,10 +130,10 @@ public sealed partial class MonitoringTests
         step = 20_000;
         await client.AskLinesAsync([.. Enumerable.Range(1, 200).Select(static i => $"GET k{i}")]);
         step = 0;
-        Assert.Equal($":{SlowLog.MaxEntries}", await client.AskLineAsync("SLOWLOG LEN"));
+        Assert.Equal(":128", await client.AskLineAsync("SLOWLOG LEN"));
         Assert.Matches(@"^\[\[:200 .*""k200"".*\[:199 .*""k199""[^\[]*$", await client.AskLineAsync("SLOWLOG GET 2"));
         Assert.Equal(10, (await client.AskLineAsync("SLOWLOG GET")).Split("\"GET\"").Length - 1);
-        Assert.Equal(SlowLog.MaxEntries, (await client.AskLineAsync("SLOWLOG GET -1")).Split("\"GET\"").Length - 1);
+        Assert.Equal(128, (await client.AskLineAsync("SLOWLOG GET -1")).Split("\"GET\"").Length - 1);
         Assert.StartsWith("-ERR count should be", await client.AskLineAsync("SLOWLOG GET -2"), StringComparison.Ordinal);
         Assert.Equal(["OK", "[]"], await client.AskLinesAsync("SLOWLOG RESET", "SLOWLOG GET"));
         Assert.Equal("[\"slowlog-log-slower-than\" \"10000\"]", await client.AskLineAsync("CONFIG GET slowlog-log*"));

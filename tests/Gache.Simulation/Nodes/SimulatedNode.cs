@@ -159,7 +159,7 @@ internal sealed class SimulatedNode : INodeThreads
         Slots = world.IsCluster && Machine == Machine.Shard.Machines[0] && !Machine.Shard.IsFounded ? Machine.Shard.Slots : null,
         KnownLevel = KnownLevel,
         BootstrapLevel = Machine.FoundsAt,
-        Replica = world.ReplicaOptions,
+        Replica = world.ReplicaOptions with { Settings = new(new() { Events = world.KeyEvents }) },
         Log = NodeSizes.Log,
         Raft = Machine == Machine.Shard.Machines[^1] ? NodeSizes.Core.WithElectionTicks(25) : NodeSizes.Core, // options may differ
         Files = Machine.Disk,

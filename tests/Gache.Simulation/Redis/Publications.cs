@@ -21,6 +21,9 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
     private readonly List<Listener> listeners = [];
     private int lastLooks;
 
+    /// <summary>True if each message is the notification about a key that ends with its number.</summary>
+    public bool AreOfKeys { get; init; }
+
     /// <inheritdoc/>
     public async Task ActAsync(RedisSocket connection, int focus)
     {
@@ -33,6 +36,7 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
             ? $"EVAL publish 1 {channel} {channel} {published.Count - 1}"
             : $"PUBLISH {channel} {published.Count - 1}";
         string[] lines = random.Chance(0.2) ? [line, $"SPUBLISH {channel} -1", $"PUBSUB NUMSUB {channel}"] : [line];
+        if (AreOfKeys) lines = [$"{(random.Chance(0.5) ? "SET" : "GETSET")} {channel}#{published.Count - 1} v"]; // plain, or rehearsed
         RedisReply[] replies = await connection.SendAsync(lines).ConfigureAwait(false);
         message.Reply = replies[0];
         for (int i = 0; i < lines.Length; i++)
@@ -86,7 +90,8 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
     {
         while (listener.Node.Channels.TryTake(listener.Subscriber, out Delivery delivery))
         {
-            int number = int.Parse(Encoding.ASCII.GetString(delivery.Message.Payload), CultureInfo.InvariantCulture);
+            if (AreOfKeys && !delivery.Message.Payload.AsSpan().Contains((byte)'#')) continue; // a key of another client
+            int number = int.Parse(Encoding.ASCII.GetString(delivery.Message.Payload).Split('#')[^1], CultureInfo.InvariantCulture);
             Published one = published[number];
             int last = listener.Got.LastOrDefault(i => published[i].Channel == one.Channel, -1);
             bool hasGap = Enumerable.Range(last + 1, Math.Max(0, number - last - 1))

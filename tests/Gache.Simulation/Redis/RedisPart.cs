@@ -81,7 +81,7 @@ internal sealed class RedisPart : SessionHost, ICallHandler
         var settings = new ApiSettings { AdvertisedApi = "", MaxValueBytes = Options.MaxValueBytes, Memory = new(64 << 20) };
         var router = new Router(node.Time, node.Run, RequestTimeout) { LeaderTimeout = Router.LeaderTimeoutFor(RequestTimeout) };
         var parts = new CommandParts(lasting, faults) { Random = random, AllowsLongStrings = true };
-        return new RedisPart(node, settings, router, parts, lasting, faults);
+        return new RedisPart(node, settings, router, parts, lasting, faults) { Channels = { Events = world.KeyEvents } };
     }
 
     /// <summary>Begins to serve, after the node has started.</summary>

@@ -45,6 +45,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
         modelled = new ModelledKeys(this, random.Fork());
         workloads = plot == RedisPlot.CalmQueues ? [queues] :
             plot == RedisPlot.FullCache ? [new CacheWrites(this), tallies, queues] :
+            plot == RedisPlot.Notifications ? [new Publications(this, random.Fork()) { AreOfKeys = true }] :
             plot == RedisPlot.LargeCommands ? [new LargeTransactions(this, random.Fork()), tallies] :
         [
             tallies, tallies, tallies, new Transfers(this, random.Fork()), new OrderedPairs(this, random.Fork()), modelled, modelled,
@@ -205,4 +206,7 @@ internal enum RedisPlot
 
     /// <summary>All faults of the world meet transactions that fill groups of entries.</summary>
     LargeCommands,
+
+    /// <summary>All faults of the world meet subscribers of keyspace notifications.</summary>
+    Notifications,
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.Primitives;
 using Gache.Store.Commands;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Tests.Items;
 using Xunit;
@@ -74,6 +75,7 @@ public sealed class RestartTests
             if (dice.Next(4) == 0) shard.TimeMilliseconds += (ulong)dice.Next(dice.Next(60) == 0 ? 900_000 : 100);
             shard.Apply(dice.Next(100) == 0 ? OfOperators(dice) : commands.Next(shard.Running, shard.TimeMilliseconds));
             if (i > EntriesOfASeed / 2 && dice.Next(20) == 0) ApplyGroup(shard, commands);
+            if (i > EntriesOfASeed / 2 && i % 50 == 0) ApplySettings(shard, i);
             if (commands.NextSlot() is var slot && shard.Running.IsServed(slot)) shard.Running.AssertWhole(slot);
         }
 
@@ -85,6 +87,14 @@ public sealed class RestartTests
     {
         shard.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
         foreach (byte[] entry in commands.NextEffects(shard.Running, shard.TimeMilliseconds, isLarge: true)) shard.Apply(entry);
+    }
+
+    /// <summary>Turns notifications on by the option, and off and on by a setting.</summary>
+    private static void ApplySettings(TwinReplicas shard, int step)
+    {
+        ClusterSettings set = ClusterSettings.None.With(SettingId.Events, step % 150 == 0 ? 0 : null, date: (ulong)step);
+        shard.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
+        shard.Apply(new ShardSettings(set, KeyEvents.Misses - 1).EncodeCommand());
     }
 
     /// <summary>Lets more keys expire at once than one entry deletes.</summary>

@@ -4,7 +4,11 @@ using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
+using Gache.Node.Settings;
+using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Server.Options;
+using Gache.Store.Settings;
 
 namespace Gache.Server.Hosting.Clients;
 
@@ -30,17 +34,18 @@ internal sealed class NodeParts
         Clients = new SlowClients(TimeProvider.System, settings.BufferBytes);
         Commands = new CommandParts(settings.Memory, log)
         {
-            Limits = new(TimeProvider.System, settings.MaxCommandTime, settings.Memory, GC.GetAllocatedBytesForCurrentThread)
+            Limits = new(TimeProvider.System, settings.Defaults.MaxCommandTime, settings.Memory, GC.GetAllocatedBytesForCurrentThread)
             {
                 StoreBytes = settings.LargeCommandMemory.StoreBytes,
                 HasFreeMemory = new FreeHeap(settings.LargeCommandMemory.HeapBytes).Has,
             },
             AllowsLongStrings = settings.AllowsLongStrings,
         };
-        Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log)
-        {
-            Events = settings.KeyspaceEvents,
-        };
+        Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log);
+        long slow = settings.SlowRequest == TimeSpan.Zero ? -1 : (long)settings.SlowRequest.TotalMicroseconds;
+        Live = new LiveSettings(settings.Defaults with { SlowLogMicroseconds = slow });
+        Live.Follow(Use);
+        SettingsExchange = new SettingsExchange(Live, Router, AllNodes, () => Shard);
         if (!settings.HasLogins) return;
         if (settings.Access is { } options) Access = new AccessKeeper(options, options.Time, log);
         Logins = new Authenticator(Access, settings.Passwords, TimeProvider.System);
@@ -60,6 +65,12 @@ internal sealed class NodeParts
 
     /// <summary>Finds and calls the leaders of slots.</summary>
     public Router Router { get; }
+
+    /// <summary>The settings in force: the cluster's, or else this node's options.</summary>
+    public LiveSettings Live { get; }
+
+    /// <summary>Brings the cluster's settings to all nodes.</summary>
+    public SettingsExchange SettingsExchange { get; }
 
     /// <summary>Asks all living nodes.</summary>
     public AllNodes AllNodes { get; }
@@ -94,4 +105,12 @@ internal sealed class NodeParts
 
     /// <summary>Counts and logs refusals and changes of rights; null if everybody may do everything.</summary>
     public AccessLog? AccessLog { get; }
+
+    private void Use(SettingValues values)
+    {
+        Commands.Limits = Commands.Limits! with { LongTime = values.MaxCommandTime };
+        Channels.Events = values.Events;
+        if (values.SlowLogMicroseconds is >= 0 and var slow && slow < OptionTable.ShortestSlowRequest.TotalMicroseconds)
+            Timer.BecomeExact();
+    }
 }

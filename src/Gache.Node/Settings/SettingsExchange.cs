@@ -1,0 +1,173 @@
+using Gache.Cluster.Slots;
+using Gache.Node.Access;
+using Gache.Node.Requests;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Proposals;
+using Gache.Store.Commands;
+using Gache.Store.Settings;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Settings;
+
+/// <summary>Brings the cluster's settings to all nodes and shards. Both ends of <see cref="NodeQuestion.MergeSettings"/>.</summary>
+/// <remarks>
+/// The question is the caller's settings. The reply is the receiver's shard (16 bytes), whether its log has them (1), and the
+/// receiver's settings. See DESIGN.md.
+/// </remarks>
+internal sealed class SettingsExchange : IDisposable
+{
+    /// <summary>A node compares its settings with the same partner once in so many ticks.</summary>
+    private const int TicksBetweenComparisons = 10;
+
+    private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
+
+    private readonly LiveSettings live;
+    private readonly Router router;
+    private readonly AllNodes nodes;
+    private readonly Func<IShard?> shard;
+    private ITimer? timer;
+    private (NodeId Partner, int TicksLeft) compared;
+
+    /// <summary>Creates the exchange, and replies to other nodes from now on.</summary>
+    /// <param name="live">This node's settings.</param>
+    /// <param name="router">Knows the shards and their leaders.</param>
+    /// <param name="nodes">Asks other nodes.</param>
+    /// <param name="shard">Returns this node's shard, or null while the node starts.</param>
+    public SettingsExchange(LiveSettings live, Router router, AllNodes nodes, Func<IShard?> shard)
+    {
+        (this.live, this.router, this.nodes, this.shard) = (live, router, nodes, shard);
+        nodes.ReplyLaterTo(NodeQuestion.MergeSettings, ReplyAsync);
+    }
+
+    /// <summary>True if some shard is known to be below feature level 4. Its log cannot hold settings.</summary>
+    public bool HasEarlierLevels => Shards().Any(IsOfEarlierLevel);
+
+    /// <summary>Begins to compare settings with other nodes. So a node or a shard gets those that it has missed.</summary>
+    public void Start()
+    {
+        timer = router.Time.CreateTimer(state => _ = CompareAsync(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        timer.Change(Tick, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Changes settings at all living nodes, and in the logs of all shards that have feature level 4.</summary>
+    /// <param name="changes">The new values. Null stands for each node's option.</param>
+    /// <param name="timeLeft">Returns how long this may still take.</param>
+    /// <returns>False if a shard has not confirmed them in time. They may be in force all the same.</returns>
+    public async Task<bool> ChangeAsync(IReadOnlyDictionary<SettingId, long?> changes, Func<TimeSpan> timeLeft)
+    {
+        Set(changes);
+        if (!await SpreadAsync(timeLeft).ConfigureAwait(false)) return false;
+        if (changes.All(change => live.Known.Cluster.ValueOf(change.Key) == change.Value)) return true;
+
+        // An earlier value had a higher version: this node had missed it, and clocks differ. All earlier versions are known now.
+        Set(changes);
+        return await SpreadAsync(timeLeft).ConfigureAwait(false);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => timer?.Dispose();
+
+    private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    private void Set(IReadOnlyDictionary<SettingId, long?> changes)
+    {
+        ulong date = (ulong)router.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        live.Merge(changes.Aggregate(live.Known.Cluster, (all, change) => all.With(change.Key, change.Value, date)));
+    }
+
+    private async Task<bool> SpreadAsync(Func<TimeSpan> timeLeft)
+    {
+        ReadOnlyMemory<byte> question = WriteKnown(new ByteWriter());
+        HashSet<ShardId> confirmed = [];
+        while (timeLeft() is { Ticks: > 0 } left)
+        {
+            ShardId[] shards = [.. Shards()]; // first: a node that knows none yet also knows no node to ask
+            Task<NodeReply[]> asking = nodes.AskAsync(NodeQuestion.MergeSettings, question, Shorter(left / 2, AllNodes.Timeout));
+            await ((Task)asking.WaitAsync(left, router.Time)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!asking.IsCompleted) return false;
+            foreach (NodeReply reply in await asking.ConfigureAwait(false))
+                if (Take(reply) is { } keeper) confirmed.Add(keeper);
+
+            if (shards.Length > 0 && shards.All(one => confirmed.Contains(one) || IsOfEarlierLevel(one))) return true;
+            await Task.Delay(Shorter(timeLeft(), RetryPause), router.Time).ConfigureAwait(false);
+        }
+
+        return false;
+    }
+
+    /// <summary>Merges the settings of a reply. Returns the sender's shard if its log has the settings of the question.</summary>
+    private ShardId? Take(NodeReply reply)
+    {
+        var reader = new ByteReader(reply.Body.Span);
+        (ShardId sender, bool isStored) = (new ShardId(reader.ReadUInt128()), reader.ReadBoolean());
+        if (ClusterSettings.ReadFrom(ref reader) is not { } theirs) return null;
+        live.Merge(theirs);
+        return isStored ? sender : null;
+    }
+
+    private async Task<ReadOnlyMemory<byte>> ReplyAsync(ReadOnlyMemory<byte> question)
+    {
+        var reader = new ByteReader(question.Span);
+        if (ClusterSettings.ReadFrom(ref reader) is not { } theirs) return default;
+        live.Merge(theirs);
+        bool isStored = live.Stored.Includes(theirs) || await TryStoreAsync().ConfigureAwait(false);
+        var reply = new ByteWriter();
+        reply.WriteUInt128(shard()?.Status.Shard.Value ?? UInt128.Zero);
+        reply.WriteBoolean(isStored);
+        return WriteKnown(reply);
+    }
+
+    /// <summary>The replica would propose the settings by itself. A write wakes it, and tells when they are committed.</summary>
+    private async Task<bool> TryStoreAsync()
+    {
+        if (shard() is not { Status: { Role: ReplicaRole.Leader, FeatureLevel: >= FeatureLevels.Fourth } } own) return false;
+        Task<WriteAnswer> write = own.WriteAsync(Grant.Open.Present, live.Known.EncodeCommand()).AsTask();
+        await ((Task)write.WaitAsync(AllNodes.Timeout / 2, router.Time)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await router.Yield();
+        return write.IsCompleted && (await write.ConfigureAwait(false)).Refusal is null;
+    }
+
+    private ReadOnlyMemory<byte> WriteKnown(ByteWriter writer)
+    {
+        live.Known.Cluster.WriteTo(writer);
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>Returns the shards that own slots, in the order of those, and this node's shard.</summary>
+    private IEnumerable<ShardId> Shards() =>
+        (router.Cluster?.Map.OwnersOf(0, Slot.Count - 1) ?? []).Append(shard()?.Status.Shard ?? default).Where(static one => !one.IsNone);
+
+    private bool IsOfEarlierLevel(ShardId id) => shard()?.Status is { } own && own.Shard == id
+        ? own is { HasCaughtUp: true, FeatureLevel: < FeatureLevels.Fourth }
+        : router.Cluster?.LevelOf(id) < FeatureLevels.Fourth;
+
+    private async Task CompareAsync()
+    {
+        if (FindPartner() is { } peer && (peer.Node != compared.Partner || --compared.TicksLeft <= 0))
+        {
+            NodeReply reply =
+                await nodes.AskAsync(peer, NodeQuestion.MergeSettings, WriteKnown(new()), AllNodes.Timeout).ConfigureAwait(false);
+            if (Take(reply) is not null) compared = (peer.Node, TicksBetweenComparisons);
+        }
+
+        timer!.Change(Tick, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Returns the leader of the first other shard. A follower has the log, and needs its leader only to hand over news.</summary>
+    private ClusterPeer? FindPartner()
+    {
+        if (!router.CanCall || shard()?.Status is not { } own) return null;
+        if (own.Role is ReplicaRole.Leader or ReplicaRole.Outside)
+        {
+            return Shards().Where(one => one != own.Shard && !IsOfEarlierLevel(one))
+                .Select(one => router.Cluster?.LeaderOf(one))
+                .FirstOrDefault(static leader => leader is not null);
+        }
+
+        bool hasNews = own.FeatureLevel >= FeatureLevels.Fourth && !live.Stored.Includes(live.Known.Cluster);
+        return hasNews && own.LeaderApi is { } address ? router.NodeAt(address) : null;
+    }
+}

@@ -1,0 +1,33 @@
+using System.IO.Hashing;
+using Gache.Primitives;
+using Gache.Store.Commands;
+using Gache.Store.Settings;
+using Gache.Store.Snapshots;
+
+namespace Gache.Store;
+
+/// <summary>The settings of the cluster, as this shard's log has them.</summary>
+public sealed partial class KeyValueStore
+{
+    private ReadOnlyMemory<byte> encodedSettings; // empty if there are none, so that checksum and snapshot keep their released forms
+
+    /// <summary>The settings. They belong to no slot, so they do not move.</summary>
+    public ShardSettings Settings { get; private set; } = ShardSettings.None;
+
+    private UInt128 ChecksumOfSettings => encodedSettings.IsEmpty ? UInt128.Zero : XxHash128.HashToUInt128(encodedSettings.Span);
+
+    private ApplyResult ApplySettings(in CommandView view)
+    {
+        var given = ShardSettings.Parse(view.Value);
+        Invariant.Holds(given is not null, $"entry {AppliedIndex} has settings that cannot be read");
+        UseSettings(given with { Cluster = Settings.Cluster.Merge(given.Cluster) });
+        return new ApplyResult(ApplyStatus.Done, Revision, false);
+    }
+
+    private void RestoreSettings(ReadOnlySpan<byte> encoded) => UseSettings(encoded.IsEmpty
+        ? ShardSettings.None
+        : ShardSettings.Parse(encoded) ?? throw new SnapshotDamagedException("the snapshot's settings cannot be read"));
+
+    private void UseSettings(ShardSettings next) =>
+        (Settings, Events, encodedSettings) = (next, next.Events, ShardSettings.None.Includes(next) ? default : next.Encode());
+}

@@ -1,0 +1,55 @@
+namespace Gache.Store.Settings;
+
+/// <summary>The settings that a client can change for the whole cluster. The numbers are in the log and in calls between nodes.</summary>
+public enum SettingId
+{
+    /// <summary><see cref="SettingValues.Events"/>.</summary>
+    Events = 0,
+
+    /// <summary><see cref="SettingValues.MaxCommandTime"/>, in milliseconds.</summary>
+    MaxCommandTime = 1,
+
+    /// <summary><see cref="SettingValues.SlowLogMicroseconds"/>.</summary>
+    SlowLogMicroseconds = 2,
+
+    /// <summary><see cref="SettingValues.SlowLogLength"/>.</summary>
+    SlowLogLength = 3,
+}
+
+/// <summary>A value for each <see cref="SettingId"/>. A new object has the defaults.</summary>
+public sealed record SettingValues
+{
+    /// <summary>The keyspace notifications that are wanted.</summary>
+    public KeyEvents Events { get; init; }
+
+    /// <summary>How long one command may hold the store.</summary>
+    public TimeSpan MaxCommandTime { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>The slow log takes the commands that need at least this long; none if it is negative.</summary>
+    public long SlowLogMicroseconds { get; init; } = -1;
+
+    /// <summary>The most entries of the slow log.</summary>
+    public int SlowLogLength { get; init; } = 128;
+
+    /// <summary>Returns the lowest and the highest value that a client may set.</summary>
+    public static (long Least, long Most) RangeOf(SettingId id) => id switch
+    {
+        SettingId.Events => (0, (2 * (long)KeyEvents.Misses) - 1),
+        SettingId.MaxCommandTime => (100, 300_000),
+        SettingId.SlowLogMicroseconds => (-1, long.MaxValue),
+        _ => (0, 1_024),
+    };
+
+    /// <summary>Returns these values, with those in their place that the cluster has set.</summary>
+    public SettingValues With(ClusterSettings set)
+    {
+        ArgumentNullException.ThrowIfNull(set);
+        return new()
+        {
+            Events = (KeyEvents?)set.ValueOf(SettingId.Events) ?? Events,
+            MaxCommandTime = set.ValueOf(SettingId.MaxCommandTime) is { } time ? TimeSpan.FromMilliseconds(time) : MaxCommandTime,
+            SlowLogMicroseconds = set.ValueOf(SettingId.SlowLogMicroseconds) ?? SlowLogMicroseconds,
+            SlowLogLength = (int?)set.ValueOf(SettingId.SlowLogLength) ?? SlowLogLength,
+        };
+    }
+}

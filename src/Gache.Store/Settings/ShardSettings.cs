@@ -1,0 +1,50 @@
+using Gache.Primitives;
+using Gache.Store.Commands;
+
+namespace Gache.Store.Settings;
+
+/// <summary>The settings in a shard's state, and the body of a <see cref="CommandKind.Settings"/> command.</summary>
+/// <remarks>Format, little-endian: the leader's option (4 bytes), then the <see cref="ClusterSettings"/>.</remarks>
+/// <param name="Cluster">The values that clients have set.</param>
+/// <param name="OptionEvents">The notifications that the leader's option asks for. Apply needs them, so they must be in the log.</param>
+public sealed record ShardSettings(ClusterSettings Cluster, KeyEvents OptionEvents)
+{
+    /// <summary>The settings of a shard whose log has none.</summary>
+    public static ShardSettings None { get; } = new(ClusterSettings.None, KeyEvents.None);
+
+    /// <summary>The notifications that the shard publishes.</summary>
+    internal KeyEvents Events =>
+        ((KeyEvents?)Cluster.ValueOf(SettingId.Events) ?? OptionEvents) is var wanted && wanted.AreOn() ? wanted : KeyEvents.None;
+
+    /// <summary>Returns true if a command with the other settings would change nothing.</summary>
+    public bool Includes(ShardSettings other)
+    {
+        ArgumentNullException.ThrowIfNull(other);
+        return OptionEvents == other.OptionEvents && Cluster.Includes(other.Cluster);
+    }
+
+    /// <summary>Encodes the command that merges these settings into those of a shard.</summary>
+    public byte[] EncodeCommand()
+    {
+        var writer = new ByteWriter();
+        Command.WriteHead(writer, CommandKind.Settings);
+        writer.WriteBytes(Encode().Span);
+        return writer.Written.ToArray();
+    }
+
+    /// <summary>Reads settings. Returns null if they are malformed.</summary>
+    internal static ShardSettings? Parse(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        var events = (KeyEvents)reader.ReadUInt32();
+        return ClusterSettings.ReadFrom(ref reader) is { } cluster && reader.Remaining == 0 ? new(cluster, events) : null;
+    }
+
+    internal ReadOnlyMemory<byte> Encode()
+    {
+        var writer = new ByteWriter();
+        writer.WriteUInt32((uint)OptionEvents);
+        Cluster.WriteTo(writer);
+        return writer.WrittenMemory;
+    }
+}

@@ -1,0 +1,120 @@
+using Gache.EndToEnd.Harness;
+using Gache.Tests;
+
+namespace Gache.EndToEnd.Scenarios;
+
+/// <summary>The settings of the cluster, and the keyspace notifications that they turn on.</summary>
+public sealed class SettingsTests
+{
+    private static readonly string[] Options = ["--request-timeout", "60s", "--redis-mode", "standalone"];
+
+    [Fact]
+    public Task A_setting_holds_at_all_members_and_wins_over_the_option_through_restarts() =>
+        StallMeter.RoundWithDiskAsync(TimeSpan.FromSeconds(1), async () =>
+    {
+        await using Shard shard = await Shard.StartAsync(3, [.. Options, "--redis-notify", "Ex"]);
+        await SetAsync(shard.Nodes[1], "Eh");
+        foreach (Node node in shard.Nodes) Assert.Equal("hE", await LettersAsync(node));
+
+        foreach (Node node in shard.Nodes) await node.Process.KillAsync();
+        await Task.WhenAll(shard.Nodes.Select(static node => node.StartReadyAsync()));
+        using RespClient subscriber = await SubscribeAsync(shard.Nodes[2]), writer = await RespClient.OpenAsync(shard.First.Port);
+        await writer.AskLinesAsync("SET unheard 1", "HSET h f 1");
+        await HearsAsync(subscriber, "hset h");
+
+        await SetAsync(shard.Nodes[2], "default");
+        foreach (Node node in shard.Nodes) Assert.Equal("xE", await LettersAsync(node));
+        await writer.AskLinesAsync("HSET h f 2", "PEXPIRE h 1");
+        await HearsAsync(subscriber, "expired h");
+    });
+
+    [Fact]
+    public Task A_setting_reaches_all_shards_and_one_that_comes_later() =>
+        StallMeter.RoundWithDiskAsync(TimeSpan.FromSeconds(1), async () =>
+    {
+        await using ShardedCluster cluster = ShardedCluster.NotStarted(replicas: 1, Options);
+        cluster.Nodes[0].Start();
+        cluster.Nodes[1].Start();
+        await cluster.WriteAsync(cluster.Nodes[1], "b", "of the first shard");
+        await cluster.WriteAsync(cluster.Nodes[0], "c", "of the second");
+        await SetAsync(cluster.Nodes[1], "El");
+        Assert.Equal("lE", await LettersAsync(cluster.Nodes[0]));
+
+        cluster.Nodes[2].Start();
+        await cluster.ReadyAsync();
+        await Wait.UntilAsync("the new shard has the setting", async () => await LettersAsync(cluster.Nodes[2]) == "lE");
+        using RespClient subscriber = await SubscribeAsync(cluster.Nodes[0]), writer = await RespClient.OpenAsync(cluster.Nodes[1].Port);
+        await SetAsync(cluster.Nodes[0], "EA");
+        foreach (string key in new[] { "a", "b", "c" })
+        {
+            await writer.AskLinesAsync($"SET {key} 1", $"INCR {key}");
+            await HearsAsync(subscriber, $"set {key}", $"incrby {key}");
+        }
+    });
+
+    [Fact]
+    public async Task Writes_of_every_kind_notify_in_order_with_messages_and_undone_ones_do_not()
+    {
+        await using Shard shard = await Shard.StartAsync(1, [.. Options, "--redis-notify", "EAn", "--redis-flush"]);
+        Node node = shard.First;
+        using RespClient subscriber = await SubscribeAsync(node), writer = await RespClient.OpenAsync(node.Port);
+        Answer written = await node.Client.SendAsync(HttpMethod.Put, node.Key("k?ttl=1h"), "1"u8.ToArray());
+        Answer read = await node.Client.SendAsync(HttpMethod.Get, node.Key("k"));
+        Assert.Equal(read.ETag, written.ETag); // the events take later revisions
+        await node.Client.SendAsync(HttpMethod.Post, node.Key("k?add=1"), []);
+        await node.Client.SendAsync(HttpMethod.Delete, $"{node.Url}/keys?prefix=k");
+        await HearsAsync(subscriber, "new k", "set k", "expire k", "incrby k", "del k");
+
+        await writer.AskAsync("EVAL", "redis.call('SET', 'undone', 1) redis.call('GET', '\\0gache/access')", "0");
+        await writer.AskAsync("EVAL", "for i = 1, 2 do redis.call('SADD', 's', 1) redis.call('SPOP', 's') end", "0");
+        await HearsAsync(subscriber, "new s", "sadd s", "spop s", "del s", "new s", "sadd s", "spop s", "del s");
+
+        await writer.AskLinesAsync("MULTI", "SET a 1", "PUBLISH __keyevent@0__:between x", "MOVE a 1", "EXEC", "FLUSHALL", "SET b 1 PX 1");
+        await HearsAsync(subscriber, "new a", "set a", "between x", "move_from a", "new b", "set b", "expire b", "expired b");
+    }
+
+    [ThoroughFact]
+    public async Task A_subscriber_gets_each_change_once_before_and_after_the_upgrade()
+    {
+        await using Shard shard = await ReleasedProgram.Named(ReleasedProgram.Third).StartAsync(() => Shard.StartAsync(1, Options));
+        Node node = shard.First;
+        Assert.Equal(0, await node.StopAsync());
+        await node.StartReadyAsync();
+        await SetAsync(node, "EA");
+        using RespClient subscriber = await SubscribeAsync(node), writer = await RespClient.OpenAsync(node.Port);
+        await writer.AskLinesAsync("HSET h f 1", "INCR n");
+        await HearsAsync(subscriber, "set n");
+
+        Assert.Equal(200, (await node.Client.SendAsync(HttpMethod.Post, $"{node.Url}/cluster/upgrade", "{}"u8.ToArray())).Status);
+        await writer.AskLinesAsync("INCR n", "HSET h f 2", "PEXPIRE n 50");
+        await HearsAsync(subscriber, "incrby n", "hset h", "expire n", "expired n");
+    }
+
+    private static async Task SetAsync(Node node, string letters)
+    {
+        using RespClient client = await RespClient.OpenAsync(node.Port);
+        Assert.Equal("OK", await client.AskAsync("CONFIG", "SET", "notify-keyspace-events", letters));
+    }
+
+    private static async Task<string> LettersAsync(Node node)
+    {
+        using RespClient client = await RespClient.OpenAsync(node.Port);
+        return (await client.AskLineAsync("CONFIG GET notify-keyspace-events")).Split('"')[3];
+    }
+
+    private static async Task<RespClient> SubscribeAsync(Node node)
+    {
+        RespClient client = await RespClient.OpenAsync(node.Port);
+        Assert.EndsWith(":1]", await client.AskLineAsync("PSUBSCRIBE __keyevent@0__:*"), StringComparison.Ordinal);
+        return client;
+    }
+
+    private static async Task HearsAsync(RespClient subscriber, params string[] events)
+    {
+        foreach (string expected in events)
+        {
+            string[] parts = (await subscriber.ReadAsync()).Split('"');
+            Assert.Equal(expected, $"{parts[5].Split(':')[1]} {parts[7]}");
+        }
+    }
+}
