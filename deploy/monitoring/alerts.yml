@@ -7,7 +7,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: "The last line of its log has the reason if the node ended by itself. Start it again with the same line. A shard of three serves while one node is down."
+          description: "The last line of its log has the reason if the node ended by itself. Start it again with the same line. A shard of three serves while one node is down. If Prometheus shows 401 or 403 for the target, check its login."
       - alert: GacheNoLeader
         expr: gache_server_has_leader == 0
         for: 10s
@@ -84,6 +84,33 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses more than one request a second"
           description: "429: too many requests; 503: no leader, or slots that are moving; 504: no quorum in time; 507: memory or disk is full. The detail of the answers says more."
+      - alert: GacheRedisRefuses
+        expr: increase(gache_redis_refusals_total{kind!~"unsupported-.*"}[5m]) > 0
+        for: 6m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing Redis commands: {{ $labels.kind }}"
+          description: "Redis would not give these errors, and many libraries hide them. The node's log names the command and the remedy."
+      - alert: GacheRedisErrors
+        expr: sum by (instance) (rate(gache_redis_commands_total{result="error"}[5m])) > 1 + 0.05 * sum by (instance) (rate(gache_redis_commands_total[5m]))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} answers more than 5 % of Redis commands with an error"
+          description: "INFO errorstats names the errors, and gache top the clients."
+      - alert: GacheRedisSlow
+        expr: sum by (instance) (rate(gache_redis_command_time_seconds_total[5m])) / sum by (instance) (rate(gache_redis_commands_total[5m])) > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: Redis commands take over 100 ms on average"
+          description: "gache top shows the slow commands and the large keys. If all writes are slow, check the time of disk syncs."
+      - alert: GacheRedisStopsShard
+        expr: increase(gache_redis_stops_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: a large command stopped its shard for over a second"
+          description: "All clients of the shard waited. The node's log names the command and its client. Split the command, or lower --max-command-time."
       - alert: GacheCertificateExpires
         expr: gache_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: { severity: warning }

@@ -80,6 +80,39 @@ public sealed partial class KeyValueStore
         }
     }
 
+    /// <summary>Fills a slice with the next keys of all databases. Expired keys count until they are deleted.</summary>
+    /// <param name="slice">The last slice of the walk, or a new one.</param>
+    /// <param name="without">See <see cref="ScanQuery.Without"/>.</param>
+    /// <returns>True if the walk is complete.</returns>
+    public bool ReadSizes(SizeSlice slice, SlotSet? without = null)
+    {
+        ArgumentNullException.ThrowIfNull(slice);
+        slice.Clear();
+        long packedItems = 0;
+        for ((int slot, ReadOnlyMemory<byte> after) = slice.Next; slot < Slot.Count; slot++, after = default)
+        {
+            if (!MayScan(slot, without)) continue;
+            var cursor = default(BlockCursor);
+            for (SeekNext(ref cursor, slot, [], after.Span); !cursor.IsAtEnd; cursor.MoveNext())
+            {
+                BlockRecord record = cursor.Record;
+                CollectionHead? head = record.IsHead ? CollectionHead.Parse(record.Value) : null;
+                var packed = new PackedValue(record.IsHead ? default : record.Value);
+                long bytes = BlockRecord.HeadBytes + Databases.NameOf(record.Key).Length + (record.Expires ? sizeof(ulong) : 0);
+                slice.Add(record.Key, bytes + (head?.Bytes ?? record.Value.Length), head?.Size ?? CollectionSize.Of(packed) ?? default);
+                packedItems += packed.CheckedItems;
+                if (!slice.IsFull && packedItems < SizeSlice.MaxKeys * CountedItemsOfWork) continue;
+                slice.Next = new ScanPosition(slot, record.Key.ToArray());
+                return false;
+            }
+
+            slice.FinishedSlots++;
+        }
+
+        slice.Next = ScanPosition.End;
+        return true;
+    }
+
     /// <summary>Counts the keys of a database in the wanted slots that this shard serves.</summary>
     /// <param name="query">The database and the slots.</param>
     /// <param name="without">See <see cref="ScanQuery.Without"/>.</param>

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Gache.EndToEnd.Harness;
@@ -19,6 +20,7 @@ public sealed partial class PrometheusTests
             .Where(panel => panel.TryGetProperty("targets", out _)).SelectMany(panel => panel.GetProperty("targets").EnumerateArray())];
         Assert.True(targets.Length > 20);
 
+        using RespClient redis = await RespClient.OpenAsync(IPEndPoint.Parse(shard.First.Api));
         int written = 0;
         foreach (JsonElement target in targets)
         {
@@ -29,6 +31,7 @@ public sealed partial class PrometheusTests
                 // Latency figures need requests between two scrapes.
                 await shard.WriteAsync(shard.First, $"key-{written++ % 100}", "value");
                 await shard.ReadAsync(shard.First, "key-0");
+                await redis.AskLinesAsync("PING", "SWAPDB 0 1"); // the second is refused
                 JsonElement[] found = [.. (await prometheus.QueryAsync(query)).EnumerateArray()];
                 series = found.FirstOrDefault(one => one.GetProperty("value")[1].GetString() != "NaN");
                 return series.ValueKind == JsonValueKind.Object;
@@ -63,6 +66,20 @@ public sealed partial class PrometheusTests
         await Wait.UntilAsync("these alerts have ended", async () => (await prometheus.QueryAsync("""ALERTS{alertname=~"GacheDown|GacheNoLeader"}""")).GetArrayLength() == 0);
     }
 
+    [Fact]
+    public async Task Prometheus_logs_in_and_raises_an_alert_for_refused_Redis_commands()
+    {
+        const string Password = "a-long-password-for-prometheus";
+        await using Shard shard = Shard.NotStarted(1, "--requirepass", Password);
+        await shard.First.StartReadyAsync();
+        await using Prometheus prometheus = await Prometheus.StartAsync(shard, Password);
+        using RespClient redis = await RespClient.OpenAsync(IPEndPoint.Parse(shard.First.Api));
+
+        await redis.AskLinesAsync($"AUTH {Password}", "FLUSHALL");
+
+        await prometheus.FiresAsync("GacheRedisRefuses", shard.First);
+    }
+
     private static Task<string> DeployedAsync(string file) => File.ReadAllTextAsync(Path.Combine(ServerBinary.Root, "deploy", file), TestContext.Current.CancellationToken);
 
     [GeneratedRegex(@"\{\{\s*(\w+)\s*\}\}")]
@@ -82,12 +99,18 @@ public sealed partial class PrometheusTests
 
         private Prometheus(ChildProcess process, string url) => (this.process, this.url) = (process, url);
 
-        public static async Task<Prometheus> StartAsync(Shard shard)
+        public static async Task<Prometheus> StartAsync(Shard shard, string? password = null)
         {
             string folder = shard.Folder["prometheus"];
             Directory.CreateDirectory(folder);
             string settings = await DeployedAsync("monitoring/prometheus.yml");
-            foreach ((int n, Node node) in shard.Nodes.Index()) settings = Replace(settings, $"127.0.0.1:800{n + 1}", node.Api);
+            for (int n = 0; n < 3; n++) settings = Replace(settings, $"127.0.0.1:800{n + 1}", shard.Nodes[n % shard.Nodes.Count].Api);
+            if (password is not null)
+            {
+                settings = Replace(settings, "# authorization:", "authorization:");
+                await File.WriteAllTextAsync(Path.Combine(folder, "gache.token"), password + "\n", TestContext.Current.CancellationToken);
+            }
+
             settings = Replace(settings, "_interval: 10s", "_interval: 1s");
             string alerts = await DeployedAsync("monitoring/alerts.yml");
             await File.WriteAllTextAsync(Path.Combine(folder, "prometheus.yml"), settings, TestContext.Current.CancellationToken);
@@ -99,7 +122,7 @@ public sealed partial class PrometheusTests
             var prometheus = new Prometheus(new ChildProcess("prometheus", "prometheus", line, folder), $"http://{address}");
             try
             {
-                await Wait.UntilAsync("Prometheus sees all three nodes", async () =>
+                await Wait.UntilAsync("Prometheus sees all nodes", async () =>
                     (await prometheus.client.SendAsync(HttpMethod.Get, $"{prometheus.url}/-/ready")).Status == 200 && (await prometheus.QueryAsync("up == 1")).GetArrayLength() == shard.Nodes.Count);
                 return prometheus;
             }

@@ -1,9 +1,12 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Text;
+using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
 using Gache.Replication;
 using Gache.Server.Http.Requests;
 using Gache.Server.Metrics;
+using Gache.Server.Tests.Access;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
@@ -24,6 +27,25 @@ public sealed class RequestLogTests : IDisposable
     private long looks; // the number of times that the clock was read
 
     public void Dispose() => log.Dispose();
+
+    [Fact]
+    public async Task A_flush_and_a_deletion_by_prefix_leave_a_line_with_user_and_count()
+    {
+        using var log = new Lines();
+        await using TestNode node = await TestNode.StartRealAsync(settings => PasswordTests.WithPassword(settings, false), log);
+        node.Login = PasswordTests.Basic("default", PasswordTests.Secret);
+        using RespClient redis = await RespClient.OpenAsync(node.EndPoint);
+        await redis.AskAsync("AUTH", Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(PasswordTests.Secret)));
+
+        await redis.AskLinesAsync("MSET t:1 v t:2 v other v", "FLUSHDB", "SELECT 2", "MSET a v b v", "SADD set a b c", "FLUSHDB");
+        await node.AskAsync("DELETE", "/keys?prefix=t:&dry-run=true");
+        await node.AskAsync("DELETE", "/keys?prefix=t:");
+
+        Assert.Collection(
+            log.Of(443),
+            line => Assert.Matches(@"^FLUSHDB of database 2 removed 3 keys, for default from 127.0.0.1:\d+$", line),
+            line => Assert.Matches(@"^DELETE /keys of the prefix sha256:\w+ removed 2 keys, for default from 127.0.0.1$", line));
+    }
 
     [Fact]
     public async Task Without_options_a_request_in_time_is_not_logged_at_all()

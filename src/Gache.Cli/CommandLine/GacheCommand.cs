@@ -6,6 +6,7 @@ using Gache.Cli.Keys;
 using Gache.Cli.Operate.Commands;
 using Gache.Cli.Recovery;
 using Gache.Cli.Terminals;
+using Gache.Cli.Top;
 using Gache.Cli.Transfer;
 using Gache.Cli.Values;
 using Gache.Primitives;
@@ -68,6 +69,7 @@ internal static class GacheCommand
             BackupCommand.CreateBackup(terminal),
             BackupCommand.CreateRestore(terminal),
             ClusterCommand.Create(terminal, clock),
+            TopCommand.Create(terminal, clock),
             KeyCommand.Create(terminal),
             AccessCommand.Create(terminal, clock),
             PlaygroundCommand.Create(terminal),

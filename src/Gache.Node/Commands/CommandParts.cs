@@ -1,5 +1,6 @@
 using Gache.Commands.Channels;
 using Gache.Commands.Scripts;
+using Gache.Node.Top;
 using Gache.Primitives;
 using Gache.Store.Effects;
 using Microsoft.Extensions.Logging;
@@ -47,6 +48,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
 
     /// <summary>The stops of the shard while this node leads it.</summary>
     public ShardStops Stops { get; } = new(log);
+
+    /// <summary>Counts the keys of scripts while somebody looks; null if nobody can.</summary>
+    public NodeTop? Top { get; init; }
 
     /// <summary>Logs a fault in a command's function.</summary>
     public void Failed(Exception fault) => CommandFailed(log, fault);

@@ -106,9 +106,10 @@ internal sealed class ShardRequest : StoreRequest
         keys.Limits = Parts.Limits;
         trace = Parts.Monitor.IsOn ? new ScriptTrace(Parts.Monitor) : null;
         var replies = new ReplyBuffer(share, keys);
+        Action<int, RespArgs>? countKeys = Parts.Top?.Sample?.OnScriptCall;
         var context = new CommandContext(keys, replies)
         {
-            OnScriptCall = trace is null ? null : trace.Add, DescribeNode = Parts.DescribeNode,
+            OnScriptCall = trace is null ? countKeys : countKeys + trace.Add, DescribeNode = Parts.DescribeNode,
             Subscribers = Parts.Subscribers, Random = Parts.Random, OnCaughtError = Parts.OnCaughtError,
             AllowsLongStrings = Parts.AllowsLongStrings,
         };

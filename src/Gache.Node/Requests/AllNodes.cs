@@ -26,6 +26,9 @@ internal enum NodeQuestion : byte
 
     /// <summary>Exchanges the cluster's settings.</summary>
     MergeSettings = 16,
+
+    /// <summary>Returns hot and large keys, commands and clients, and keeps the node sampling.</summary>
+    Top = 20,
 }
 
 /// <summary>One node's reply to a question.</summary>

@@ -21,6 +21,12 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
 
     private bool hasDeleted;
 
+    /// <summary>The number of keys that are known to be removed.</summary>
+    public long Removed { get; private set; }
+
+    /// <summary>True if a slice was lost with its leader, so that more keys may be removed.</summary>
+    public bool HasLostSlice { get; private set; }
+
     /// <summary>Runs the flush. Each leader names the slots that it has, so a slot that moves meanwhile is flushed once.</summary>
     public async Task<CommandOutcome> RunAsync(DatabaseFlush flush)
     {
@@ -32,8 +38,9 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
             if (ofShard.Error is { } error and not ComputedRun.NeedsUpgrade)
                 return Failed(error, ofShard.Failure?.Detail ?? error, ofShard.IsUnknown);
 
-            (SlotSet slots, bool isDone) = ofShard.Error is null ? ShardFlushCommand.ReadReply(ofShard.Result.Value) : (left, false);
-            if (!isDone) sliced.Add(slots);
+            (SlotSet slots, long? removed) = ofShard.Error is null ? ShardFlushCommand.ReadReply(ofShard.Result.Value) : (left, null);
+            if (removed is null) sliced.Add(slots);
+            Removed += removed ?? 0;
             (left, hasDeleted) = (left.Except(slots), hasDeleted || ofShard.Result.HasChanged);
         }
 
@@ -54,11 +61,13 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
     {
         byte[] prefix = Databases.PrefixOf(database).ToArray();
         var deletion = new PrefixDeletion(permit, work, session.Host.Router, own, prefix, new(first, default), last, hidesFailovers: true);
+        long before = Removed;
         while (!deletion.IsComplete)
         {
             // Soon after this time the client gets an error, and may write new keys. No slice may begin then.
             using CancellationTokenSource late = session.Deadline.LimitCalls();
             RequestFailure? stop = await deletion.ContinueAsync(late.Token).ConfigureAwait(false);
+            (Removed, HasLostSlice) = (before + deletion.Deleted, HasLostSlice || deletion.HasLostSlice);
             hasDeleted |= deletion.Deleted > 0 || deletion.HasLostSlice;
             if (stop?.Refusal is { Code: RefusalCode.Busy } && session.Deadline.TryRenew()) continue;
             if (late.IsCancellationRequested && !deletion.IsComplete) stop ??= TooLate;

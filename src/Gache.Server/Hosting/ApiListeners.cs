@@ -76,10 +76,10 @@ internal static class ApiListeners
         Task ServeRedis(ConnectionContext connection) =>
             redis(connection.Features.Get<ConnectionTrust>() is { IsEncrypted: true } ? LoopConnection.Spread(connection) : connection);
 
-        static Task ServeHttp(ConnectionContext connection, ConnectionDelegate http)
+        Task ServeHttp(ConnectionContext connection, ConnectionDelegate http)
         {
             Keepalive.Set(connection, Keepalive.FewProbes);
-            return http(LoopConnection.Spread(connection));
+            return counters.Sampling.ServeAsync(LoopConnection.Spread(connection), http);
         }
 
         void Set(ListenOptions listen)

@@ -99,7 +99,7 @@ internal sealed partial class ClientConnections : IDisposable
     private static bool IsForAll(HttpContext context)
     {
         ReadOnlySpan<char> path = Target.Parse(RawTarget.Of(context)).Path;
-        return HealthPages.IsProbe(context) || path is "/livez" or "/readyz" or "/metrics" or "/join" or "/join/folder" or "/cluster" || path.StartsWith("/cluster/", StringComparison.Ordinal);
+        return HealthPages.IsProbe(context) || path is "/livez" or "/readyz" or "/metrics" or "/top" or "/join" or "/join/folder" or "/cluster" || path.StartsWith("/cluster/", StringComparison.Ordinal);
     }
 
     private Task RefuseAsync(HttpContext context, RequestDelegate answer)

@@ -4,6 +4,7 @@ using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Node.Scans;
+using Gache.Node.Top;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -19,6 +20,7 @@ using Gache.Server.Http.Many;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
+using Gache.Server.Http.Top;
 using Gache.Server.Http.Watch;
 using Gache.Server.Metrics;
 using Gache.Server.Ui;
@@ -50,6 +52,7 @@ internal sealed partial class Dispatcher
     private readonly OperatorEndpoints operators;
     private readonly ManyEndpoints many;
     private readonly HelpPage help;
+    private readonly TopPage top;
     private readonly WatchEndpoint watch;
     private readonly BackupEndpoint backups;
     private readonly OpenApiPage openApi;
@@ -77,7 +80,9 @@ internal sealed partial class Dispatcher
         join = new JoinEndpoint(new JoinHop(peers));
         backups = new BackupEndpoint(settings, new BackupRelay(peers, router), time => router.Cluster?.HoldMoves(time));
         operators = new OperatorEndpoints(new OperatorForwarding(router), router.Leaders);
-        many = new ManyEndpoints(settings, router, () => node.Watches?.Invoke());
+        many = new ManyEndpoints(settings, router, node);
+        top = new TopPage(new ClusterTop(node.Top, node.AllNodes, node.Router), collections, node.Clients);
+        node.Top.Connections.Add(counters.Sampling.Connections);
         help = new HelpPage(settings);
         var watched = new WatchedValues(node.Router, settings.Memory.Part(ManyLimits.MaxAnswerBytes), node.Clients);
         watch = new WatchEndpoint(router, counters.Watches, watched);
@@ -131,7 +136,7 @@ internal sealed partial class Dispatcher
         {
             Task answer = Route(context);
             if (!answer.IsCompletedSuccessfully) return GuardAsync(context, answer, began);
-            requests.Ended(context, began);
+            End(context, began);
             return answer;
         }
 #pragma warning disable CA1031 // After any fault the client gets a problem, and never a stack trace.
@@ -140,6 +145,12 @@ internal sealed partial class Dispatcher
         {
             return AnswerFaultAsync(context, fault, began);
         }
+    }
+
+    private void End(HttpContext context, long began)
+    {
+        requests.Ended(context, began);
+        if (node.Top.Sample is { } sample) HttpSampling.Count(sample, context, node.Timer.Now - began);
     }
 
     private Task Route(HttpContext context)
@@ -192,6 +203,7 @@ internal sealed partial class Dispatcher
             case "/join": return join.AnswerAsync(context, node.Shard, target.Query);
             case "/join/folder": return FolderPage.AnswerAsync(context, node.Shard);
             case "/metrics": return metrics.AnswerAsync(context);
+            case TopPage.Path: return top.AnswerAsync(context, grant, Judged(permit), target.Query);
             case "/openapi.json": return openApi.AnswerAsync(context);
             case "/docs": return docs.AnswerAsync(context);
             case UiPage.Path: return UiPage.AnswerAsync(context);
@@ -225,7 +237,7 @@ internal sealed partial class Dispatcher
         try
         {
             await answer.ConfigureAwait(false);
-            requests.Ended(context, began);
+            End(context, began);
         }
 #pragma warning disable CA1031 // As above.
         catch (Exception fault)
@@ -238,7 +250,7 @@ internal sealed partial class Dispatcher
     private async Task AnswerFaultAsync(HttpContext context, Exception fault, long began)
     {
         await TellFaultAsync(context, fault).ConfigureAwait(false);
-        requests.Ended(context, began);
+        End(context, began);
     }
 
     private async Task TellFaultAsync(HttpContext context, Exception fault)

@@ -24,6 +24,7 @@ internal sealed class HelpPage(ApiSettings settings)
 
         {address}/ui         the cluster and its keys, in a browser
         {address}/cluster    the shard, its leader, its members
+        {address}/top        hot and large keys, slow commands, clients
         {address}/readyz     whether this node can serve, and why not
         {address}/metrics    figures for Prometheus
         {address}/docs       all requests; /openapi.json has the same for programs

@@ -4,7 +4,7 @@ using Gache.Store.Commands;
 
 namespace Gache.Server.Http;
 
-/// <summary>Decides which keys a request with a prefix leaves out. HTTP sees database 0 only; the others are reserved keys.</summary>
+/// <summary>Decides which keys a request with a prefix leaves out. The databases 1 to 15 are reserved keys.</summary>
 internal static class HiddenKeys
 {
     /// <summary>Returns true if a key is left out.</summary>

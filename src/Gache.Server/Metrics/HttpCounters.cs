@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Gache.Server.Http.Top;
 
 namespace Gache.Server.Metrics;
 
@@ -22,6 +23,9 @@ internal sealed class HttpCounters
 
     /// <summary>The counters of watches.</summary>
     public WatchCounters Watches { get; } = new();
+
+    /// <summary>The open connections that speak HTTP.</summary>
+    public HttpSampling Sampling { get; } = new();
 
     /// <summary>Counts a connection that was accepted.</summary>
     public void ConnectionOpened() => Interlocked.Increment(ref connections);

@@ -128,6 +128,7 @@ internal sealed class NodeMetrics
     private void AddStore()
     {
         Gauge("gache.store.keys", "keys", status => status.KeyCount);
+        meter.CreateObservableGauge("gache.store.database_keys", KeysByDatabase, null, "keys by database");
         Gauge("gache.store.size", "memory of the store", status => status.StoreBytes, "By");
         Gauge("gache.store.limit", "limit of the store's memory that is in force", status => status.MaxStoreBytes, "By");
         Gauge("gache.store.idempotency_answers", "answers that are kept for writes with an Idempotency-Key", status => status.KeptAnswers);
@@ -199,6 +200,9 @@ internal sealed class NodeMetrics
     private Measurement<long>[] Nodes() => cluster() is { } figures
         ? [new(figures.CountNodes(isAlive: true), new KeyValuePair<string, object?>("state", "alive")), new(figures.CountNodes(isAlive: false), new KeyValuePair<string, object?>("state", "unreachable"))]
         : [];
+
+    private IEnumerable<Measurement<long>> KeysByDatabase() => shard()?.Status.Databases.DefaultIfEmpty()
+        .Select(static size => new Measurement<long>(size.Keys, new KeyValuePair<string, object?>("db", size.Database))) ?? [];
 
     private IEnumerable<Measurement<long>> Lags()
     {

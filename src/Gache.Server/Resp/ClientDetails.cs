@@ -5,6 +5,7 @@ using Gache.Node.Channels;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
+using Gache.Node.Top;
 using Gache.Replication;
 using Gache.Replication.Node;
 
@@ -41,6 +42,9 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
 
     /// <summary>The client's machine.</summary>
     public IPAddress? Host => (remote as IPEndPoint)?.Address;
+
+    /// <inheritdoc cref="ClientLabel"/>
+    public ClientLabel Label => field ??= new ClientLabel("redis", remote);
 
     /// <summary>The client's address.</summary>
     public string Address => remote?.ToString() ?? "unknown";

@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
+using Gache.Node.Scans;
 using Gache.Node.Sessions;
 using Gache.Replication.Reads;
 using Gache.Store;
@@ -65,7 +66,13 @@ internal static class FlushCommands
         {
             session.Deadline.Start(); // the time of the first shard begins here
             await server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
-            return await new FlushRun(session, permit, server.Work, own).RunAsync(new(first, last, slots.Seen!)).ConfigureAwait(false);
+            var run = new FlushRun(session, permit, server.Work, own);
+            CommandOutcome outcome = await run.RunAsync(new(first, last, slots.Seen!)).ConfigureAwait(false);
+            if (outcome.Error is not null && outcome.Kind != CommandOutcomeKind.Unknown) return outcome;
+            DeletionLog.Write(
+                server.Log, first == last ? $"FLUSHDB of database {first}" : "FLUSHALL", grant.IsOpen ? null : AccessLog.NameOf(grant),
+                session.Details.Address, run.Removed, isExact: outcome.Error is null && !run.HasLostSlice);
+            return outcome;
         }
         finally
         {

@@ -89,6 +89,13 @@ internal sealed class RedisCounters
         }
     }
 
+    /// <summary>Returns the time of each command that was executed.</summary>
+    public IEnumerable<Measurement<double>> ReadSeconds() =>
+        from command in RedisCommands.All
+        where Of(command).Calls > 0
+        let name = new KeyValuePair<string, object?>("command", command.Name.ToLowerInvariant())
+        select new Measurement<double>(Of(command).Microseconds / 1e6, name);
+
     private static Measurement<long> Of(long count, string command, string result) =>
         new(count, new KeyValuePair<string, object?>("command", command), new KeyValuePair<string, object?>("result", result));
 

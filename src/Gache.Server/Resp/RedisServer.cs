@@ -36,10 +36,12 @@ internal sealed class RedisServer : SessionHost
         : this(settings, node, RedisCommands.ByName, new Outage(node, settings.CloseClientsAfter, node.Router.Time))
     {
         meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
+        meter.CreateObservableCounter("gache.redis.command_time", Counters.ReadSeconds, "s", "the time of these commands by name");
         node.Commands.OnCaughtError = error => Refusals.Count(CommandOutcome.OfError(error), "a script's command");
         meter.CreateObservableCounter("gache.redis.refusals", Refusals.Read, null, "errors that Redis would not give, by kind");
         node.Commands.DescribeNode = args => InfoText.WriteForScript(this, args);
         AllNodes.ReplyTo(NodeQuestion.ReadMonitor, position => Monitor.Read(position.Span, Router.Time));
+        RedisSampling.Attach(node.Top, this);
         ShardStops stops = node.Commands.Stops;
         meter.CreateObservableCounter("gache.redis.stops", () => stops.Count, null, "commands that stopped the shard for over a second");
         meter.CreateObservableCounter("gache.redis.stopped", () => stops.Time.TotalSeconds, "s", "the time of these stops");
@@ -151,6 +153,9 @@ internal sealed class RedisServer : SessionHost
     /// <summary>Counts and logs refusals; null if everybody may do everything.</summary>
     public AccessLog? AccessLog => node.AccessLog;
 
+    /// <inheritdoc cref="NodeParts.Log"/>
+    public ILogger Log => node.Log;
+
     /// <summary>The positions at which scans continue.</summary>
     public ScanCursors Cursors { get; } = new();
 
@@ -192,14 +197,20 @@ internal sealed class RedisServer : SessionHost
         if (command is not null) session.Details.LastCommand = command.NameWith(args);
         Counters.Count(command, outcome.Error, microseconds);
         if (Sentinel is null) CountOutcome(command, args, outcome);
+        if (node.Top.Sample is { } sample && Sentinel is null)
+            RedisSampling.Count(sample, session, command, args, outcome.Error, microseconds);
+
         bool isSlow = Timer.IsSlow(microseconds);
         if (SlowLog.Takes(microseconds) && command is not null) SlowLog.Add(session, command, args, microseconds);
         if (isSlow || Timer.LogsAll || AccessLog is not null) log.Ended(session, command, args, outcome.Error, microseconds);
     }
 
     /// <inheritdoc/>
-    public override void EndedInTransaction(in Invocation command, in CommandOutcome outcome) =>
+    public override void EndedInTransaction(in Invocation command, in CommandOutcome outcome)
+    {
         CountOutcome(command.Row, command.Args, outcome);
+        node.Top.Sample?.CountKeys(command.Database, command.Row, command.Args);
+    }
 
     /// <inheritdoc/>
     public override void FreeReplyMemory() => Clients.MakeRoom(Answers);

@@ -1,6 +1,7 @@
 // Follows the changes of all keys with a prefix, and shows the last ones.
 
 import { refusalOf, send } from './api.js';
+import { inDatabase } from './database.js';
 import { byId, el, show } from './dom.js';
 import { summaryOf } from './items.js';
 import { idOf, nameOf, visible } from './keytext.js';
@@ -63,7 +64,7 @@ async function begin() {
   isNew = !lastId;
   try {
     const headers = { Accept: 'text/event-stream', ...(lastId ? { 'Last-Event-ID': lastId } : {}) };
-    const response = await send(`/watch?prefix=${prefix}${hasValues ? '' : '&values=false'}`, { headers, signal: mine.signal });
+    const response = await send(`/watch?prefix=${prefix}${inDatabase('&')}${hasValues ? '' : '&values=false'}`, { headers, signal: mine.signal });
     if (!response.ok) throw await refusalOf(response);
     await take(response.body.getReader(), mine);
   } catch (error) {

@@ -7,6 +7,7 @@ import { bytes, number, t } from './text.js';
 const MINUTES = 5;
 const STEP = 2_000; // milliseconds between two samples
 const MOST = MINUTES * 60_000 / STEP;
+const PROTOCOLS = ['redis', 'http'];
 const STAGES = ['queue', 'replicate', 'apply', 'answer'];
 
 const samples = [];
@@ -25,18 +26,20 @@ function sumsOf(text, names) {
 }
 
 const stageNames = STAGES.flatMap(stage => [`gache_server_${stage}_duration_seconds_sum`, `gache_server_${stage}_duration_seconds_count`]);
-const names = ['gache_http_answers_total', 'gache_store_size_bytes', 'gache_store_limit_bytes', 'gache_server_is_leader', 'gache_process_start_time_seconds', ...stageNames];
+const names = ['gache_http_answers_total', 'gache_redis_commands_total', 'gache_store_size_bytes', 'gache_store_limit_bytes', 'gache_server_is_leader', 'gache_process_start_time_seconds', ...stageNames];
 
-/** Takes a sample. If only leaders have a figure, the charts name the leader of this node's shard. */
+/** Takes a sample, and returns the metrics. If only leaders have a figure, the charts name the leader of this node's shard. */
 export async function sample(of) {
   const own = ownRequests();
-  const now = { at: performance.now(), own, ...sumsOf(await (await ask('/metrics', {}, 5_000)).text(), names) };
+  const metrics = await (await ask('/metrics', {}, 5_000)).text();
+  const now = { at: performance.now(), own, ...sumsOf(metrics, names) };
   leader = of; // only here, because another sample may have begun meanwhile
   const before = last;
   last = now;
   if (before && before.gache_process_start_time_seconds === now.gache_process_start_time_seconds) samples.push(compare(before, now));
   while (samples.length > 0 && now.at - samples[0].at > MINUTES * 60_000) samples.shift();
   drawCharts();
+  return metrics;
 }
 
 function compare(before, now) {
@@ -44,7 +47,8 @@ function compare(before, now) {
   const seconds = (now.at - before.at) / 1000;
   return {
     at: now.at,
-    requests: Math.max(0, grown('gache_http_answers_total') - (now.own - before.own)) / seconds,
+    redis: grown('gache_redis_commands_total') / seconds,
+    http: Math.max(0, grown('gache_http_answers_total') - (now.own - before.own)) / seconds,
     stages: STAGES.map(stage => {
       const count = grown(`gache_server_${stage}_duration_seconds_count`);
       return count > 0 && now.gache_server_is_leader ? grown(`gache_server_${stage}_duration_seconds_sum`) / count * 1000 : 0;
@@ -80,9 +84,10 @@ const figure = (title, value, scale, drawing, ...more) => el('figure', null,
 export function drawCharts() {
   if (!last) return;
   const now = samples.at(-1);
-  const requests = samples.map(one => one.requests);
+  const requests = samples.map(one => one.redis + one.http);
   const topRequests = roof(Math.max(10, ...requests));
-  const rate = now ? number(now.requests, now.requests < 10 ? 1 : 0) : '–';
+  const perSecond = value => number(value, value < 10 ? 1 : 0);
+  const rate = now ? perSecond(requests.at(-1)) : '–';
 
   const writes = samples.map(one => one.stages.reduce((sum, part) => sum + part, 0));
   const topWrites = roof(Math.max(1, ...writes));
@@ -97,7 +102,9 @@ export function drawCharts() {
   const topMemory = most > limit / 20 ? limit : Math.min(limit, 2 ** Math.ceil(Math.log2(most * 1.5))); // a small part of the bound would be invisible
 
   show(byId('charts'),
-    figure(t('requests'), rate, number(topRequests), chart([requests], topRequests, t('chart', { title: t('requests'), now: rate, most: number(Math.max(0, ...requests)) }))),
+    figure(t('requests'), rate, number(topRequests),
+      chart(PROTOCOLS.map(name => samples.map(one => one[name])), topRequests, t('chart', { title: t('requests'), now: rate, most: number(Math.max(0, ...requests)) })),
+      el('ul', { class: 'legend' }, PROTOCOLS.map((name, at) => el('li', null, el('i', { class: `swatch layer${at}` }), t(`protocol.${name}`), now && ` ${perSecond(now[name])}`)))),
     figure(t('stages'), total ? milliseconds(total) : '–', milliseconds(topWrites),
       chart(STAGES.map((_, stage) => samples.map(one => one.stages[stage])), topWrites, t('chart', { title: t('stages'), now: total ? milliseconds(total) : '–', most: milliseconds(Math.max(0, ...writes)) })),
       el('ul', { class: 'legend' }, STAGES.map((stage, at) => el('li', null, el('i', { class: `swatch layer${at}` }), t(`stage.${stage}`), lastStages && ` ${milliseconds(lastStages[at])}`))),

@@ -1,5 +1,7 @@
 // Keys are bytes. The page names each by its percent-encoded form, in which every key has exactly one spelling.
 
+import { database, inDatabase } from './database.js';
+
 const encoder = new TextEncoder();
 const delimiters = /%2F|%3A/; // '/' and ':'
 
@@ -94,11 +96,14 @@ export const server = () => (location.protocol === 'http:' ? location.host : loc
 function urlOf(id, query = '') {
   const path = id.replaceAll('%3A', ':').replaceAll('%2F', '/');
   const isRelative = path.endsWith('/') || path.split('/').some(part => part === '.' || part === '..');
-  return quote(`${server()}/key/${isRelative ? id : path}${query}`);
+  return quote(`${server()}/key/${isRelative ? id : path}${query}${inDatabase(query ? '&' : '?')}`);
 }
 
 /** Returns true if a URL can name the key. */
-export const hasUrl = id => id !== '.' && id !== '..' && !id.includes('%00');
+export const hasUrl = id => id !== '' && id !== '.' && id !== '..' && !id.includes('%00');
+
+/** Returns true if HTTP can read the key. A batch names any key, but only in database 0. */
+export const mayRead = id => hasUrl(id) || database() === 0;
 
 /** Returns the option with which curl logs in: the file that the user got, or a name whose password curl asks for. */
 export const loginOf = rights => (rights?.isOpen || !rights?.token ? '' : rights.token === 'requirepass' ? '-u default ' : `-K ${rights.name}.curl `);

@@ -2,9 +2,10 @@
 
 import { ask } from './api.js';
 import { copyButton } from './copy.js';
+import { database, hasOthers, inDatabase } from './database.js';
 import { byId, el, show } from './dom.js';
 import { summaryOf } from './items.js';
-import { curlRead, curlReadItems, folderEnd, foldersOf, idOf, loginOf, nameOf, server, shortName } from './keytext.js';
+import { curlRead, curlReadItems, folderEnd, foldersOf, idOf, loginOf, mayRead, nameOf, server, shortName } from './keytext.js';
 import { paced } from './pace.js';
 import { Sorted } from './sorted.js';
 import { t } from './text.js';
@@ -88,7 +89,7 @@ async function read(most) {
   try {
     while (count < most && cursor !== null) {
       const place = cursor ? `&cursor=${encodeURIComponent(cursor)}` : '';
-      const page = await (await ask(`/keys?limit=${PAGE}&prefix=${prefix}${place}`, { signal: mine.signal })).json();
+      const page = await (await ask(`/keys?limit=${PAGE}&prefix=${prefix}${inDatabase('&')}${place}`, { signal: mine.signal })).json();
       if (reading !== mine) return;
       tellPlace(page.watch);
       count += page.keys.length;
@@ -223,6 +224,7 @@ function draw() {
 }
 
 function empty() {
+  if (database() || hasOthers()) return el('p', null, t(prefix ? 'no-keys.database' : 'empty.database', { n: database() }));
   if (prefix || !rights.write.includes('')) return el('p', null, t('no-keys'));
   const line = `curl ${loginOf(rights)}-L -d hello ${server()}/key/greeting`;
   return el('div', { class: 'empty' }, el('p', null, t('empty')), el('span', { class: 'line' }, el('code', { tabindex: 0 }, line), copyButton(line, t('copy'), t('copy.line', { line }))), el('p', null, t('empty.then')));
@@ -237,5 +239,5 @@ function keyRow({ id, type, count }) {
   return el('li', { class: id === open && 'open' },
     el('button', { type: 'button', class: 'key', 'data-key': id, 'aria-current': id === open && 'true' }, name),
     el('span', { class: 'number', hidden: !type }, type && summaryOf({ type, count })),
-    copyButton((type ? curlReadItems : curlRead)(id, rights), 'curl', t('copy.read', { key: name })));
+    mayRead(id) && copyButton((type ? curlReadItems : curlRead)(id, rights), 'curl', t('copy.read', { key: name })));
 }

@@ -6,11 +6,13 @@ import { drawCharts, sample } from './charts.js';
 import { drawCluster } from './cluster.js';
 import { adviceList, commandsFor } from './commands.js';
 import { copyOf } from './copy.js';
+import { addressOf, chooseDatabase, database, drawDatabases, noteDatabases } from './database.js';
 import { byId, el, show } from './dom.js';
 import { judge } from './health.js';
 import { idOfName, nameOf } from './keytext.js';
 import { follow, list, mark, mayList, readOn, redrawList, showMore, stop } from './list.js';
 import { changeLanguage, languageNow, t } from './text.js';
+import { drawTop, forgetTop, lookAtTop, pauseTop, resizeTop } from './top.js';
 import { chooseMode, followValue, openItem, openKey, openValue, readValue, showWhole, tick, turnPage } from './value.js';
 
 const LOOK = 800; // milliseconds between two questions about health
@@ -120,9 +122,10 @@ async function logIn() {
   }
   const isReader = state.rights.read.length > 0;
   byId('keys').hidden = !isReader;
-  for (const id of ['cluster', 'activity', 'commands']) byId(id).hidden = !state.rights.observe;
+  for (const id of ['cluster', 'load', 'activity', 'commands']) byId(id).hidden = !state.rights.observe;
   for (const link of document.querySelectorAll('header nav a')) link.hidden = byId(link.hash.slice(1)).hidden;
   byId('metrics').hidden = !state.rights.observe || !isStranger() && !state.rights.isOpen; // a link carries no token
+  forgetTop();
   drawToken();
   restore();
 }
@@ -167,13 +170,14 @@ const readOpenValue = async () => openKey() !== null && readValue();
 
 /** Writes what is shown into the address, so that a reload and the browser's buttons work. */
 function remember() {
-  const address = `#prefix=${prefix}${openKey() ? `&key=${openKey()}` : ''}`;
+  const address = addressOf(database(), prefix, openKey());
   if (address !== location.hash) history.pushState(null, '', address);
 }
 
 /** Shows the keys that the address names. */
 function restore() {
-  const [, start, named] = /^#prefix=([^&]*)(?:&key=(.+))?$/.exec(location.hash) ?? [null, prefix, openKey()];
+  const [, start, db, named] = /^#prefix=([^&]*)(?:&db=(\d+))?(?:&key=(.+))?$/.exec(location.hash) ?? [null, prefix, database(), openKey()];
+  chooseDatabase(Number(db ?? 0));
   const key = byId('keys').hidden ? null : named ?? null;
   openValue(key, state.rights);
   go(start);
@@ -217,6 +221,8 @@ function drawWords() {
   draw();
   drawToken();
   drawCharts();
+  drawDatabases();
+  drawTop();
   redrawChanges();
 }
 
@@ -226,6 +232,8 @@ const actions = {
   'show-more': showMore,
   whole: showWhole,
   resume,
+  'pause-top': pauseTop,
+  'resize-top': resizeTop,
   close: () => {
     const closed = openKey();
     openOne(null);
@@ -241,9 +249,10 @@ const actions = {
 document.addEventListener('click', event => {
   const target = event.target.closest('button, a');
   if (!target) return;
-  const { copy, key, mode, page, item, prefix: start, do: action } = target.dataset;
+  const { copy, key, mode, page, item, reveal, prefix: start, do: action } = target.dataset;
   if (copy !== undefined) copyOf(target);
   else if (key !== undefined) openOne(key);
+  else if (reveal !== undefined) setTimeout(() => byId('keys').scrollIntoView()); // after the browser has noted the place to come back to
   else if (mode) chooseMode(mode);
   else if (page) turnPage(page);
   else if (item) openItem(Number(item));
@@ -278,6 +287,10 @@ byId('prefix').addEventListener('input', event => {
   }, 250);
 });
 
+byId('database').addEventListener('change', event => {
+  location.hash = addressOf(Number(event.target.value), prefix);
+});
+
 byId('language').addEventListener('click', () => {
   changeLanguage(languageNow() === 'zh' ? 'en' : 'zh');
   drawWords();
@@ -301,5 +314,6 @@ repeat(LOOK, look);
 repeat(() => Math.max(MOVES, (state.shards?.length ?? 0) * 50), lookAtMoves); // this question goes to all shards
 repeat(UNWATCHED, async () => openKey() !== null && !isWatched(openKey()) && readValue());
 repeat(() => (isFirstRound ? 50 : NEXT_NODE), lookAtNode);
-repeat(2_000, () => (state.rights.observe ? sample(ownLeader()) : Promise.resolve()));
+repeat(2_000, async () => state.rights.observe && noteDatabases(await sample(ownLeader())) && redrawList());
+repeat(2_000, lookAtTop);
 setInterval(tick, 1_000);

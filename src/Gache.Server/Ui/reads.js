@@ -1,6 +1,7 @@
 // Reads one key: a string with its value, or a collection with one page of its items.
 
 import { ask, refusalOf, Refused, send } from './api.js';
+import { database, inDatabase } from './database.js';
 import { hasUrl, jsonOf } from './keytext.js';
 
 const ITEMS = 50; // on a page
@@ -17,12 +18,13 @@ export const placeAfter = ({ next, items, place }) => ({ cursor: next, offset: p
  * @param wasCollection skips the read of the value, which would pack a whole hash or list.
  */
 export async function readKey(id, place, wasCollection) {
-  if (!wasCollection || !hasUrl(id)) {
+  if (database() === 0 && (!wasCollection || !hasUrl(id))) {
     const told = await readWhole(id);
     if (!told.type || !hasUrl(id)) return told;
   }
   const [page, facts] = await Promise.all([readPage(id, place), readFacts(id)]);
-  return page.type === 'string' ? readWhole(id) : { ...page, ...facts };
+  if (page.type !== 'string') return { ...page, ...facts };
+  return database() === 0 ? readWhole(id) : { value: page.items[0].value, ...facts };
 }
 
 async function readWhole(id) {
@@ -36,7 +38,7 @@ async function readWhole(id) {
 async function readPage(id, place) {
   const cursor = place.cursor === null ? '' : `&cursor=${encodeURIComponent(place.cursor)}`;
   try {
-    const page = await (await ask(`/key/${id}?format=json&limit=${ITEMS}${cursor}`, {}, TIMEOUT)).json();
+    const page = await (await ask(`/key/${id}?format=json&limit=${ITEMS}${inDatabase('&')}${cursor}`, {}, TIMEOUT)).json();
     if (!cursor || page.items.length > 0 || page.next) return { ...page, place };
   } catch (error) {
     if (!cursor || error.code !== 'parameter-malformed') throw error;
@@ -47,7 +49,7 @@ async function readPage(id, place) {
 /** Reads what a page does not have. The condition fails for every key that exists, so the node sends only headers. */
 async function readFacts(id) {
   const headers = { 'If-None-Match': '*', 'Gache-Routing': 'proxy' };
-  const answer = await send(`/key/${id}`, { headers, signal: AbortSignal.timeout(TIMEOUT) });
+  const answer = await send(`/key/${id}${inDatabase('?')}`, { headers, signal: AbortSignal.timeout(TIMEOUT) });
   if (answer.status !== 304) throw await refusalOf(answer);
   const left = answer.headers.get('Gache-Expires-In');
   return { revision: answer.headers.get('Gache-Revision'), expiresInMs: left === null ? undefined : Number(left) };

@@ -1,9 +1,10 @@
 // Shows one key: the value of a string, or the items of a collection.
 
 import { copyLine } from './copy.js';
+import { database } from './database.js';
 import { byId, el, show } from './dom.js';
 import { contentOf, itemTable } from './items.js';
-import { curlRead, curlReadItems, curlRemove, curlWrite, idOf, nameOf } from './keytext.js';
+import { curlRead, curlReadItems, curlRemove, curlWrite, idOf, mayRead, nameOf } from './keytext.js';
 import { paced } from './pace.js';
 import { FIRST_PAGE, placeAfter, readKey } from './reads.js';
 import { bytes, duration, t } from './text.js';
@@ -44,6 +45,11 @@ export const followValue = () => readSoon();
 export async function readValue() {
   const mine = ++asked;
   const key = id;
+  if (!mayRead(key)) {
+    fault = t('no-url');
+    draw();
+    return;
+  }
   const { told, error } = await readKey(key, place, Boolean(result?.type)).then(told => ({ told }), error => ({ error }));
   if (mine !== asked || key !== id) return;
   if (told) {
@@ -109,7 +115,7 @@ function draw() {
     el('span', null, t('revision', { revision: result.revision })),
     !isGone && el('span', null, expires === null ? t('permanent') : t('expires', { time: duration(Math.max(0, expires)) })),
   ];
-  const mayWrite = rights.write.some(start => id.startsWith(idOf(start)));
+  const mayWrite = database() === 0 && rights.write.some(start => id.startsWith(idOf(start)));
   const { view, read, write } = result.type ? ofCollection(name, facts) : ofString(name, facts, expires !== null);
   show(byId('value'), head,
     el('p', { hidden: !fault }, el('span', { class: 'bad' }, fault), isGone && ` ${t('gone.value')}`), // always there: the rest keeps its place

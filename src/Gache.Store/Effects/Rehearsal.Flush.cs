@@ -12,11 +12,12 @@ public sealed partial class Rehearsal
     /// <summary>Flushes the wanted slots that this shard serves. The keys stay until apply, so no other command may follow.</summary>
     /// <param name="wanted">The flush. It has the command's slot.</param>
     /// <param name="own">The part for this shard.</param>
+    /// <param name="keyCount">The number of keys in that part.</param>
     /// <returns>False if the command is refused, if the shard's level is too low, or if apply would take too long.</returns>
-    public bool TryFlush(DatabaseFlush wanted, out DatabaseFlush own)
+    public bool TryFlush(DatabaseFlush wanted, out DatabaseFlush own, out long keyCount)
     {
         ArgumentNullException.ThrowIfNull(wanted);
-        own = wanted with { Slots = new SlotSet() };
+        (own, keyCount) = (wanted with { Slots = new SlotSet() }, 0);
         if (TakesLargeCommands && !IsLong) Refuse(CommandEnd.TooMuchWork); // only a long request is alone, and follows no pending entry
         if (IsRefused) return false;
         long records = 0;
@@ -26,6 +27,7 @@ public sealed partial class Rehearsal
             if (table.Blocks.IsEmpty(slot)) continue;
             long keys = 0;
             for (int database = wanted.First; database <= wanted.Last; database++) keys += Store.KeyCountOf(slot, database);
+            keyCount += keys;
             records += keys + Math.Min(keys * KeyValueStore.DroppedAtOnce, Store.RecordCountOf(slot) - Store.KeyCountOf(slot));
         }
 

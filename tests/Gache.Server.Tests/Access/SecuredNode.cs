@@ -44,7 +44,7 @@ internal static class SecuredNode
     /// <summary>Lets a node judge watches. It has no history, so none begins.</summary>
     public static void Watch(TestNode node)
     {
-        var watches = new NodeWatches(new WatchesOptions { Status = () => node.Shard.Status, Replica = static () => null });
+        var watches = new NodeWatches(new WatchesOptions { Status = () => node.Served.Status, Replica = static () => null });
         node.Host.Dispatcher.Watch(() => watches, watches.Stop);
     }
 

@@ -4,6 +4,7 @@ using Gache.Cluster.Watches;
 using Gache.Node.Access;
 using Gache.Node.Operate;
 using Gache.Node.Scans;
+using Gache.Node.Top;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.History;
@@ -70,6 +71,7 @@ public sealed class DocumentedRequestsTests
 
         Mark(shape, document, MoveText.List([new SlotMove(1, new ShardId(1), new ShardId(2), MoveState.Leaving)], 1, [new ShardId(3)]), wrong);
         Mark(shape, document, MoveText.OfShard(new MoveList([], [new SlotMove(1, new ShardId(1), new ShardId(2), MoveState.Importing)], 0)), wrong);
+        Mark(shape, document, FullTop(), wrong, "/top");
         wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except([.. FieldsOfClusters, .. FieldsOfKeys])
             .Select(field => $"{field} is in the document, but in no answer"));
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
@@ -172,11 +174,19 @@ public sealed class DocumentedRequestsTests
         foreach (string what in values.SelectMany(value => shape.Check(JsonDocument.Parse(value).RootElement, schema, $"{name} {answer.Status}"))) yield return what;
     }
 
-    private static void Mark(JsonShape shape, ServedDocument document, byte[] moves, List<string> wrong)
+    /// <summary>Returns an answer with rows in the tables that are empty on an idle node.</summary>
+    private static byte[] FullTop()
     {
-        JsonElement operation = document.Operations.Single(one => one is { Path: "/cluster/moves", Method: "GET" }).Operation;
+        TopRow[] rows = [new([1], new TopFigures(Requests: 1.5, Count: 2, Kind: ValueKind.Set))];
+        var report = new TopReport { HotKeys = rows, Commands = rows, Databases = rows, LargeKeys = rows, Prefixes = rows };
+        return TopJson.Write(report with { SlowLog = [new(1, 1, "GET", [0xff], "")] }, Grant.Open, 1).Written.ToArray();
+    }
+
+    private static void Mark(JsonShape shape, ServedDocument document, byte[] answer, List<string> wrong, string path = "/cluster/moves")
+    {
+        JsonElement operation = document.Operations.Single(one => one.Path == path && one.Method == "GET").Operation;
         JsonElement schema = operation.GetProperty("responses").GetProperty("200").GetProperty("content").GetProperty("application/json").GetProperty("schema");
-        wrong.AddRange(shape.Check(JsonDocument.Parse(moves).RootElement, schema, "GET /cluster/moves 200"));
+        wrong.AddRange(shape.Check(JsonDocument.Parse(answer).RootElement, schema, $"GET {path} 200"));
     }
 
     private static IEnumerable<string> AnswerFields(ServedDocument document) =>

@@ -5,6 +5,7 @@ using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Node.Settings;
+using Gache.Node.Top;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Server.Options;
@@ -31,6 +32,7 @@ internal sealed class NodeParts
             LeaderTimeout = settings.LeaderTimeout, MaxValueBytes = () => settings.MaxValueBytes,
         };
         AllNodes = new AllNodes(Router, settings.AdvertisedApi);
+        Top = new NodeTop(settings.AdvertisedApi, Router, () => Shard);
         Clients = new SlowClients(TimeProvider.System, settings.BufferBytes);
         Commands = new CommandParts(settings.Memory, log)
         {
@@ -40,6 +42,7 @@ internal sealed class NodeParts
                 HasFreeMemory = new FreeHeap(settings.LargeCommandMemory.HeapBytes).Has,
             },
             AllowsLongStrings = settings.AllowsLongStrings,
+            Top = Top,
         };
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log);
         long slow = settings.SlowRequest == TimeSpan.Zero ? -1 : (long)settings.SlowRequest.TotalMicroseconds;
@@ -90,6 +93,9 @@ internal sealed class NodeParts
 
     /// <summary>The slow clients that hold a part of a budget.</summary>
     public SlowClients Clients { get; }
+
+    /// <summary>Samples requests and sizes while somebody looks.</summary>
+    public NodeTop Top { get; }
 
     /// <summary>Measures requests, and decides which are logged.</summary>
     public RequestTimer Timer { get; }

@@ -10,6 +10,7 @@ using Gache.Replication.Reads;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
+using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 
@@ -39,9 +40,7 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
             return ProblemAnswer.SendAsync(context, badQuery, detail);
         Rights rights = isRead ? Rights.Read : query.Counter is not null || query.ReadsValue ? Rights.Read | Rights.Write : Rights.Write;
         if (PermitOf(grant, rights, key) is not { } permit) return Refused.OfKeys(grant, rights).SendAsync(context);
-        if (query.Page is { } page) return items.AnswerAsync(context, permit, shard, key.ToArray(), page with { Level = query.Level });
-        if (isRead && query is { Wait.Ticks: 0, MinRevision: 0 }) return Read(context, permit, shard, key.ToArray(), query.Level, null);
-        if (isRead) return ReadWaiting(context, permit, shard, key.ToArray(), query);
+        if (isRead) return Read(context, permit, shard, key.ToArray(), query);
         if (!ConditionHeaders.TryParse(context.Request.Headers, out Condition? condition))
             return ProblemAnswer.SendAsync(context, ProblemTable.ConditionMalformed, ConditionHeaders.Words);
         if (query.Wait > TimeSpan.Zero && condition is null) return ProblemAnswer.SendAsync(context, ProblemTable.ParameterMalformed, WaitWords);
@@ -69,6 +68,20 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
 
     private static WaitTime? WaitOf(HttpContext context, in KeyQuery query) =>
         query.Wait == TimeSpan.Zero ? null : WaitTime.Begin(context, query.Wait, isForwarded: ForwardedHop.CountOf(context) > 0);
+
+    private Task Read(HttpContext context, Permit permit, IShard shard, byte[] key, in KeyQuery query)
+    {
+        if (query.Database > 0)
+        {
+            if (Databases.MaxNameBytes(query.Database) is var most && key.Length > most)
+                return ProblemAnswer.SendAsync(context, ProblemTable.KeyTooLong, $"a key of this database has at most {most} bytes");
+            key = Databases.KeyOf(query.Database, key).ToArray();
+        }
+
+        return query.Page is { } page ? items.AnswerAsync(context, permit, shard, key, page with { Level = query.Level })
+            : query is { Wait.Ticks: 0, MinRevision: 0 } ? Read(context, permit, shard, key, query.Level, null)
+            : ReadWaiting(context, permit, shard, key, query);
+    }
 
     private Task ReadWaiting(HttpContext context, Permit permit, IShard shard, byte[] key, in KeyQuery query)
     {

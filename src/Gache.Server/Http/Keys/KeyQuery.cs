@@ -20,6 +20,9 @@ internal readonly record struct KeyQuery(
     /// <summary>The page that <c>format=json</c> asks for; null without that parameter.</summary>
     public ItemQuery? Page { get; init; }
 
+    /// <summary>The database of a key that is read.</summary>
+    public int Database { get; init; }
+
     /// <summary>The longest that a request may wait for its condition.</summary>
     public static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(5);
 
@@ -45,6 +48,7 @@ internal readonly record struct KeyQuery(
             else if (parameter == QueryParameters.Min) counter = counter with { Min = (long)parameters.Number };
             else if (parameter == QueryParameters.Max) counter = counter with { Max = (long)parameters.Number };
             else if (parameter == QueryParameters.Value) query = query with { ReadsValue = parameters.IsTrue };
+            else if (parameter == QueryParameters.Database) query = query with { Database = (int)parameters.Number };
             else if (parameter == QueryParameters.ItemLimit) limit = (int)parameters.Number;
             else if (parameter == QueryParameters.ItemCursor) from = TakeCursor(ref parameters);
             else if (parameter != QueryParameters.Format) TakeTime(ref parameters, ref query);

@@ -46,7 +46,7 @@ internal sealed class ReadItems(ItemPages pages, ByteBudget answers, SlowClients
     private static ByteWriter Write(byte[] key, ItemPage page) =>
         JsonText.ObjectLine(JsonText.Options, 4_096, json =>
         {
-            JsonBytes.Write(json, "key"u8, key);
+            JsonBytes.Write(json, "key"u8, Databases.NameOf(key));
             JsonSize.Write(json, page.Size);
             json.WriteStartArray("items"u8);
             foreach (ReadOnlyMemory<byte>[] item in page.Items) Write(json, page.Size.Kind, item);

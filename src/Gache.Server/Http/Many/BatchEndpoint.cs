@@ -5,6 +5,7 @@ using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Json;
 using Gache.Node.Problems;
+using Gache.Node.Top;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
@@ -19,7 +20,8 @@ namespace Gache.Server.Http.Many;
 /// batch and takes no memory. So the number of failed lines is known before the answer begins only if one window holds all lines. Only then a header tells it.
 /// (HTTP/1.1 could tell it after the answer in a trailer, which Kestrel does not send.)
 /// </remarks>
-internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudget bodies, ByteBudget answers, SlowClients clients)
+internal sealed class BatchEndpoint(
+    ApiSettings settings, BatchRun run, ByteBudget bodies, ByteBudget answers, SlowClients clients, NodeTop top)
 {
     /// <summary>The header with the number of results that are errors. The status is 200 whatever the lines did, so this lets a script notice errors without reading
     /// the results. It does not count values that are refused later, because a right ends while they are sent.</summary>
@@ -142,6 +144,7 @@ internal sealed class BatchEndpoint(ApiSettings settings, BatchRun run, ByteBudg
             taken++;
             if (IsBlank(line.Span)) continue;
             window.Add(BatchLine.Parse(grant, permit, line, taken, settings.MaxValueBytes));
+            if (window[^1] is { HasPermit: true } allowed) top.Sample?.CountKey(0, allowed.Key, !allowed.IsRead);
             bytes += line.Length;
         }
 

@@ -1,4 +1,5 @@
 using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Node.Json;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
@@ -6,6 +7,8 @@ using Gache.Node.Scans;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Server.Hosting.Clients;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
@@ -14,7 +17,7 @@ using Gache.Store.Scans;
 namespace Gache.Server.Http.Many;
 
 /// <summary><c>DELETE /keys</c>: deletes the keys that begin with a prefix, in slices (<see cref="PrefixDeletion"/>).</summary>
-internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter router)
+internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter router, NodeParts node)
 {
     private int underWay;
 
@@ -44,6 +47,8 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
         for (int steps = 0; steps < ManyLimits.MaxSlices && stop is null && !deletion.IsComplete && !gone.IsCancellationRequested; steps++)
             stop = await deletion.ContinueAsync(gone).ConfigureAwait(false);
 
+        bool isExact = stop is not { Declined.IsUnknown: true };
+        if (!query.IsDryRun && (deletion.Deleted > 0 || deletion.IsComplete || !isExact)) Log(context, query, deletion.Deleted, isExact);
         if (gone.IsCancellationRequested) return;
         if (stop is not null && !deletion.HasBegun)
         {
@@ -54,6 +59,11 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
         ByteWriter body = Write(deletion.Deleted, query.IsDryRun, deletion.IsComplete ? null : deletion.Position, stop);
         await Page.SendAsync(context, Headers.Json, body.WrittenMemory).ConfigureAwait(false);
     }
+
+    private void Log(HttpContext context, ManyQuery query, long deleted, bool isExact) => DeletionLog.Write(
+        node.Log, $"DELETE /keys of the prefix {KeyNames.Of(query.Prefix, node.Timer.Keys)}",
+        node.Logins is null ? null : ConnectionLogin.UserOf(context), context.Connection.RemoteIpAddress?.ToString() ?? "another node",
+        deleted, isExact);
 
     private Task RefuseAsync(HttpContext context, Permit permit, RequestFailure stop, ScanPosition position) => stop.Refusal switch
     {

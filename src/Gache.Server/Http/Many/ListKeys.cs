@@ -12,6 +12,7 @@ using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
+using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
@@ -36,7 +37,7 @@ internal sealed class ListKeys(
     {
         // Take the watch position before reading anything. A watch from there misses no change during the scan.
         CancellationToken gone = context.RequestAborted;
-        string? watch = query.From is null ? await PointAsync(permit, query.Prefix ?? [], gone).ConfigureAwait(false) : null;
+        string? watch = query.From is null ? await PointAsync(permit, query.StoredPrefix, gone).ConfigureAwait(false) : null;
         using var share = new BudgetShare(answers);
         Listed listed = query.IsInKeyOrder
             ? await ReadInKeyOrderAsync(permit, shard, query, share, gone).ConfigureAwait(false)
@@ -44,19 +45,19 @@ internal sealed class ListKeys(
         if (gone.IsCancellationRequested) return;
         if (listed.Stop is { } stop)
         {
-            string? skip = listed.StoppedAt is { } slot ? Behind(shard, slot, SlotSpan.Of(query.Prefix).Last) : null;
+            string? skip = listed.StoppedAt is { } slot ? Behind(shard, slot, SlotSpan.Of(query.StoredPrefix).Last) : null;
             await RefuseAsync(context, permit, stop, listed.Cursor, skip).ConfigureAwait(false);
             return;
         }
 
-        ByteWriter body = Write(permit, shard, listed.Keys, listed.Cursor, watch);
+        ByteWriter body = Write(permit, shard, query.Database, listed, watch);
         if (Page.HasBody(context, Headers.Json, body.Length))
             await clients.SendAsync(context, body.WrittenMemory, answers).ConfigureAwait(false);
     }
 
     private ValueTask<Listed> ReadBySlotAsync(Permit permit, IShard shard, ManyQuery query, BudgetShare share, CancellationToken gone)
     {
-        SlotSpan span = SlotSpan.Of(query.Prefix);
+        SlotSpan span = SlotSpan.Of(query.StoredPrefix);
         var pages = new KeyPages(permit, work, places, shard, router.Cluster is not null);
         ScanPosition from = HiddenKeys.Contains(query.Prefix, permit, shard) ? ScanPosition.End : span.Begin(query.From);
         var merge = new ScanMerge(from, span.Last, query.Limit, ScanQuery.MaxBytesOfPage);
@@ -64,7 +65,7 @@ internal sealed class ListKeys(
         return places.Loop.RunAsync<Listed>(async _ =>
         {
             if (!await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, gone).ConfigureAwait(false)) return new(Overloaded);
-            RequestFailure? stop = await pages.ReadAsync(merge, query.Prefix, bounds, gone).ConfigureAwait(false);
+            RequestFailure? stop = await pages.ReadAsync(merge, query.StoredPrefix, bounds, gone).ConfigureAwait(false);
             if (stop is null || merge.Keys.Count > 0) // return the keys that were found so far
                 return new(new Listed(merge.Keys, merge.IsComplete ? null : ScanCursor.Encode(merge.Position)));
 
@@ -77,9 +78,9 @@ internal sealed class ListKeys(
     private ValueTask<Listed> ReadInKeyOrderAsync(Permit permit, IShard shard, ManyQuery query, BudgetShare share, CancellationToken gone)
     {
         if (HiddenKeys.Contains(query.Prefix, permit, shard)) return new(new Listed([], null));
-        SlotSpan span = SlotSpan.Of(query.Prefix);
+        SlotSpan span = SlotSpan.Of(query.StoredPrefix);
         ReadOnlyMemory<byte> after = query.From?.After ?? default;
-        var wanted = new OrderedQuery(query.Prefix, after, SlotSet.Of(span.First, span.Last), query.Limit, ScanQuery.MaxBytesOfPage);
+        var wanted = new OrderedQuery(query.StoredPrefix, after, SlotSet.Of(span.First, span.Last), query.Limit, ScanQuery.MaxBytesOfPage);
         var merge = new OrderedMerge(wanted with { WithValues = query.WithValues, WithExpiry = query.WithExpiry });
         var pages = new OrderedKeyPages(permit, work, places, shard);
         return places.Loop.RunAsync<Listed>(async _ =>
@@ -134,15 +135,16 @@ internal sealed class ListKeys(
         }
     }
 
-    private static ByteWriter Write(Permit permit, IShard own, IReadOnlyList<ScannedKey> keys, string? cursor, string? watch) =>
+    private static ByteWriter Write(Permit permit, IShard own, int database, Listed listed, string? watch) =>
         JsonText.ObjectLine(JsonText.Options, 4_096, json =>
         {
             json.WriteStartArray("keys"u8);
-            foreach (ScannedKey key in keys)
+            foreach (ScannedKey key in listed.Keys)
             {
-                if (HiddenKeys.Contains(key.Key.Span, permit, own)) continue;
+                ReadOnlySpan<byte> name = database == 0 ? key.Key.Span : Databases.NameOf(key.Key.Span);
+                if (HiddenKeys.Contains(name, permit, own)) continue;
                 json.WriteStartObject();
-                JsonBytes.Write(json, "key"u8, key.Key.Span);
+                JsonBytes.Write(json, "key"u8, name);
                 json.WriteNumber("revision"u8, key.Revision);
                 if (key.ExpiresInMilliseconds is { } left) json.WriteNumber("expiresInMs"u8, left);
                 if (key.Collection is { } size) JsonSize.Write(json, size);
@@ -151,7 +153,7 @@ internal sealed class ListKeys(
             }
 
             json.WriteEndArray();
-            if (cursor is not null) json.WriteString("cursor"u8, cursor);
+            if (listed.Cursor is { } cursor) json.WriteString("cursor"u8, cursor);
             if (watch is not null) json.WriteString("watch"u8, watch);
         });
 

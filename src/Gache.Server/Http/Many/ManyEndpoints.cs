@@ -1,4 +1,3 @@
-using Gache.Cluster.Watches;
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Clients;
@@ -25,20 +24,20 @@ internal sealed class ManyEndpoints
     /// <summary>Creates the endpoints.</summary>
     /// <param name="settings">The limits.</param>
     /// <param name="router">Sends requests to other nodes.</param>
-    /// <param name="watches">Returns the node's watches, or null while it starts.</param>
-    public ManyEndpoints(ApiSettings settings, RequestRouter router, Func<NodeWatches?> watches)
+    /// <param name="node">The parts of the node.</param>
+    public ManyEndpoints(ApiSettings settings, RequestRouter router, NodeParts node)
     {
         this.router = router;
         Router places = router.Leaders;
         var work = new ManyWork(router.Leaders, settings.ForwardTimeout);
         ByteBudget answers = settings.Memory.Part(ManyLimits.MaxAnswerBytes);
         SlowClients clients = router.Clients;
-        list = new ListKeys(work, places, router, answers, clients, watches);
-        deletions = new DeleteKeys(work, places, router);
+        list = new ListKeys(work, places, router, answers, clients, () => node.Watches?.Invoke());
+        deletions = new DeleteKeys(work, places, router, node);
         ByteBudget batches = settings.Memory.Part(settings.BatchBodiesBytes);
-        batch = new BatchEndpoint(settings, new BatchRun(work.RunAsync, places), batches, answers, clients);
+        batch = new BatchEndpoint(settings, new BatchRun(work.RunAsync, places), batches, answers, clients, node.Top);
         // Transactions have their own budget: slow readers of batches hold that of batches.
-        transactions = new TxnEndpoint(settings, router, settings.Memory.Part(settings.BatchBodiesBytes), clients);
+        transactions = new TxnEndpoint(settings, router, settings.Memory.Part(settings.BatchBodiesBytes), clients, node.Top);
     }
 
     /// <summary>Answers the request.</summary>

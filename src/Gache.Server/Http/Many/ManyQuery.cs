@@ -20,6 +20,12 @@ internal sealed record ManyQuery(byte[]? Prefix, ScanPosition? From, int Limit, 
     /// <summary>True if the times to live are wanted.</summary>
     public bool WithExpiry { get; init; }
 
+    /// <summary>The database of a listing.</summary>
+    public int Database { get; init; }
+
+    /// <summary>The prefix as the store has it: behind that of the database.</summary>
+    public byte[] StoredPrefix => [.. Databases.PrefixOf(Database), .. Prefix ?? []];
+
     /// <summary>Reads the query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
     public static Problem? Parse(ReadOnlySpan<char> raw, bool isDelete, out ManyQuery query, out string detail)
@@ -36,9 +42,12 @@ internal sealed record ManyQuery(byte[]? Prefix, ScanPosition? From, int Limit, 
             else if (parameter == QueryParameters.ListedTtl) query = query with { WithExpiry = parameters.IsTrue };
             else if (parameter == QueryParameters.Order) query = query with { IsInKeyOrder = parameters.Text is QueryParameters.ByKey };
             else if (parameter == QueryParameters.Cursor) isCursorInKeyOrder = TakeCursor(ref parameters, ref query);
-            else if (parameters.Text.Length <= StoreLimits.MaxKeyBytes) query = query with { Prefix = parameters.Bytes };
-            else parameters.Refuse(ProblemTable.ParameterMalformed, $"a prefix has at most {StoreLimits.MaxKeyBytes} bytes");
+            else if (parameter == QueryParameters.Database) query = query with { Database = (int)parameters.Number };
+            else query = query with { Prefix = parameters.Bytes };
         }
+
+        if (query.Prefix?.Length > Databases.MaxNameBytes(query.Database))
+            parameters.Refuse(ProblemTable.ParameterMalformed, $"a prefix has at most {Databases.MaxNameBytes(query.Database)} bytes");
 
         if (parameters.Wrong is null && query.From is not null && isCursorInKeyOrder != query.IsInKeyOrder)
         {

@@ -3,6 +3,7 @@ using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
+using Gache.Node.Top;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -19,7 +20,7 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Gache.Server.Http.Many;
 
 /// <summary><c>POST /txn</c>: compares and changes keys of one shard at one index of the log. The first key chooses the shard.</summary>
-internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, ByteBudget bodies, SlowClients clients)
+internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, ByteBudget bodies, SlowClients clients, NodeTop top)
 {
     private const string UseTags = "give the keys the same {tag}, as in {user7}balance and {user7}name";
 
@@ -123,6 +124,12 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         return (permit, Rights.None);
     }
 
+    private static void Count(RequestSample sample, TxnCommand txn, IEnumerable<TxnOperation> executed)
+    {
+        foreach (TxnCompare compare in txn.Compare) sample.CountKey(0, compare.Key, isWrite: false);
+        foreach (TxnOperation operation in executed) sample.CountKey(0, operation.Key, operation.Kind != TxnOperationKind.Get);
+    }
+
     private async Task ProposeAsync(HttpContext context, Permit permit, IShard shard, TxnCommand txn, int slot, ReadOnlyMemory<byte> body, UnderWay under)
     {
         if (!await permit.HoldsAsync().ConfigureAwait(false))
@@ -163,6 +170,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         }
 
         under.Done = TxnAnswer.Parse(answer.Body) ?? throw new InvalidOperationException("the answer of a transaction is malformed");
+        if (top.Sample is { } sample) Count(sample, txn, under.Done.Succeeded ? txn.Then : txn.Else);
         under.IsLarge = answer.Body?.Length > ManyLimits.LargeAnswerBytes;
     }
 

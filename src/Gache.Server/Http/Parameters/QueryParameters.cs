@@ -1,4 +1,6 @@
 using Gache.Node.Problems;
+using Gache.Node.Top;
+using Gache.Store;
 using Gache.Store.Scans;
 
 namespace Gache.Server.Http.Parameters;
@@ -18,6 +20,9 @@ internal static class QueryParameters
 
     /// <summary>The number of keys in a page if the client gives no limit.</summary>
     public const int DefaultLimit = 100;
+
+    /// <summary>The number of rows in a table of <c>/top</c> if the client gives no limit.</summary>
+    public const int DefaultTopLimit = 10;
 
     /// <summary>The form of ids of clusters, shards and nodes.</summary>
     public const string IdPattern = "^[0-9a-fA-F]{32}$";
@@ -114,6 +119,11 @@ internal static class QueryParameters
     public static readonly Parameter ListedTtl =
         new("ttl", Place.Query, "boolean", "also lists the time that is left to keys that expire") { Example = True };
 
+    public static readonly Parameter Database = new("db", Place.Query, "integer", "the database of Redis clients; the default is 0")
+    {
+        Minimum = 0, Maximum = Databases.Count - 1, Example = "2",
+    };
+
     public static readonly Parameter DryRun = new("dry-run", Place.Query, "boolean", "true: only counts the keys") { Example = True };
 
     public static readonly Parameter WatchedKey = new("key", Place.Query, "string", "the key to watch; give this or prefix") { Example = "greeting" };
@@ -126,6 +136,8 @@ internal static class QueryParameters
     {
         Example = "false", Needs = (WatchedPrefix, ""),
     };
+
+    public static readonly Parameter WatchedDatabase = Database with { Needs = (WatchedPrefix, "") };
 
     public static readonly Parameter BackedUpSlots = new("slots", Place.Query, "string", "the slots to copy, as in 0-5000,7000; all if it is not given") { Pattern = @"^(none|\d+(-\d+)?(,\d+(-\d+)?)*)$", Example = "0-5000,7000" };
 
@@ -146,25 +158,29 @@ internal static class QueryParameters
 
     public static readonly Parameter ShownBy = new("node", Place.Query, "string", "the API address of another node: answers what that node shows") { Example = "127.0.0.1:8002" };
 
-    private static readonly Parameter[] OfKeyRead = [Level, MinRevision, WaitForChange, Format, ItemLimit, ItemCursor];
+    private static readonly Parameter[] OfKeyRead = [Level, MinRevision, WaitForChange, Format, ItemLimit, ItemCursor, Database];
     private static readonly Parameter[] OfKeyPost = [Ttl, Add, Min, Max, Touch, Value, WaitForTurn];
     private static readonly Parameter[] OfKeyPut = [Ttl, WaitForTurn];
     private static readonly Parameter[] OfKeyDelete = [WaitForTurn];
 
     /// <summary>The parameters of <c>GET /keys</c>.</summary>
-    public static IReadOnlyList<Parameter> OfScan { get; } = [Prefix, Cursor, Limit, Values, Order, ListedTtl];
+    public static IReadOnlyList<Parameter> OfScan { get; } = [Prefix, Cursor, Limit, Values, Order, ListedTtl, Database];
 
     /// <summary>The parameters of <c>DELETE /keys</c>.</summary>
     public static IReadOnlyList<Parameter> OfDeletion { get; } = [RequiredPrefix, Cursor, DryRun];
 
     /// <summary>The parameters of <c>/watch</c>.</summary>
-    public static IReadOnlyList<Parameter> OfWatch { get; } = [WatchedKey, WatchedPrefix, From, WatchedValues];
+    public static IReadOnlyList<Parameter> OfWatch { get; } = [WatchedKey, WatchedPrefix, From, WatchedValues, WatchedDatabase];
 
     /// <summary>The parameters of <c>/backup</c>.</summary>
     public static IReadOnlyList<Parameter> OfBackup { get; } = [BackedUpSlots, BackedUpShard, MinIndex, HoldMoves, ShownBy];
 
     /// <summary>The parameters of <c>/cluster/moves</c>.</summary>
     public static IReadOnlyList<Parameter> OfMoves { get; } = [MovesOf];
+
+    /// <summary>The parameters of <c>/top</c>.</summary>
+    public static IReadOnlyList<Parameter> OfTop { get; } =
+        [Limit with { Words = $"the most rows of a table; the default is {DefaultTopLimit}", Maximum = TopRow.MaxRows }];
 
     /// <summary>The parameters of <c>/cluster</c>.</summary>
     public static IReadOnlyList<Parameter> OfCluster { get; } = [ShownBy];

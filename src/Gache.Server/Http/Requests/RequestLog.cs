@@ -30,6 +30,14 @@ internal sealed partial class RequestLog(
         if (timer.IsSlow(took)) LogIfSlow(context, took);
     }
 
+    /// <summary>Returns the microseconds of a request without those that its client spent itself, or asked to wait.</summary>
+    public static long WithoutWaits(HttpContext context, long took)
+    {
+        took -= RequestTime.Of(context, RequestTime.Spent.ByClient) * 1_000;
+        if (context.Features.Get<WaitTime>() is { } wait) took -= (long)wait.Asked.TotalMicroseconds;
+        return Math.Max(0, took);
+    }
+
     /// <summary>Finds the stage that a slow request most likely waited for.</summary>
     /// <param name="context">The answered request.</param>
     /// <param name="shard">The shard of this node, or null.</param>
@@ -78,8 +86,7 @@ internal sealed partial class RequestLog(
 
     private void LogIfSlow(HttpContext context, long took)
     {
-        took -= RequestTime.Of(context, RequestTime.Spent.ByClient) * 1_000; // the client spent this time itself
-        if (context.Features.Get<WaitTime>() is { } wait) took -= (long)wait.Asked.TotalMicroseconds;
+        took = WithoutWaits(context, took);
         if (!timer.IsSlow(took) || !timer.CountSlow(out string others) || !log.IsEnabled(LogLevel.Warning)) return;
 
         SlowStage stage = StageOf(context, shard(), TimeSpan.FromMicroseconds(took), TimeProvider.System);

@@ -7,6 +7,7 @@ using Gache.Cluster.Watches;
 using Gache.Node.Json;
 using Gache.Replication.History;
 using Gache.Server.Metrics;
+using Gache.Store;
 using Gache.Store.Changes;
 using Gache.Store.Items;
 
@@ -42,6 +43,9 @@ internal sealed class EventSink(
     /// <summary>False if events have no values.</summary>
     public bool WithValues { get; init; } = true;
 
+    /// <summary>The database of all keys. Events name them without its prefix.</summary>
+    public int Database { get; init; }
+
     /// <inheritdoc/>
     public ValueTask<bool> ReadyAsync(string cursor) => SendEmptyAsync(cursor, "ready"u8);
 
@@ -76,7 +80,7 @@ internal sealed class EventSink(
         {
             if (!batch.TryTake(out change, out cursor)) return false;
         }
-        while (isHidden?.Invoke(change.Key) is true);
+        while (isHidden?.Invoke(NameOf(change.Key)) is true);
 
         if (WithValues && change.Collection is { HasPackedForm: true } size)
         {
@@ -134,8 +138,10 @@ internal sealed class EventSink(
         json.Reset();
         json.WriteStartObject();
         json.WritePropertyName(KeyName);
-        JsonBytes.Write(json, key);
+        JsonBytes.Write(json, NameOf(key));
     }
+
+    private ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> key) => Database == 0 ? key : Databases.NameOf(key);
 
     /// <summary>Writes a large value and the rest of its event, as fast as the client takes it. The whole text is never in memory at once.</summary>
     private async ValueTask<bool> AppendPiecesAsync(

@@ -43,7 +43,7 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
             return;
         }
 
-        ReadOnlySpan<byte> keys = asked.Filter.Bytes.Span;
+        ReadOnlySpan<byte> keys = asked.Filter.Bytes.Span[Databases.PrefixOf(asked.Database).Length..];
         if ((asked.Filter.IsPrefix ? grant.ForAll(Rights.Read, keys) : grant.For(Rights.Read, keys)) is not { } permit)
         {
             await Refused.OfKeys(grant, Rights.Read).SendAsync(context).ConfigureAwait(false);
@@ -79,12 +79,12 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
             counters.Opened();
             try
             {
-                Predicate<ReadOnlySpan<byte>>? isHidden = asked.Filter.IsPrefix ? key => HiddenKeys.Contains(key, permit, shard) : null;
+                Predicate<ReadOnlySpan<byte>>? isHidden = asked.Filter.IsPrefix ? name => HiddenKeys.Contains(name, permit, shard) : null;
                 var sink = new EventSink(
                     context, counters, (key, revision) => values.TakeAsync(shard, key, revision), isHidden,
                     permit.Ended.CanBeCanceled ? permit.HoldsAsync : null)
                 {
-                    WithValues = asked.WithValues,
+                    WithValues = asked.WithValues, Database = asked.Database,
                 };
                 await watcher.RunAsync(sink).ConfigureAwait(false);
             }
@@ -127,7 +127,8 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
 /// <param name="Filter">The keys to watch.</param>
 /// <param name="From">The id after which to continue; null starts now.</param>
 /// <param name="WithValues">False if events have no values.</param>
-internal readonly record struct WatchQuery(WatchFilter Filter, string? From, bool WithValues)
+/// <param name="Database">The database. The filter has its prefix.</param>
+internal readonly record struct WatchQuery(WatchFilter Filter, string? From, bool WithValues, int Database)
 {
     /// <summary>Reads a query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
@@ -137,30 +138,33 @@ internal readonly record struct WatchQuery(WatchFilter Filter, string? From, boo
         byte[]? prefix = null;
         string? from = null;
         bool withValues = true;
+        int database = 0;
         var parameters = new QueryReader(raw, HttpMethods.Get, "/watch", QueryParameters.OfWatch);
         while (parameters.Read())
         {
             if (parameters.Parameter == QueryParameters.WatchedKey) key = parameters.Bytes;
             else if (parameters.Parameter == QueryParameters.WatchedPrefix) prefix = parameters.Bytes;
             else if (parameters.Parameter == QueryParameters.WatchedValues) withValues = parameters.IsTrue;
+            else if (parameters.Parameter == QueryParameters.WatchedDatabase) database = (int)parameters.Number;
             else from = parameters.Text.ToString();
         }
 
-        if (parameters.Wrong is null) Check(ref parameters, key, prefix);
+        if (parameters.Wrong is null) Check(ref parameters, key, prefix, Databases.MaxNameBytes(database));
+        byte[] stored = [.. Databases.PrefixOf(database), .. key ?? prefix ?? []];
         query = parameters.Wrong is not null ? default
-            : new WatchQuery(key is not null ? WatchFilter.OfKey(key) : WatchFilter.OfPrefix(prefix), from, withValues);
+            : new WatchQuery(key is not null ? WatchFilter.OfKey(stored) : WatchFilter.OfPrefix(stored), from, withValues, database);
         detail = parameters.Detail;
         return parameters.Wrong;
     }
 
-    private static void Check(ref QueryReader parameters, byte[]? key, byte[]? prefix)
+    private static void Check(ref QueryReader parameters, byte[]? key, byte[]? prefix, int maxBytes)
     {
         if (key is null == prefix is null)
             parameters.Refuse(ProblemTable.ParameterMalformed, "a watch needs key=… or prefix=… (an empty prefix= watches all keys)");
         else if (key is { Length: 0 })
             parameters.Refuse(ProblemTable.KeyEmpty, "a key has at least one byte");
-        else if ((key ?? prefix)!.Length > StoreLimits.MaxKeyBytes)
-            parameters.Refuse(ProblemTable.KeyTooLong, $"a key has at most {StoreLimits.MaxKeyBytes} bytes after percent-decoding");
+        else if ((key ?? prefix)!.Length > maxBytes)
+            parameters.Refuse(ProblemTable.KeyTooLong, $"a key has at most {maxBytes} bytes after percent-decoding");
     }
 }
 

@@ -1,0 +1,59 @@
+using Gache.Node.Requests;
+
+namespace Gache.Node.Top;
+
+/// <summary>Adds up the reports of all nodes. Callers that ask at the same time share one round of calls (P10).</summary>
+internal sealed class ClusterTop
+{
+    /// <summary>Rates over a shorter time would be noise.</summary>
+    private static readonly TimeSpan ShortestSample = TimeSpan.FromSeconds(1);
+
+    private readonly Lock gate = new();
+    private readonly NodeTop own;
+    private readonly AllNodes nodes;
+    private readonly Router router;
+    private Task<TopReport>? round;
+
+    /// <summary>Creates it, and lets this node reply to the others.</summary>
+    public ClusterTop(NodeTop own, AllNodes nodes, Router router)
+    {
+        (this.own, this.nodes, this.router) = (own, nodes, router);
+        nodes.ReplyTo(NodeQuestion.Top, _ => own.Report().Encode());
+    }
+
+    /// <summary>Returns the report of the cluster. If some node has only just begun to sample, that takes a second.</summary>
+    public Task<TopReport> GatherAsync()
+    {
+        lock (gate) return round is { IsCompleted: false } ? round : round = RunRoundAsync();
+    }
+
+    private async Task<TopReport> RunRoundAsync()
+    {
+        Task<TopSlowCall[]> slow = own.ReadSlowLog();
+        TopReport report = await AskAsync().ConfigureAwait(false);
+        if (report.Sampled < ShortestSample)
+        {
+            await Task.Delay(ShortestSample - report.Sampled, router.Time).ConfigureAwait(false);
+            report = await AskAsync().ConfigureAwait(false);
+        }
+
+        return report with { SlowLog = await slow.ConfigureAwait(false) };
+    }
+
+    private async Task<TopReport> AskAsync()
+    {
+        NodeReply[] replies = await nodes.AskAsync(NodeQuestion.Top).ConfigureAwait(false);
+        await router.Yield(); // this thread reads from a peer
+        var reports = new List<TopReport>();
+        IEnumerable<string> known = (router.Cluster?.View.Nodes ?? []).Select(static one => one.Record.ApiAddress); // also the dead
+        var missing = new SortedSet<string>(known.Concat(replies.Select(static one => one.Node)), StringComparer.Ordinal);
+        foreach (NodeReply reply in replies)
+        {
+            if (TopReport.Parse(reply.Body.Span) is not { } report) continue;
+            reports.Add(report);
+            missing.Remove(reply.Node);
+        }
+
+        return TopReport.Sum(reports) with { Missing = [.. missing] };
+    }
+}

@@ -1,0 +1,119 @@
+using System.Text;
+using Gache.Node.Access;
+using Gache.Node.Requests;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Reads;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Top;
+
+/// <summary>Samples this node as long as somebody asks for its reports. Otherwise it holds no memory and no timer.</summary>
+/// <param name="address">This node's API address.</param>
+/// <param name="router">Has the clock, and the slots that this node must not serve.</param>
+/// <param name="shard">Returns this node's shard; null while it starts.</param>
+internal sealed class NodeTop(string address, Router router, Func<IShard?> shard)
+{
+    /// <summary>Sampling ends this long after the last report.</summary>
+    public static readonly TimeSpan Lease = TimeSpan.FromSeconds(10);
+
+    /// <summary>A sample is replaced at this age. A report adds the present one and the one before.</summary>
+    public static readonly TimeSpan Window = TimeSpan.FromSeconds(4);
+
+    private static readonly TimeSpan BetweenSlices = TimeSpan.FromMilliseconds(8);
+
+    private readonly Lock gate = new();
+    private volatile RequestSample? sample;
+    private volatile SizeCensus? sizes;
+    private RequestSample? earlier;
+    private Task measuring = Task.CompletedTask;
+    private long lastAsked;
+
+    /// <summary>Counts requests; null while nobody looks.</summary>
+    public RequestSample? Sample => sample;
+
+    /// <summary>Each protocol adds a function that lists its open connections, before the node listens.</summary>
+    public List<Func<IEnumerable<TopRow>>> Connections { get; } = [];
+
+    /// <summary>Reads the slow logs of all nodes.</summary>
+    public Func<Task<TopSlowCall[]>> ReadSlowLog { get; set; } = static () => Task.FromResult<TopSlowCall[]>([]);
+
+    /// <summary>Returns what is known now, and starts or prolongs the sampling. It never waits for the replica.</summary>
+    public TopReport Report()
+    {
+        IShard? led = shard() is { Status.Role: ReplicaRole.Leader } own ? own : null;
+        RequestSample[] samples = Renew(led);
+        TimeSpan sampled = router.Time.GetElapsedTime(samples[0].Began);
+        TopRow[] commands = [.. RatesOf(static one => one.Commands)], open = [.. Connections.SelectMany(static list => list())];
+        var total = new TopFigures(Requests: commands.Sum(static row => row.Figures.Requests), Count: open.Length);
+        var report = new TopReport
+        {
+            Sampled = sampled,
+            Nodes = [new TopRow(Encoding.UTF8.GetBytes(address), total)],
+            HotKeys = TopRow.Heaviest(RatesOf(static one => one.Keys)),
+            Commands = TopRow.Heaviest(commands),
+            Clients = TopRow.Heaviest(RatesOf(static one => one.Clients).Concat(open)),
+        };
+        if (led?.Status is not { } status || sizes is not { } census) return report;
+        return census.AddTo(report) with { Shard = status.Shard.ToString(), Term = status.Term };
+
+        IEnumerable<TopRow> RatesOf(Func<RequestSample, HeavyHitters> table) => samples.SelectMany(one => table(one).Rows())
+            .Select(row => row with { Figures = row.Figures.Per(Math.Max(sampled.TotalSeconds, 0.1)) });
+    }
+
+    /// <summary>Prolongs the sampling. Returns the samples, the older one first.</summary>
+    private RequestSample[] Renew(IShard? led)
+    {
+        lock (gate)
+        {
+            lastAsked = router.Time.GetTimestamp();
+            RequestSample? present = sample;
+            if (present is null) _ = EndLaterAsync();
+            if (present is null || router.Time.GetElapsedTime(present.Began) >= Window) (earlier, present) = (present, new(lastAsked));
+            sample = present;
+            if (led is null) sizes = null;
+            else if (measuring.IsCompleted) measuring = MeasureAsync(led);
+            return earlier is null ? [present] : [earlier, present];
+        }
+    }
+
+    private async Task EndLaterAsync()
+    {
+        for (TimeSpan left = Lease; left > TimeSpan.Zero;)
+        {
+            await Task.Delay(left + BetweenSlices, router.Time).ConfigureAwait(false);
+            lock (gate)
+            {
+                left = Lease - router.Time.GetElapsedTime(lastAsked);
+                if (left <= TimeSpan.Zero) (sample, earlier, sizes) = (null, null, null);
+            }
+        }
+    }
+
+    /// <summary>Walks through the store once, and rests. Reports show the first walk as it goes, and a later one at its end.</summary>
+    private async Task MeasureAsync(IShard own)
+    {
+        var census = new SizeCensus();
+        var slice = new SizeSlice();
+        SizeCensus shown = sizes ??= census;
+        await router.Yield(); // the caller holds the lock
+        while (sizes == shown && !slice.Next.IsEnd)
+        {
+            SlotSet? outdated = router.Cluster?.Outdated;
+            Inspected<bool> read =
+                await own.InspectOwnAsync(Grant.Forwarded, (store, _) => store.ReadSizes(slice, outdated)).ConfigureAwait(false);
+            await Task.Delay(BetweenSlices, router.Time).ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // off the replica's thread
+            if (read.Refusal is not null) return;
+            census.Add(slice);
+        }
+
+        lock (gate)
+        {
+            if (sizes != shown) return;
+            sizes = census;
+        }
+
+        await Task.Delay(Window, router.Time).ConfigureAwait(false);
+    }
+}

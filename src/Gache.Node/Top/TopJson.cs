@@ -1,0 +1,128 @@
+using System.Text;
+using System.Text.Json;
+using Gache.Node.Access;
+using Gache.Node.Json;
+using Gache.Primitives;
+using Gache.Store;
+using Gache.Store.Items;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Top;
+
+/// <summary>Writes the part of a report that a user may see (P13).</summary>
+internal static class TopJson
+{
+    private static readonly string[] PartsOfClient = ["protocol", "host", "user", "name", "library"];
+
+    /// <summary>Returns the answer to <c>GET /top</c>.</summary>
+    /// <param name="report">The report of all nodes.</param>
+    /// <param name="grant">The user's rights.</param>
+    /// <param name="limit">The most rows of a table. Nodes and databases are complete.</param>
+    public static ByteWriter Write(TopReport report, Grant grant, int limit) => JsonText.ObjectLine(JsonText.Options, 4_096, json =>
+    {
+        bool seesAll = grant.ForAll(Rights.Read, []) is not null;
+        json.WriteNumber("seconds", Math.Round(report.Sampled.TotalSeconds, 1));
+        json.WriteNumber("measuredPercent", report.MeasuredSlots * 100 / Slot.Count);
+        json.WriteBoolean("allKeys", seesAll);
+        json.WriteStrings("missing", report.Missing);
+        WriteAll(json, "nodes", report.Nodes, WriteNode);
+        WriteAll(json, "databases", report.Databases.OrderBy(static row => row.Name[0]), WriteDatabase);
+        WriteAll(json, "hotKeys", report.HotKeys.Where(MayRead).Take(limit), WriteHotKey);
+        WriteAll(json, "largeKeys", report.LargeKeys.Where(MayRead).Take(limit), WriteLargeKey);
+        WriteAll(json, "prefixes", report.Prefixes.Where(row => MayRead(row) && IsGroup(row, report.Prefixes)).Take(limit), WritePrefix);
+        WriteAll(json, "commands", report.Commands.OrderByDescending(MeanMilliseconds).Take(limit), WriteCommand);
+        WriteAll(json, "slowLog", report.SlowLog.Take(limit).Select(call => seesAll ? call : call with { Arguments = [] }), WriteSlowCall);
+        WriteAll(json, "clients", report.Clients.Take(limit).OrderByDescending(static row => row.Figures.Requests), WriteClient);
+
+        // Rights are given for prefixes. So the right to a name is also that to all keys that begin with it.
+        bool MayRead(TopRow row) => grant.For(Rights.Read, Databases.NameOf(row.Name)) is not null;
+    });
+
+    /// <summary>Returns false for a prefix of a single key, and for one whose keys all have a longer prefix.</summary>
+    private static bool IsGroup(TopRow prefix, TopRow[] all) => prefix.Figures.Count > 1 && !all.Any(other =>
+        other.Name.Length > prefix.Name.Length && other.Figures.Count >= prefix.Figures.Count && other.Name.StartsWith(prefix.Name));
+
+    private static double MeanMilliseconds(TopRow row) => row.Figures.Microseconds / Math.Max(row.Figures.Requests, 0.001) / 1_000;
+
+    private static void WriteAll<T>(Utf8JsonWriter json, string name, IEnumerable<T> rows, Action<Utf8JsonWriter, T> writeFields)
+    {
+        json.WriteStartArray(name);
+        foreach (T row in rows)
+        {
+            json.WriteStartObject();
+            writeFields(json, row);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static void WriteNode(Utf8JsonWriter json, TopRow row)
+    {
+        json.WriteString("node", Encoding.UTF8.GetString(row.Name));
+        json.WriteNumber("connections", row.Figures.Count);
+        WriteRate(json, "perSecond", row.Figures.Requests);
+    }
+
+    private static void WriteDatabase(Utf8JsonWriter json, TopRow row)
+    {
+        json.WriteNumber("db", row.Name[0]);
+        json.WriteNumber("keys", row.Figures.Count);
+        json.WriteNumber("bytes", row.Figures.Bytes);
+    }
+
+    private static void WriteHotKey(Utf8JsonWriter json, TopRow row)
+    {
+        WriteName(json, "key"u8, row);
+        WriteRate(json, "readsPerSecond", row.Figures.Requests - row.Figures.Writes);
+        WriteRate(json, "writesPerSecond", row.Figures.Writes);
+    }
+
+    private static void WriteLargeKey(Utf8JsonWriter json, TopRow row)
+    {
+        WriteName(json, "key"u8, row);
+        if (row.Figures.Kind != ValueKind.String) JsonSize.Write(json, new CollectionSize(row.Figures.Kind, row.Figures.Count));
+        json.WriteNumber("bytes", row.Figures.Bytes);
+    }
+
+    private static void WritePrefix(Utf8JsonWriter json, TopRow row)
+    {
+        WriteName(json, "prefix"u8, row);
+        json.WriteNumber("keys", row.Figures.Count);
+        json.WriteNumber("bytes", row.Figures.Bytes);
+    }
+
+    private static void WriteCommand(Utf8JsonWriter json, TopRow row)
+    {
+        json.WriteString("command", Encoding.UTF8.GetString(row.Name));
+        WriteRate(json, "perSecond", row.Figures.Requests);
+        json.WriteNumber("meanMs", Math.Round(Math.Min(MeanMilliseconds(row), row.Figures.MaxMicroseconds / 1_000.0), 2));
+        json.WriteNumber("maxMs", row.Figures.MaxMicroseconds / 1_000.0);
+    }
+
+    private static void WriteSlowCall(Utf8JsonWriter json, TopSlowCall call)
+    {
+        json.WriteString("time", DateTime.UnixEpoch.AddSeconds(call.UnixSeconds));
+        json.WriteNumber("ms", call.Microseconds / 1_000.0);
+        json.WriteString("command", call.Command);
+        JsonBytes.Write(json, "arguments"u8, call.Arguments);
+        json.WriteString("client", call.Client);
+    }
+
+    private static void WriteClient(Utf8JsonWriter json, TopRow row)
+    {
+        foreach ((string name, string text) in PartsOfClient.Zip(ClientLabel.Parse(row.Name))) json.WriteString(name, text);
+        json.WriteNumber("connections", row.Figures.Count);
+        json.WriteNumber("blocked", row.Figures.Blocked);
+        WriteRate(json, "perSecond", row.Figures.Requests);
+    }
+
+    private static void WriteName(Utf8JsonWriter json, ReadOnlySpan<byte> field, TopRow row)
+    {
+        json.WriteNumber("db", Databases.Of(row.Name));
+        JsonBytes.Write(json, field, Databases.NameOf(row.Name));
+    }
+
+    private static void WriteRate(Utf8JsonWriter json, string name, double rate) =>
+        json.WriteNumber(name, Math.Round(Math.Max(0, rate), 1));
+}

@@ -1,0 +1,44 @@
+using Gache.Server.Http.Parameters;
+
+namespace Gache.Server.Http.Docs;
+
+/// <summary>Describes the answer to <c>GET /top</c>.</summary>
+internal static class TopFields
+{
+    private const string Text = "string|object";
+    private const string Real = "number|integer";
+
+    private static readonly Field Database = new("db", "integer", "the database");
+    private static readonly Field Key = new("key", Text, "the key");
+    private static readonly Field Keys = new("keys", "integer", "the number of keys");
+    private static readonly Field Bytes = new("bytes", "integer", "the memory of keys, values and items");
+    private static readonly Field Rate = new("perSecond", Real, "requests a second");
+    private static readonly Field Connections = new("connections", "integer", "open connections");
+    private static readonly Field Command = new("command", "string", "a Redis command, or an HTTP method and path");
+
+    /// <summary>The answer.</summary>
+    public static Content Report { get; } = new(
+        Headers.Json.ToString(),
+        "the tables; bytes that are not UTF-8 are {\"base64\":\"…\"}",
+        new("seconds", Real, "the time that the rates cover"),
+        new("measuredPercent", "integer", "the part of the slots that the sizes cover; ask again until it is 100"),
+        new("allKeys", "boolean", "false if the user may read only some keys, so that others are left out"),
+        new("missing", "array", "the API addresses of nodes that gave no figures"),
+        Table("nodes", "the nodes that gave figures", new("node", "string", "its API address"), Connections, Rate),
+        Table("databases", "the databases that have keys", Database, Keys, Bytes),
+        Table("hotKeys", "the keys that are used most", Database, Key, new("readsPerSecond", Real, "reads a second"),
+            new("writesPerSecond", Real, "requests a second that may change it")),
+        Table("largeKeys", "the largest keys", [Database, Key, .. CollectionFields.Size, Bytes]),
+        Table("prefixes", "the largest prefixes", Database, new("prefix", Text, "it ends at : or /"), Keys, Bytes),
+        Table("commands", "the commands, the slowest first", Command, Rate, new("meanMs", Real, "the mean time until the answer"),
+            new("maxMs", Real, "the longest time")),
+        Table("slowLog", "the slowest entries of SLOWLOG", new("time", "string", "when it ended"), new("ms", Real, "its time"), Command,
+            new("arguments", Text, "their beginning; empty without allKeys"), new("client", "string", "its address and name")),
+        Table("clients", "groups of equal connections", new("protocol", "string", "redis or http"), new("host", "string", "the address"),
+            new("user", "string", "the login"), new("name", "string", "from CLIENT SETNAME"),
+            new("library", "string", "from CLIENT SETINFO or User-Agent"), Connections,
+            new("blocked", "integer", "connections that wait in a blocking command"), Rate));
+
+    private static Field Table(string name, string words, params Field[] columns) =>
+        new(name, "array", words) { IsRequired = true, Item = new("", "object", "a row") { Fields = columns } };
+}

@@ -1,0 +1,43 @@
+// The database whose keys the page shows. Redis clients have 16; over HTTP only database 0 can be changed.
+
+import { byId, el, show } from './dom.js';
+import { t } from './text.js';
+
+const COUNT = 16;
+
+let chosen = 0;
+let used = []; // the databases that have keys in this node's shard
+
+/** Returns the number of the database. */
+export const database = () => chosen;
+
+/** Returns the parameter for a query, behind '?' or '&'. Database 0 needs none. */
+export const inDatabase = mark => (chosen ? `${mark}db=${chosen}` : '');
+
+/** Returns true if another database is known to have keys. */
+export const hasOthers = () => used.some(one => one !== chosen);
+
+/** Returns the address of the page that shows a prefix, and perhaps a key. */
+export const addressOf = (db, prefix, key) => `#prefix=${prefix}${db ? `&db=${db}` : ''}${key ? `&key=${key}` : ''}`;
+
+/** Chooses the database. */
+export function chooseDatabase(number) {
+  chosen = number < COUNT ? number : 0;
+  drawDatabases();
+  byId('database').value = chosen;
+}
+
+/** Learns from the node's metrics which databases have keys. Returns true if that has changed. */
+export function noteDatabases(metrics) {
+  const before = used.join();
+  used = [...metrics.matchAll(/^gache_store_database_keys\{.*db="(\d+)".*\} [1-9]/gm)].map(match => Number(match[1])).sort((a, b) => a - b);
+  drawDatabases();
+  return used.join() !== before;
+}
+
+/** Draws the choice, and links to the other databases that have keys. */
+export function drawDatabases() {
+  show(byId('database'), Array.from({ length: COUNT }, (_, number) => el('option', null, `${number}`)));
+  show(byId('databases'), hasOthers() && [t('databases.others'), used.filter(one => one !== chosen).map(one =>
+    [' ', el('a', { href: addressOf(one, '') }, t('database.number', { n: one }))])]);
+}

@@ -1,0 +1,120 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Gache.Node.Requests;
+using Gache.Node.Top;
+using Gache.Server.Resp;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+using Xunit;
+
+namespace Gache.Server.Tests.Top;
+
+/// <summary>Checks that sampling has bounds in memory, work and time (P10).</summary>
+public sealed class SamplingTests
+{
+    [Fact]
+    public void A_key_that_becomes_hot_late_is_found_among_many_others()
+    {
+        var table = new HeavyHitters();
+        for (int i = 0; i < 10_000; i++) Add($"old{i % 500}");
+        for (int i = 0; i < 50_000; i++) Add(i % 100 == 0 ? "hot" : $"cold{i}");
+
+        Assert.InRange(table.Rows().Length, 1, HeavyHitters.Capacity);
+        TopRow first = TopRow.Heaviest(table.Rows())[0];
+        Assert.Equal("hot", NameOf(first));
+        Assert.InRange(first.Figures.Requests, 450, 500);
+
+        void Add(string name) => table.Add(Encoding.ASCII.GetBytes(name), new TopFigures(Requests: 1));
+    }
+
+    [Fact]
+    public async Task A_walk_in_bounded_slices_counts_each_key_once()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        node.Shard.LooksAtKeys = true;
+        node.Shard.Fill([.. Enumerable.Range(0, 3_000).SelectMany(static i => (string[])[$"{{one-slot}}/{i}", $"u:{i}:x"]), "\0gache/own"]);
+        var slice = new SizeSlice();
+        var census = new SizeCensus();
+
+        while (!slice.Next.IsEnd)
+        {
+            Assert.Null((await node.Served.InspectOwnAsync(TestNode.Free, (store, _) => store.ReadSizes(slice))).Refusal);
+            Assert.InRange(slice.Count, 1, SizeSlice.MaxKeys);
+            census.Add(slice);
+        }
+
+        TopReport report = census.AddTo(new TopReport());
+        Assert.Equal(["{one-slot}/ 3000", "u: 3000"], report.Prefixes[..2].Select(row => $"{NameOf(row)} {row.Figures.Count}"));
+        Assert.Equal((Slot.Count, 6_000L), (report.MeasuredSlots, Assert.Single(report.Databases).Figures.Count));
+    }
+
+    [Fact]
+    public async Task Rates_cover_the_last_seconds_and_sampling_ends_when_nobody_asks()
+    {
+        var clock = new TimerClock();
+        var top = new NodeTop("here", new Router(clock, Router.ToThreadPool, TimeSpan.FromSeconds(1)), static () => null);
+        top.Report();
+        for (int i = 0; i < 40; i++) top.Sample!.CountKey(0, "key"u8.ToArray(), isWrite: false);
+
+        clock.Now += NodeTop.Window;
+        Assert.Equal(40 / NodeTop.Window.TotalSeconds, Assert.Single(top.Report().HotKeys).Figures.Requests);
+        clock.Now += NodeTop.Window;
+        Assert.Empty(top.Report().HotKeys);
+
+        clock.Fire(NodeTop.Lease / 2);
+        await Polling.UntilAsync(() => !clock.Timers.IsEmpty);
+        Assert.NotNull(top.Sample);
+        clock.Fire(NodeTop.Lease / 2);
+        await Polling.UntilAsync(() => top.Sample is null);
+        Assert.Empty(clock.Timers);
+    }
+
+    [Fact]
+    public void The_sizes_of_a_deposed_leader_do_not_count()
+    {
+        TopReport sum = TopReport.Sum([Leader("a", 1, 100), Leader("a", 2, 10), Leader("b", 1, 1)]);
+
+        Assert.Equal(11, Assert.Single(sum.Databases).Figures.Count);
+
+        static TopReport Leader(string shard, ulong term, long keys) =>
+            TopReport.Parse(new TopReport { Shard = shard, Term = term, Databases = [new([0], new(Count: keys))] }.Encode().Span)!;
+    }
+
+    [Fact]
+    public void A_slow_script_comes_before_the_commands_that_waited_for_it()
+    {
+        IEnumerable<SlowCommand> waiting = Enumerable.Range(1, 50).Select(static i => Call("get", 61, i));
+
+        TopSlowCall[] shown = RedisSampling.Condense([.. waiting, Call("EVAL", 60, 70), Call("GET", 1, 90)]);
+
+        Assert.Equal(["EVAL 70", "GET 50", "GET 90"], shown.Select(static call => $"{call.Command} {call.Microseconds}"));
+
+        static SlowCommand Call(string name, long second, long took) => new(0, second, took, [Encoding.ASCII.GetBytes(name)], 1, "", "");
+    }
+
+    internal static string NameOf(TopRow row) => Encoding.UTF8.GetString(row.Name);
+
+    private sealed class TimerClock : TimeProvider
+    {
+        public TimeSpan Now { get; set; }
+
+        public ConcurrentQueue<Action> Timers { get; } = new();
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Now.Ticks;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            Timers.Enqueue(() => callback(state));
+            return base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, period);
+        }
+
+        public void Fire(TimeSpan after)
+        {
+            Now += after;
+            Assert.True(Timers.TryDequeue(out Action? timer));
+            timer();
+        }
+    }
+}

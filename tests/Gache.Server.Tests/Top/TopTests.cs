@@ -1,0 +1,117 @@
+using System.Text.Json;
+using Gache.Cli.Top;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
+using Gache.Node.Top;
+using Gache.Server.Tests.Access;
+using Gache.Server.Tests.Redis;
+using Xunit;
+
+namespace Gache.Server.Tests.Top;
+
+/// <summary>Checks <c>GET /top</c> and <c>gache top</c>, also with few rights (P13).</summary>
+public sealed class TopTests
+{
+    [Fact]
+    public async Task Each_way_to_a_key_counts_once()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient redis = await RespClient.OpenAsync(node.EndPoint);
+        await redis.AskLineAsync("SET unseen v");
+        Assert.Null(node.Host.Parts.Top.Sample);
+        node.Host.Parts.Top.Report();
+        RequestSample sample = node.Host.Parts.Top.Sample!;
+
+        await redis.AskLinesAsync("SET plain v", "GET plain", "MULTI", "INCR queued", "EXEC", "MULTI", "GET no", "DISCARD", "PUBLISH no m");
+        await redis.AskAsync("EVAL", "redis.call('get', KEYS[1]) redis.call('set', 'other', 1)", "1", "declared");
+        await redis.AskLinesAsync("SELECT 2", "LPUSH plain v", "GET", "PING");
+        await node.AskAsync("POST", "/batch", body: """{"op":"set","key":"line","value":"v"}""");
+        await node.AskAsync("POST", "/txn", body: """{"then":[{"op":"get","key":"txn"}]}""");
+        await node.AskAsync("GET", "/key/h%74tp?db=3");
+        await Polling.UntilAsync(() => sample.Keys.Rows().Length >= 8); // an answer is counted after it was sent
+
+        Assert.Equal(
+            ["\0gache/2/plain 1 1", "\0gache/3/http 1 0", "declared 1 0", "line 1 1", "other 1 1", "plain 2 1", "queued 1 1", "txn 1 0"],
+            sample.Keys.Rows().Select(row => $"{SamplingTests.NameOf(row)} {row.Figures.Requests} {row.Figures.Writes}")
+                .Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public async Task Sizes_are_those_of_MEMORY_USAGE_and_a_user_sees_only_keys_that_it_may_read()
+    {
+        var ann = new AccessUser { Roles = Rights.Observe, Read = ["app:ann:"u8.ToArray()] };
+        await using TestNode node = await SecuredNode.StartRealAsync(("ann", ann));
+        using RespClient redis = await RespClient.OpenAsync(node.EndPoint);
+        await redis.AskLinesAsync(
+            $"AUTH root {SecuredNode.TokenOf("root")}", "SELECT 2", "SADD app:secret:set a b c d e f", "SET app:secret:text v EX 1000",
+            "HSET app:ann:hash field a-longer-value", "SET app:ann:1 v");
+        node.Host.Parts.Top.ReadSlowLog = static () => Task.FromResult<TopSlowCall[]>([new(1, 1, "GET", "secret"u8.ToArray(), "")]);
+
+        JsonElement all = await AskAsync("root"), some = await AskAsync("ann");
+
+        Assert.Equal(["2 app:secret:set", "2 app:ann:hash", "2 app:secret:text", "2 app:ann:1"], Rows(all, "largeKeys", "db", "key"));
+        foreach (JsonElement row in all.GetProperty("largeKeys").EnumerateArray())
+            Assert.Equal($":{row.GetProperty("bytes")}", await redis.AskLineAsync($"MEMORY USAGE {row.GetProperty("key")}"));
+        Assert.Equal(["app: 4", "app:secret: 2", "app:ann: 2"], Rows(all, "prefixes", "prefix", "keys"));
+        Assert.Equal(["2 4"], Rows(all, "databases", "db", "keys"));
+        Assert.Equal(["secret"], Rows(all, "slowLog", "arguments"));
+        Assert.Contains("app:secret:text", Rows(all, "hotKeys", "key"));
+        Assert.Equal(["app:ann:"], Rows(some, "prefixes", "prefix"));
+        Assert.Equal(["app:ann:1"], Rows(some, "hotKeys", "key").Except(["app:ann:hash"]));
+        Assert.DoesNotContain("secret", some.GetRawText(), StringComparison.Ordinal);
+
+        async Task<JsonElement> AskAsync(string user)
+        {
+            JsonElement top = default;
+            await Polling.UntilAsync(async () =>
+            {
+                await redis.AskLineAsync("MGET app:secret:text app:ann:1");
+                top = JsonElement.Parse((await node.AskAsync("GET", "/top", SecuredNode.LoginOf(user))).Body);
+                return top.GetProperty("measuredPercent").GetInt32() == 100 && top.GetProperty("hotKeys").GetArrayLength() > 0;
+            });
+            return top;
+        }
+    }
+
+    [Fact]
+    public async Task A_node_shows_the_keys_and_clients_of_the_others_and_names_those_without_figures()
+    {
+        await using PeerNodes nodes = await PeerNodes.StartAsync();
+        using RespClient here = await nodes.ConnectAsync(0), there = await nodes.ConnectAsync(1);
+        foreach (RespClient client in (RespClient[])[here, there]) await client.AskLineAsync("CLIENT SETNAME worker");
+        JsonElement top = default;
+
+        await Polling.UntilAsync(async () =>
+        {
+            await there.AskLineAsync("GET far");
+            top = JsonElement.Parse((await nodes[0].AskAsync("GET", "/top")).Body);
+            return Rows(top, "hotKeys", "key") is ["far"];
+        });
+
+        Assert.Contains("redis 127.0.0.1 worker 2", Rows(top, "clients", "protocol", "host", "name", "connections"));
+        Assert.Contains("http", Rows(top, "clients", "protocol"));
+        Assert.Equal(["GET"], Rows(top, "commands", "command"));
+        Assert.Equal("""["n2:1","n3:1"]""", top.GetProperty("missing").GetRawText());
+    }
+
+    [Fact]
+    public async Task The_command_prints_keys_as_text_and_fits_all_tables_into_a_small_screen()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        await node.AskAsync("POST", $"/key/%1B%5B2J%0A%C2%9B%E2%80%AE%FF{new string('x', 200)}", body: "v");
+        for (int i = 0; i < 9; i++) await node.AskAsync("POST", $"/key/{i}", body: "v");
+        using StringWriter text = new(), json = new();
+
+        Assert.Equal(0, await TypedCommand.RunAsync(["top", "--at", $"{node.EndPoint}"], text, text));
+        Assert.Equal(0, await TypedCommand.RunAsync(["top", "--json", "--at", $"{node.EndPoint}"], json, json));
+
+        Assert.Contains(@"\x1b[2J\n\xc2\x9b\u{202e}\xff" + new string('x', 200), text.ToString(), StringComparison.Ordinal);
+        string[] screen = [.. new TopText(JsonElement.Parse(json.ToString())).Fit(80, 20, hasColour: false, null)];
+        Assert.All(screen, line => Assert.Equal(79, line.Length));
+        Assert.InRange(screen.Length, 13, 20);
+        Assert.Contains(screen, line => line.Contains("SLOW LOG", StringComparison.Ordinal));
+    }
+
+    private static string[] Rows(JsonElement top, string table, params string[] fields) =>
+        [.. top.GetProperty(table).EnumerateArray().Select(row => string.Join(' ', fields.Select(row.GetProperty)))];
+}
