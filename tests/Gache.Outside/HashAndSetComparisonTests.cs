@@ -27,9 +27,11 @@ public sealed class HashAndSetComparisonTests
     private static string[] NextOnFields(Random random)
     {
         string hash = Pick(Hashes), date = Pick("1", "4000000000", "4000000001", "4000000002", "-1", "x");
-        string[] names = [.. Enumerable.Range(0, random.Next(1, 4)).Select(_ => Pick(Names))];
+
+        // Names and values are short, because Redis 8.6 ends with a failed assertion in HSETEX on some long ones.
+        string[] names = [.. Enumerable.Range(0, random.Next(1, 4)).Select(_ => Pick(Names[..7]))];
         string[] fields = ["FIELDS", $"{names.Length}", .. names];
-        string[] pairs = [.. fields[..2], .. names.SelectMany(name => new[] { name, Pick(Values) })];
+        string[] pairs = [.. fields[..2], .. names.SelectMany(name => new[] { name, Pick(Values[..^1]) })];
         return random.Next(12) switch
         {
             0 or 1 => ["HEXPIREAT", hash, date, .. Option("NX", "XX", "GT", "LT"), .. fields],
