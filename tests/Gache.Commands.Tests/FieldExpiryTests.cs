@@ -1,4 +1,8 @@
+using System.Text;
+using Gache.Store;
+using Gache.Store.Changes;
 using Gache.Store.Commands;
+using Gache.Store.Settings;
 using Gache.Store.Time;
 using Xunit;
 
@@ -94,5 +98,31 @@ public sealed class FieldExpiryTests : IDisposable
         old.Play("HTTL h FIELDS 1 a => *1 :-1 | HGETDEL h FIELDS 1 a => *1 1");
     }
 
+    [Theory]
+    [InlineData("HPEXPIRE h 5 FIELDS 2 a b", "Put hexpire Put hexpired")]
+    [InlineData("HGETEX h PX 5 FIELDS 3 a b c", "Put hexpire Expire hexpired del")]
+    [InlineData("HSETEX n PX 9 FIELDS 1 a 1", "Put new hset hexpire")]
+    [InlineData("HGETDEL h FIELDS 3 a b c", "Delete hdel del")]
+    [InlineData("HPERSIST h FIELDS 1 a", "")]
+    public void Watches_and_subscribers_see_each_change(string line, string changes)
+    {
+        var seen = new SeenChanges();
+        keys.Apply(new ShardSettings(ClusterSettings.None, KeyEvents.Misses - 1).EncodeCommand());
+        keys.Store.Observe(seen);
+        keys.Ask(line);
+        keys.Pass(5, 5);
+        Assert.Equal(changes, string.Join(' ', seen.Names));
+    }
+
     public void Dispose() => keys.Dispose();
+
+    private sealed class SeenChanges : IChangeObserver
+    {
+        public List<string> Names { get; } = [];
+
+        public void KeyChanged(in KeyChange change) => Names.Add(
+            change.Kind == KeyChangeKind.Message && EventTopic.TryRead(change.Key[ReservedKeys.Messages.Length..], out _, out var name)
+                ? Encoding.ASCII.GetString(name)
+                : $"{change.Kind}");
+    }
 }
