@@ -10,7 +10,8 @@ public sealed class TraefikTests
     [Fact(Explicit = true)]
     public async Task Traefik_sees_each_new_route_while_leaders_are_killed()
     {
-        Shard shard = await Shard.StartAsync(3, "--routing", "proxy", "--redis-mode", "standalone", "--close-clients-after", "2s");
+        Shard shard = await Shard.StartAsync(3, "--redis-mode", "standalone", "--close-clients-after", "2s");
+        await shard.TransferToAsync(shard.First); // the balancer sends its first request there, and that follows no redirect
         await using Balancer balancer = await Balancer.StartHaproxyAsync("haproxy-redis.cfg", shard);
         string address = $"127.0.0.1:{Ports.Free()}";
         string[] options =
