@@ -32,8 +32,8 @@ public static class CommandTable
         .. ScriptCommands.All, .. ChannelCommands.All,
     ];
 
-    private static readonly CommandIndex<CommandRow> Index = // after All
-        new([.. All, WatchCommand.Row, ReadCommands.PinRow, ShardFlushCommand.Row, .. StoredScripts.All, .. StoredLibraries.All]);
+    private static readonly CommandIndex<CommandRow> Index = new( // after All
+        [.. All, WatchCommand.Row, ReadCommands.PinRow, ShardFlushCommand.Row, Imports.Row, .. StoredScripts.All, .. StoredLibraries.All]);
 
     /// <summary>Finds a command by its name, in upper or lower case.</summary>
     public static CommandRow? Find(ReadOnlySpan<byte> name) => Index.Find(name);

@@ -63,6 +63,9 @@ public readonly struct RespArgs(ReadOnlyMemory<byte> bytes, ArgPlace[] places, i
     /// <summary>Returns the arguments from an index on as a command of its own.</summary>
     public RespArgs From(int index) => new(bytes, places, first + index, count - index);
 
+    /// <summary>Returns some arguments in a row as a command of its own.</summary>
+    public RespArgs Slice(int index, int length) => new(bytes, places, first + index, length);
+
     /// <summary>Returns a copy that stays valid.</summary>
     public RespArgs Keep() => new(bytes.ToArray(), places.AsSpan(first, count).ToArray(), 0, count);
 }

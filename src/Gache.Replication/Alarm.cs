@@ -85,4 +85,7 @@ public enum AlarmCode
 
     /// <summary>Another member has another value of an option that must be equal.</summary>
     OptionsDiffer,
+
+    /// <summary>An import follows a server, or has stopped doing so. No key expires at its date.</summary>
+    ImportUnfinished,
 }

@@ -30,6 +30,10 @@ internal sealed class StatusSource(
         "the replicas have different states, and no majority agrees on one. "
         + "Compare /metrics of all nodes, and restore the data from the node with the right state");
 
+    private static readonly Alarm ImportUnfinished = new(
+        AlarmCode.ImportUnfinished,
+        "an import is unfinished: keys may be missing, and none expires at its date. Type gache import --finish, or --abort");
+
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly HashSet<NodeId> connectedPeers = [];
@@ -171,6 +175,7 @@ internal sealed class StatusSource(
         foreach (Alarm damage in files.Alarms) yield return damage;
         if (space.IsLow) yield return new Alarm(AlarmCode.DiskFull, Refusals.DiskFull.Detail);
         if (comparison.IsUndecided) yield return ChecksumsDiffer;
+        if (store.HasImportMark) yield return ImportUnfinished;
         if (DescribeMemory(figures.Bytes, space.MemoryBoundBytes) is { } memory) yield return memory;
         if (space.Answers.Alarm is { } answers) yield return answers;
         foreach (Member member in core.Configuration.Members)

@@ -43,7 +43,7 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
 
     public ReplicaCounters Counters { get; } = new();
 
-    public StoreClock Clock { get; } = new(parts.Time);
+    public StoreClock Clock { get; } = new(parts.Time, parts.Store);
 
     /// <summary>The number of ticks since the process began. Any thread may read it.</summary>
     public long NowTick => Volatile.Read(ref nowTick);

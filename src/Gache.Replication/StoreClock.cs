@@ -1,3 +1,4 @@
+using Gache.Store;
 using Gache.Store.Time;
 
 namespace Gache.Replication;
@@ -9,10 +10,13 @@ namespace Gache.Replication;
 /// not counted. The time of a leader replaces that of all earlier leaders. One of them may have been ahead of this one. If nodes passed its time on,
 /// keys written since would expire too early.
 /// </remarks>
-internal sealed class StoreClock(TimeProvider time)
+internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
 {
     /// <summary>So much of a stop counts. Holders of locks cannot renew them during the rest.</summary>
     private const ulong CountedStopMilliseconds = 500;
+
+    /// <summary>The date while an import is unfinished. Only its source decides then which keys have expired.</summary>
+    private const ulong HeldDate = 1;
 
     private ulong? standsAt;
     private ulong applied;
@@ -25,15 +29,19 @@ internal sealed class StoreClock(TimeProvider time)
     /// <summary>The store time that this replica knows: the latest that was applied, or that the last leader reported.</summary>
     public ulong HeardMilliseconds => Math.Max(applied, told);
 
-    /// <summary>The date of this machine, in milliseconds since 1970.</summary>
+    /// <summary>The date up to which keys have expired, in milliseconds since 1970.</summary>
     public ulong Date => At(0).Date;
 
     /// <summary>Returns a store time together with the date of this machine.</summary>
     public Moment At(ulong storeTime)
     {
         DateTimeOffset date = time.GetUtcNow();
-        return new Moment(storeTime, (ulong)Math.Max(1, date.ToUnixTimeMilliseconds())) { Microsecond = date.Microsecond };
+        var now = new Moment(storeTime, (ulong)Math.Max(1, date.ToUnixTimeMilliseconds())) { Microsecond = date.Microsecond };
+        return store.HasImportMark ? now with { Date = HeldDate, RealDate = now.Date } : now;
     }
+
+    /// <summary>Returns the time that a leader has reported, with the date of this machine if the leader's is held.</summary>
+    public Moment WithRealDate(Moment ofLeader) => ofLeader.Date == HeldDate ? ofLeader with { RealDate = At(0).RealDate } : ofLeader;
 
     /// <summary>Records the time of an entry that was applied, or of a state that was loaded.</summary>
     public void Applied(ulong milliseconds) => applied = Math.Max(applied, milliseconds);

@@ -43,6 +43,9 @@ public sealed partial class KeyValueStore
     /// <summary>The time of scripts.</summary>
     public ScriptClock ScriptClock { get; } = new();
 
+    /// <summary>True while an import is unfinished. A leader lets no date pass meanwhile. Apply does not depend on it.</summary>
+    public bool HasImportMark => table.Reserved.KeysOf(ReservedCounts.ImportMarks) > 0;
+
     /// <summary>True if a key or a field expires at a date.</summary>
     public bool HasDates => table.Dues.DatedCount > 0;
 
@@ -75,7 +78,8 @@ public sealed partial class KeyValueStore
     internal ulong Remaining(int slot, ulong dueAt, Moment now)
     {
         ulong present = Dates.Is(dueAt) ? Dates.Encode(now.Date) : SlotTime(slot, now);
-        return dueAt > present ? dueAt - present : 0;
+        if (dueAt <= present) return 0;
+        return dueAt - (Dates.Is(dueAt) ? Math.Min(Dates.Encode(now.RealDate), dueAt - 1) : present);
     }
 
     /// <summary>Returns a slot's time at a moment, in milliseconds.</summary>

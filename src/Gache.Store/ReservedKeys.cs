@@ -21,6 +21,9 @@ public static class ReservedKeys
     /// <summary>Stands before the topic of a message, where a change has its key. The store keeps no record for a message.</summary>
     public static ReadOnlySpan<byte> Messages => "\0gache/@"u8;
 
+    /// <summary>The beginning of the key that marks an unfinished import. The rest of the key chooses its slot.</summary>
+    public static ReadOnlySpan<byte> Import => "\0gache/import/"u8;
+
     /// <summary>A command on <see cref="Access"/> up to this size is accepted even when memory or disk space is short.</summary>
     public const int MaxFreeBytes = 513 * 1024;
 

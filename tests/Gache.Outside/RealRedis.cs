@@ -8,8 +8,13 @@ internal sealed class RealRedis : IAsyncDisposable
 {
     private readonly ChildProcess process;
 
-    public RealRedis(string folder, params string[] options) =>
-        process = new ChildProcess("redis", "redis-server", ["--port", $"{Port}", "--bind", "127.0.0.1", "--save", "", .. options], folder);
+    public RealRedis(string folder, params string[] options)
+        : this(folder, options, "redis-server")
+    {
+    }
+
+    public RealRedis(string folder, string[] options, string program) =>
+        process = new ChildProcess("redis", program, ["--port", $"{Port}", "--bind", "127.0.0.1", "--save", "", .. options], folder);
 
     public int Port { get; } = Ports.Free();
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Cli.Transfer.Files;
+using Gache.Cli.Transfer.Follow;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Primitives.Files;
@@ -35,27 +36,39 @@ internal static class ImportCommand
         {
             file, from, leaseTtl, downtime,
         };
+        var live = new LiveOptions();
+        live.AddTo(command);
         var options = new TransferOptions();
         options.AddTo(command);
         command.WithExamples(
             "gache import dump.rdb",
             "gache import nightly.gache --prefix user:",
             "gache import --from redis://old:6379 --dry-run",
+            "gache import --from redis://old:6379 --follow",
+            "gache import --finish",
             "gache import --from redis://old:6379 --verify",
             "etcdctl get '' --prefix -w json | gache import -");
         command.SetAction((parse, _) =>
         {
             (string? path, string? url) = (parse.GetValue(file), parse.GetValue(from));
             if (url is null && path is not null && path.Contains("://", StringComparison.Ordinal)) (path, url) = (null, path);
+            bool finishes = parse.GetValue(live.Finish), aborts = parse.GetValue(live.Abort);
             string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
+                : live.FindConflict(parse, hasFile: path is not null, hasServer: url is not null) is { } conflict ? conflict
+                : finishes || aborts ? null
                 : (path is null) == (url is null) ? "give one source: a FILE, - for stdin, or --from redis://HOST:PORT"
                 : url is not null && parse.GetValue(downtime) ? KeyFile.DowntimeNeedsBackup
                 : null;
             if (wrong is not null) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, wrong));
+            if (finishes) return options.RunAsync(parse, terminal, clock, gache => ImportEnd.Finish(gache, clock));
+            if (aborts) return options.RunAsync(parse, terminal, clock, ImportEnd.Abort);
+            Action<string>? confirm = parse.GetValue(live.Mirror) ? question => live.Confirm(parse, terminal, question) : null;
             return options.RunAsync(parse, terminal, clock, url, writesFile: false, (run, gache, redis) =>
             {
                 using FileStream? opened = path is null or "-" ? null : Open(path);
-                if (redis is not null) run.Move(redis, gache);
+                if (parse.GetValue(live.Follow)) run.Follow(redis!, gache, confirm);
+                else if (confirm is not null) run.Mirror(redis!, gache, confirm);
+                else if (redis is not null) run.Move(redis, gache);
                 else run.Move(opened ?? terminal.InputBytes, parse.GetValue(leaseTtl), parse.GetValue(downtime), gache);
             });
         });

@@ -78,6 +78,28 @@ internal sealed class TransferOptions
         }
     }
 
+    /// <summary>Runs work that needs only gache, writes the sentence that it returns, and returns the exit code.</summary>
+    public async Task<int> RunAsync(ParseResult parse, Terminal terminal, TimeProvider clock, Func<RespSession, string> work)
+    {
+        if (cluster.Read(parse, out ClusterTarget target) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
+        try
+        {
+            await Task.Factory.StartNew(Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                .ConfigureAwait(false);
+            return ToolExitCode.Done;
+        }
+        catch (TransferException stop)
+        {
+            return terminal.Refuse(stop.ExitCode, stop.Message);
+        }
+
+        void Run()
+        {
+            using RespSession gache = RespSession.Open(RespEndpoint.OfGache(target.Addresses, target.Login), clock);
+            terminal.Output.WriteLine(Printable.Line(work(gache)));
+        }
+    }
+
     private static Option<string?> FileOption(string name, string description) =>
         new(name) { HelpName = "FILE", Description = description };
 

@@ -28,6 +28,7 @@ internal enum KeyOutcome
     Different,
     Missing,
     Extra,
+    Removed,
     Expired,
     Failed,
 }
@@ -43,6 +44,7 @@ internal sealed class TransferReport : IDisposable
     private readonly long[] counts = new long[(int)KeyOutcome.Failed + 1];
     private readonly List<(KeyOutcome Outcome, SourceKey? Key, long Line, string Reason)> problems = [];
     private readonly List<string> warnings = [];
+    private readonly List<(string Name, string Title, string[] Lines)> sections = [];
     private readonly Terminal terminal;
     private readonly TimeProvider clock;
     private readonly TransferMode mode;
@@ -55,15 +57,22 @@ internal sealed class TransferReport : IDisposable
     public TransferReport(Terminal terminal, TimeProvider clock, TransferMode mode)
     {
         (this.terminal, this.clock, this.mode, began) = (terminal, clock, mode, clock.GetTimestamp());
-        TimeSpan period = TimeSpan.FromSeconds(terminal.IsScreen ? 0.5 : 10);
-        timer = clock.CreateTimer(_ => ShowProgress(), null, period, period);
+        timer = clock.CreateTimer(_ => ShowProgress(), null, Period, Period);
     }
+
+    private TimeSpan Period => TimeSpan.FromSeconds(terminal.IsScreen ? 0.5 : 10);
 
     /// <summary>The number of keys that the source has, or 0 if that is unknown.</summary>
     public long ExpectedKeys { get; set; }
 
     /// <summary>True if <see cref="Doubt"/> only warns.</summary>
     public bool AllowsIncomplete { get; init; }
+
+    /// <summary>True if the target must end with no other keys than the source has.</summary>
+    public bool IsMirror { get; set; }
+
+    /// <summary>The text that is shown in place of the number of keys; null shows that number.</summary>
+    public string? Progress { get; set; }
 
     /// <summary>Returns the number of keys with an outcome.</summary>
     public long this[KeyOutcome outcome] => Interlocked.Read(ref counts[(int)outcome]);
@@ -88,6 +97,27 @@ internal sealed class TransferReport : IDisposable
         }
     }
 
+    /// <summary>Shows a line on stderr.</summary>
+    public void Tell(string text)
+    {
+        lock (gate) WriteError(text);
+    }
+
+    /// <summary>Shows no progress while a person answers a question.</summary>
+    public void Pause(Action ask)
+    {
+        lock (gate)
+        {
+            ClearProgress();
+            timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            ask();
+            timer.Change(Period, Period);
+        }
+    }
+
+    /// <summary>Adds a list to the summary. It has a name in JSON, and a title for people.</summary>
+    public void AddSection(string name, string title, string[] lines) => sections.Add((name, title, lines));
+
     /// <summary>Reports that the source may have more keys than it has shown.</summary>
     /// <exception cref="TransferException">The user has not allowed that.</exception>
     public void Doubt(string reason)
@@ -110,6 +140,7 @@ internal sealed class TransferReport : IDisposable
 
         if (stop is not null) return terminal.Refuse(stop.ExitCode, stop.Message);
         long faults = this[KeyOutcome.Failed] + this[KeyOutcome.Different] + this[KeyOutcome.Missing];
+        if (IsMirror) faults += this[KeyOutcome.Extra];
         return faults > 0 ? ToolExitCode.Failed : ToolExitCode.Done;
     }
 
@@ -118,7 +149,8 @@ internal sealed class TransferReport : IDisposable
 
     private static string Keys(long count) => string.Create(CultureInfo.InvariantCulture, $"{count:N0} {(count == 1 ? "key" : "keys")}");
 
-    private static string Quote(byte[] name)
+    /// <summary>Returns a key as messages show it.</summary>
+    public static string Quote(byte[] name)
     {
         bool isBinary = !Utf8.IsValid(name);
         string text = (isBinary ? Encoding.Latin1 : Encoding.UTF8).GetString(name);
@@ -159,9 +191,9 @@ internal sealed class TransferReport : IDisposable
         lock (gate)
         {
             if (hasEnded) return;
-            long done = counts.Sum() - this[KeyOutcome.Extra];
+            long done = counts.Sum() - this[KeyOutcome.Extra] - this[KeyOutcome.Removed];
             string share = ExpectedKeys > 0 ? $" ({Math.Min(100, done * 100 / ExpectedKeys)} %)" : "";
-            string text = $"{Keys(done)}{share} after {(long)clock.GetElapsedTime(began).TotalSeconds} s";
+            string text = Progress ?? $"{Keys(done)}{share} after {(long)clock.GetElapsedTime(began).TotalSeconds} s";
             ClearProgress();
             terminal.Errors.Write(terminal.IsScreen ? text : text + terminal.Errors.NewLine);
             if (terminal.IsScreen) progressColumns = text.Length;
@@ -179,6 +211,8 @@ internal sealed class TransferReport : IDisposable
         TransferMode.Export => [KeyOutcome.Copied, KeyOutcome.Failed],
         TransferMode.Verify =>
             [KeyOutcome.Equal, KeyOutcome.Different, KeyOutcome.Missing, KeyOutcome.Extra, KeyOutcome.Expired, KeyOutcome.Failed],
+        _ when IsMirror =>
+            [KeyOutcome.Copied, KeyOutcome.Replaced, KeyOutcome.Removed, KeyOutcome.Equal, KeyOutcome.Expired, KeyOutcome.Failed],
         _ => [KeyOutcome.Copied, KeyOutcome.Replaced, KeyOutcome.Skipped, KeyOutcome.Expired, KeyOutcome.Failed],
     };
 
@@ -189,7 +223,7 @@ internal sealed class TransferReport : IDisposable
         IEnumerable<string> parts = shown.Select(outcome => Keys(this[outcome]) + outcome switch
         {
             KeyOutcome.Copied when mode == TransferMode.Export => " exported",
-            KeyOutcome.Copied or KeyOutcome.Replaced => $" {would}{NameOf(outcome)}",
+            KeyOutcome.Copied or KeyOutcome.Replaced or KeyOutcome.Removed => $" {would}{NameOf(outcome)}",
             KeyOutcome.Skipped => $" {would}skipped as existing (--overwrite replaces them)",
             KeyOutcome.Extra => " only in the target",
             KeyOutcome.Failed when mode == TransferMode.DryRun => " cannot be copied",
@@ -197,6 +231,8 @@ internal sealed class TransferReport : IDisposable
         });
         string time = string.Create(CultureInfo.InvariantCulture, $"{clock.GetElapsedTime(began).TotalSeconds:0.0} s");
         string end = mode is TransferMode.DryRun or TransferMode.Verify ? " Nothing was written." : "";
+        foreach ((_, string title, string[] lines) in sections)
+            end += $"\n{title}:{(lines is [] ? " none" : string.Concat(lines.Select(static line => $"\n  {Printable.Line(line)}")))}";
         return $"{(hasStopped ? "Stopped after" : "Done in")} {time}: {string.Join(", ", parts)}.{end}";
     }
 
@@ -206,6 +242,7 @@ internal sealed class TransferReport : IDisposable
         if (mode == TransferMode.DryRun) json.WriteBoolean("dryRun", true);
         json.WriteNumber("seconds", Math.Round(clock.GetElapsedTime(began).TotalSeconds, 3));
         if (stop is not null) json.WriteString("error", stop.Message);
+        foreach ((string name, _, string[] lines) in sections) json.WriteStrings(name, lines);
         json.WriteStrings("warnings", warnings);
         json.WriteStartArray("problems");
         foreach ((KeyOutcome outcome, SourceKey? key, long line, string reason) in problems)

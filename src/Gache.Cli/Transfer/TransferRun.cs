@@ -1,7 +1,9 @@
 using Gache.Cli.Transfer.Files;
+using Gache.Cli.Transfer.Follow;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Cli.Transfer.Servers;
+using Gache.Commands;
 using Gache.Store;
 
 namespace Gache.Cli.Transfer;
@@ -41,7 +43,43 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     {
         using RespSession source = RespSession.Open(from, clock);
         using RespSession target = RespSession.Open(to, clock);
-        Deliver(KeysOf(source), source, target);
+        SourceSurvey? survey = mode == TransferMode.DryRun && target.IsGache && !source.IsGache ? new SourceSurvey(source, target) : null;
+        survey?.ReadCommands();
+        IEnumerable<SourceKey> keys = survey is null ? KeysOf(source) : KeysOf(source).Select(survey.Measure);
+        if (report.IsMirror && mode != TransferMode.Verify) WriteDifferences(keys, from, source, target);
+        else Deliver(keys, source, target);
+        survey?.AddTo(report, hasLogin: from.Credentials.Count > 0);
+    }
+
+    /// <summary>Makes the selected keys of gache equal to those of a server, or compares them.</summary>
+    /// <param name="from">The server.</param>
+    /// <param name="to">gache.</param>
+    /// <param name="confirm">Gets a sentence on what will be removed. It throws if that must not be.</param>
+    public void Mirror(RespEndpoint from, RespEndpoint to, Action<string> confirm)
+    {
+        if (mode == TransferMode.Copy) report.Pause(() => confirm(DescribeRemoval(from, to)));
+        report.IsMirror = true;
+        Move(from, to);
+    }
+
+    /// <summary>Copies the keys of a server, and applies its changes until the import is finished.</summary>
+    /// <param name="from">The server.</param>
+    /// <param name="to">gache.</param>
+    /// <param name="confirm">As for <see cref="Mirror"/>; null if gache must not have any of the selected keys.</param>
+    public void Follow(RespEndpoint from, RespEndpoint to, Action<string>? confirm)
+    {
+        if (confirm is not null) report.Pause(() => confirm(DescribeRemoval(from, to)));
+        using RespSession source = RespSession.Open(from, clock);
+        using RespSession target = RespSession.Open(to, clock);
+        try
+        {
+            using var run = new FollowRun(from, source, target, selection, mayRemove: confirm is not null, report, clock);
+            run.Run(LimitsOf(target));
+        }
+        catch (ImportEndedException)
+        {
+            throw new TransferException("the import was ended, although gache may not have all changes of the source");
+        }
     }
 
     /// <summary>Moves the keys of a file to a server, or compares them.</summary>
@@ -65,16 +103,45 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     private IEnumerable<SourceKey> KeysOf(RespSession source) =>
         new WholeSource(source, selection, isVerifying: mode == TransferMode.Verify, report, clock).ReadAll();
 
+    private static TargetLimits LimitsOf(RespSession gache)
+    {
+        RespValue setting = gache.Run(new RespCommand(null, "CONFIG", "GET", "proto-max-bulk-len"));
+        return new TargetLimits(setting["proto-max-bulk-len"].ParseNumber() ?? StoreLimits.MaxValueBytes);
+    }
+
+    private string DescribeRemoval(RespEndpoint from, RespEndpoint to) =>
+        $"{to.Name} will lose each key that {from.Name} does not have, in "
+        + (selection.Database is { } database ? $"database {database}" : "all databases")
+        + (selection.Prefix is [] ? "" : $", if it begins with {TransferReport.Quote(selection.Prefix)}");
+
+    private void WriteDifferences(IEnumerable<SourceKey> keys, RespEndpoint from, RespSession source, RespSession target)
+    {
+        // If that import went on later, it would apply changes that the keys have already.
+        if (target.Run(new RespCommand(null, "IMPORT", "STATE", 0)).Items is [var mark, _] && ImportMark.Parse(mark.Bytes).Exists)
+            throw new TransferException("an import with --follow is unfinished. End it first, with gache import --finish or --abort");
+        using RespSession second = RespSession.Open(from, clock); // the first one belongs to the thread of the scan
+        var mirror = new KeyMirror(target, clock, report);
+        var reader = new KeyReader(second, clock);
+        TargetLimits limits = LimitsOf(target);
+        var writer = new KeyWriter(target, clock, report, overwrites: true, runId: Guid.NewGuid().ToString("N"));
+        IEnumerable<KeyDigest> digests = keys.Where(IsAlive).Select(limits.Check).Select(DigestOf).OfType<KeyDigest>();
+        foreach (List<KeyDigest> batch in ReadAhead.InBatches(digests, static digest => digest.Key.Name.Length))
+        {
+            foreach (IGrouping<int, KeyDigest> ofDatabase in batch.GroupBy(static digest => digest.Key.Database))
+            {
+                List<byte[]> changed = mirror.FindChanged(ofDatabase.Key, [.. ofDatabase]);
+                if (changed.Count > 0) Write(writer, reader.Read(ofDatabase.Key, changed).OfType<SourceKey>().Select(limits.Check));
+            }
+        }
+
+        mirror.RemoveExtraKeys(selection, source, isDryRun: mode == TransferMode.DryRun);
+    }
+
     private void Deliver(IEnumerable<SourceKey> keys, RespSession? source, RespSession target)
     {
         keys = keys.Where(IsAlive)
             .Select(key => key.WithoutExpiredFields(clock.GetUtcNow().ToUnixTimeMilliseconds(), () => report.Count(KeyOutcome.Expired)));
-        if (target.IsGache)
-        {
-            RespValue setting = target.Run(new RespCommand(null, "CONFIG", "GET", "proto-max-bulk-len"));
-            keys = keys.Select(new TargetLimits(setting["proto-max-bulk-len"].ParseNumber() ?? StoreLimits.MaxValueBytes).Check);
-        }
-
+        if (target.IsGache) keys = keys.Select(LimitsOf(target).Check);
         if (mode == TransferMode.Verify)
         {
             var comparison = new KeyComparison(target, clock, report);
@@ -85,7 +152,11 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
             return;
         }
 
-        var writer = new KeyWriter(target, clock, report, overwrites, runId: Guid.NewGuid().ToString("N"));
+        Write(new KeyWriter(target, clock, report, overwrites, runId: Guid.NewGuid().ToString("N")), keys);
+    }
+
+    private void Write(KeyWriter writer, IEnumerable<SourceKey> keys)
+    {
         IEnumerable<KeyPart> parts = keys.SelectMany(key => KeyPart.Split(key, Fail)).Select(writer.Prepare);
         foreach (List<KeyPart> batch in ReadAhead.InBatches(parts, static part => part.Bytes))
         {

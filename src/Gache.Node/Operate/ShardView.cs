@@ -168,11 +168,15 @@ internal sealed record NodeFill(ulong Keys, ulong StoreBytes)
     /// <summary>True if the node has not applied yet what its shard had committed a second ago; null if this node does not know.</summary>
     public bool? IsLate { get; init; }
 
+    /// <summary>True if the node's shard has an unfinished import. Only the node itself knows that.</summary>
+    public bool IsImporting { get; init; }
+
     /// <summary>Returns the figures of this node.</summary>
     public static NodeFill Of(ReplicaStatus status, string version) => new((ulong)status.KeyCount, (ulong)status.StoreBytes)
     {
         MaxStoreBytes = (ulong)status.MaxStoreBytes, FreeDiskBytes = status.FreeDiskBytes, Version = version,
         IsLate = status.IsLoading || status.AppliedIndex < status.ShardCommitIndexSecondAgo,
+        IsImporting = status.Has(AlarmCode.ImportUnfinished),
     };
 
     /// <summary>Returns what gossip tells of another node.</summary>

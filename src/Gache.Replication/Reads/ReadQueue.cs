@@ -19,7 +19,7 @@ internal sealed class ReadQueue(
     private readonly KeyValueStore store = state.Store;
     private readonly PendingReads pending = new();
     private readonly Func<Moment> ownTime = () => state.Now;
-    private readonly Func<Moment> leadersTime = () => follower.LeadersTime;
+    private readonly Func<Moment> leadersTime = () => state.Clock.WithRealDate(follower.LeadersTime);
     private readonly AppliedKeys keys = new(state.Store);
     private readonly ReadOnlyMemory<byte>[] expected = new ReadOnlyMemory<byte>[KeyValueStore.MaxExpected];
     private readonly bool startsEmpty = state.AppliedIndex == 0; // this process has just joined, or no snapshot was taken yet

@@ -38,7 +38,8 @@ internal sealed class Evictor
     public bool IsDue => ExcessBytes > 0 && CanEvict && cold.MayExist && !IsPending && state.Core.TakesProposals
         && (emptySearchTick != state.NowTick || HoldsWrites);
 
-    private bool CanEvict => store.FeatureLevel >= FeatureLevels.Third && state.NoWrites is null;
+    /// <summary>An import would apply later changes to an evicted key, and leave a part of it.</summary>
+    private bool CanEvict => store.FeatureLevel >= FeatureLevels.Third && state.NoWrites is null && !store.HasImportMark;
 
     private bool IsPending => lastEntry.Term == state.Core.Term && lastEntry.Index > state.AppliedIndex;
 

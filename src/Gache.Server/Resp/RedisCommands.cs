@@ -12,6 +12,7 @@ internal static class RedisCommands
         .. CommandTable.All.Select(static row => new RedisCommand(row))
             .Concat([.. ScanCommands.All, .. FlushCommands.All, .. TransactionCommands.All, ScriptCommand.Row, FunctionCommand.Row])
             .Concat([.. SubscribeCommands.All, .. ClusterCommands.All])
+            .Append(new RedisCommand(Imports.Row) { NeedsInManual = "`--read ''`, `--write ''`" })
             .Concat(ConnectionCommands.All)
             .Concat(ServerCommands.All)
             .Select(static (command, i) => Subcommands.WithHelp(command) with { Index = i }),

@@ -31,6 +31,8 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>The work of passing a slot in a scan.</summary>
     private const int WorkOfSlot = 256;
 
+    private const int WorkOfSlotFlag = 16;
+
     /// <summary>Time and memory are measured after this much work: some microseconds, if the count is right.</summary>
     private const int WorkBetweenChecks = 32 * 1024;
 
@@ -42,7 +44,10 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private long workBefore; // of earlier commands
 
     /// <inheritdoc/>
-    public override ulong Date => Now.Date;
+    public override ulong Date => ShowsHeldDate ? Now.Date : Now.RealDate;
+
+    /// <summary>True while an import replays a command. No date of expiry has passed for that command.</summary>
+    public bool ShowsHeldDate { get; set; }
 
     /// <inheritdoc/>
     public override bool HoldsItems => true;
@@ -74,6 +79,8 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>The moment at which all commands run.</summary>
     protected Moment Now { get; private protected set; }
 
+    private Moment Shown => ShowsHeldDate ? Now with { RealDate = 0 } : Now;
+
     /// <summary>Begins a series of commands.</summary>
     public virtual void Begin(Moment now)
     {
@@ -86,7 +93,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <param name="outdated">Slots that this shard must not serve, although its log says so (P9); null for none.</param>
     public virtual void BeginCommand(int slot, SlotSet? outdated)
     {
-        (FirstSlot, without, workBefore, SpansSlots) = (slot, outdated, work, false);
+        (FirstSlot, without, workBefore, SpansSlots, ShowsHeldDate) = (slot, outdated, work, false, false);
         maxWork = !IsLong ? MaxCommandWork
             : !TakesLargeCommands ? LongFactor * MaxCommandWork
             : Limits is null ? MaxUnmeasuredWork : EndlessWork;
@@ -166,6 +173,21 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         return !IsRefused;
     }
 
+    /// <summary>Returns the slots that the shard serves.</summary>
+    public SlotSet ServedSlots()
+    {
+        Spend(Slot.Count * WorkOfSlotFlag);
+        return without is null ? store.ServedSlots() : store.ServedSlots().Except(without);
+    }
+
+    /// <summary>Lists the served slots that have the mark of an unfinished import.</summary>
+    public IEnumerable<int> SlotsWithImportMark()
+    {
+        Spend(Slot.Count * WorkOfSlotFlag);
+        return Enumerable.Range(0, Slot.Count).Where(slot => store.Table.Reserved.KeysOf(ReservedCounts.ImportMarks, slot) > 0)
+            .Where(IsServed);
+    }
+
     /// <summary>Counts the reply of a command that has ended, as work of the series.</summary>
     public void CountReply(int bytes) => work += bytes;
 
@@ -240,7 +262,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         if (head is { HasExpiringFields: true } hash && FindExpired(slot, hash).Count is > 0 and long expired)
             (version, head) = (version.After(expired), hash with { Count = hash.Count - expired });
 
-        return new(version, value.Bytes, value.Expires ? store.Remaining(slot, value.Due, Now) : null) { Head = head };
+        return new(version, value.Bytes, value.Expires ? store.Remaining(slot, value.Due, Shown) : null) { Head = head };
     }
 
     private void RefuseFor(int slot) =>

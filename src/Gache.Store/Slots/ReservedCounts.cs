@@ -4,12 +4,15 @@ namespace Gache.Store.Slots;
 /// <remarks>The counts are derived from the records, and are in no format. A key that is not reserved costs one comparison.</remarks>
 internal sealed class ReservedCounts
 {
-    /// <summary>The row of all reserved keys. Each other row is that of the database with its number.</summary>
+    /// <summary>The row of all reserved keys. The rows 1 to 15 are those of the databases.</summary>
     public const int All = 0;
 
-    private readonly long[] keys = new long[Databases.Count];
+    /// <summary>The row of the marks of unfinished imports.</summary>
+    public const int ImportMarks = Databases.Count;
+
+    private readonly long[] keys = new long[ImportMarks + 1];
     private readonly long[] expiring = new long[Databases.Count];
-    private readonly int[]?[] keysBySlot = new int[Databases.Count][]; // 64 KiB for each row that has had a key
+    private readonly int[]?[] keysBySlot = new int[ImportMarks + 1][]; // 64 KiB for each row that has had a key
 
     /// <summary>Returns the number of keys in a row.</summary>
     public long KeysOf(int row) => keys[row];
@@ -25,6 +28,7 @@ internal sealed class ReservedCounts
     {
         Count(All, slot, change);
         if (Databases.Of(key) is var database and > 0) Count(database, slot, change);
+        else if (key.StartsWith(ReservedKeys.Import)) Count(ImportMarks, slot, change);
     }
 
     /// <summary>Counts a reserved key that got (1) or lost (-1) its expiry.</summary>

@@ -8,6 +8,9 @@ public readonly record struct Moment(ulong StoreTime, ulong Date = 0)
     /// <summary>The microsecond within the date's millisecond, 0 to 999.</summary>
     public int Microsecond { get; init; }
 
+    /// <summary>The date of the machine. It is later than <see cref="Date"/> only while an import holds that back.</summary>
+    public ulong RealDate { get => Math.Max(field, Date); init; }
+
     /// <summary>A moment that never comes.</summary>
     public static Moment Never => new(ulong.MaxValue, ulong.MaxValue);
 }

@@ -15,7 +15,7 @@ public sealed class ScriptClock
     /// <summary>Returns the next time, in microseconds since 1970.</summary>
     public ulong Next(Moment now)
     {
-        ulong date = (now.Date * 1_000) + (ulong)now.Microsecond;
+        ulong date = (now.RealDate * 1_000) + (ulong)now.Microsecond;
         return last = date > last || last - date > MaxLeadMicroseconds ? date : last + 1;
     }
 

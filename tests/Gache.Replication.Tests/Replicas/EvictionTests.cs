@@ -54,6 +54,16 @@ public sealed class EvictionTests
     }
 
     [Fact]
+    public void Nothing_is_evicted_while_an_import_is_unfinished()
+    {
+        using Room room = Start("c");
+        room.Write("\0gache/import/00");
+
+        Assert.Equal(RefusalCode.MemoryFull, WriteInBursts(room, "c")[^1].Refusal?.Code);
+        Assert.Equal(0, room.Leader.Replica.Counters.EvictedKeys);
+    }
+
+    [Fact]
     public void Writes_are_refused_only_when_the_whole_cache_is_gone()
     {
         using Room room = Start("c");

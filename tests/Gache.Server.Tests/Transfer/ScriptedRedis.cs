@@ -9,6 +9,9 @@ namespace Gache.Server.Tests.Transfer;
 /// <summary>Plays a healthy Redis with the strings a and b. A test replaces single replies.</summary>
 internal sealed class ScriptedRedis : IDisposable
 {
+    /// <summary>The reply that sends nothing.</summary>
+    public const string Silence = "silence";
+
     private readonly TcpListener listener = new(IPAddress.Loopback, 0);
 
     public ScriptedRedis()
@@ -55,7 +58,7 @@ internal sealed class ScriptedRedis : IDisposable
                 string reply = Replace(string.Join(' ', words)) ?? ReplyTo(words);
                 HasScanned |= words[0] == "SCAN";
                 if (reply.Length == 0) return;
-                await stream.WriteAsync(Encoding.Latin1.GetBytes(reply + "\r\n"));
+                if (reply != Silence) await stream.WriteAsync(Encoding.Latin1.GetBytes(reply + "\r\n"));
             }
         }
     }

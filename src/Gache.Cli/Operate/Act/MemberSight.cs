@@ -39,6 +39,7 @@ internal static class MemberSight
             MaxStoreBytes = own.MaxStoreBytes,
             FreeDiskBytes = own.FreeDiskBytes,
             Late = own.Late,
+            Importing = own.Importing,
             Version = own.Version,
         };
 

@@ -76,6 +76,9 @@ internal sealed record MemberJson
     /// <summary>True if it is more than a second behind its shard. Null in the same cases as <see cref="MaxStoreBytes"/>.</summary>
     public bool? Late { get; init; }
 
+    /// <summary>True if its shard has an unfinished import. Only the node itself reports it.</summary>
+    public bool Importing { get; init; }
+
     /// <summary>The version of its program. Null in the same cases as <see cref="MaxStoreBytes"/>.</summary>
     public string? Version { get; init; }
 

@@ -41,6 +41,8 @@ internal static class ClusterText
             }
 
             if (WordsOfLostMajority(shard) is { } lost) yield return $"      {lost}";
+            if (shard.Members.Any(member => member.Importing))
+                yield return "      an import is unfinished: type gache import --finish, or --abort";
             if (shard.FeatureLevel is { } level && shard.Members.All(member => member.FeatureLevel > level))
                 yield return "      new features are off until you type gache cluster upgrade (no way back)";
         }

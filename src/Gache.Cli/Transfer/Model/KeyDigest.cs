@@ -9,7 +9,7 @@ namespace Gache.Cli.Transfer.Model;
 internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
 {
     /// <summary>An expiry that was read as a time to live is not exact, and neither are two clocks.</summary>
-    private const long ExpiryToleranceMilliseconds = 5_000;
+    public long ExpiryToleranceMilliseconds { get; init; } = 5_000;
 
     private const int HyperLogLogHeadBytes = 16;
 

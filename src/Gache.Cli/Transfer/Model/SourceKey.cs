@@ -36,6 +36,9 @@ internal sealed record SourceKey(int Database, byte[] Name, KeyType Type, long? 
     /// <summary>The line of the file at which the key begins; 0 if it comes from a server.</summary>
     public long Line { get; init; }
 
+    /// <summary>True if <see cref="ExpiresAt"/> was computed from a time to live.</summary>
+    public bool IsExpiryEstimated { get; init; }
+
     /// <summary>True if the source does not know the date, and <see cref="ExpiresAt"/> follows from the present.</summary>
     public bool IsExpiryAssumed { get; init; }
 

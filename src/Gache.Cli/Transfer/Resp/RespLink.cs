@@ -19,6 +19,10 @@ internal sealed class RespLink(Stream stream) : IDisposable
     private int start;
     private int end;
     private long freeBytes;
+    private long receivedBytes;
+
+    /// <summary>The number of bytes that the calls have read.</summary>
+    public long ReadBytes => receivedBytes - (end - start);
 
     /// <summary>The database that the connection has selected.</summary>
     public int Database { get; set; }
@@ -58,6 +62,48 @@ internal sealed class RespLink(Stream stream) : IDisposable
         if (freeBytes >= 0) return reply;
         freeBytes = before;
         return new RespValue(RespValue.TooLarge);
+    }
+
+    /// <summary>Reads a value that the server has sent by itself.</summary>
+    public RespValue ReadUnasked()
+    {
+        freeBytes = MaxReplyBytes;
+        return Read();
+    }
+
+    /// <summary>Reads a line, without the bare line feeds with which a primary shows its replica that it lives.</summary>
+    public string ReadTextLine()
+    {
+        while (start == end || input[start] == '\n')
+        {
+            if (start == end) Fill();
+            else start++;
+        }
+
+        return Encoding.Latin1.GetString(ReadLine());
+    }
+
+    /// <summary>Reads 1 to <paramref name="maxBytes"/> bytes. They are valid until the next read.</summary>
+    public ReadOnlySpan<byte> ReadRaw(long maxBytes = long.MaxValue)
+    {
+        if (start == end) Fill();
+        int count = (int)Math.Min(maxBytes, end - start);
+        start += count;
+        return input.AsSpan(start - count, count);
+    }
+
+    /// <summary>Reads some of the bytes before a mark. They are valid until the next read.</summary>
+    /// <param name="mark">The mark.</param>
+    /// <param name="hasEnded">True if the mark has followed, and was read, too.</param>
+    public ReadOnlySpan<byte> ReadRawUntil(byte[] mark, out bool hasEnded)
+    {
+        while (end - start < mark.Length) Fill();
+        ReadOnlySpan<byte> unread = input.AsSpan(start, end - start);
+        int at = unread.IndexOf(mark);
+        hasEnded = at >= 0;
+        int count = hasEnded ? at : unread.Length - mark.Length + 1;
+        start += hasEnded ? count + mark.Length : count;
+        return unread[..count];
     }
 
     /// <inheritdoc/>
@@ -126,6 +172,7 @@ internal sealed class RespLink(Stream stream) : IDisposable
         (start, end) = (0, end - start);
         if (end == input.Length) throw NotResp();
         int count = stream.Read(input, end, input.Length - end);
+        receivedBytes += count;
         end += count > 0 ? count : throw new IOException("it has closed the connection");
     }
 }

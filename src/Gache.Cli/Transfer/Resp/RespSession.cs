@@ -84,6 +84,9 @@ internal sealed class RespSession : IDisposable
     /// <summary>Returns true if one shard serves both slots.</summary>
     public bool HaveOneOwner(int slot, int other) => owners is null || owners[slot] == owners[other];
 
+    /// <summary>Returns the address of the node that serves a slot.</summary>
+    public HostPort AddressOf(int slot) => owners?[slot] ?? endpoint.Addresses[current];
+
     /// <summary>Runs one command, and returns its reply.</summary>
     /// <exception cref="TransferException">The server stays away, or refuses all further work.</exception>
     public RespValue Run(RespCommand command)

@@ -74,7 +74,10 @@ internal sealed class KeyReader(RespSession session, TimeProvider clock)
             }
             else if (KeyTypes.Find(type.Text) is { } known)
             {
-                var key = new SourceKey(database, names[i], known, expiry.Number >= 0 ? origin + expiry.Number : null, []);
+                var key = new SourceKey(database, names[i], known, expiry.Number >= 0 ? origin + expiry.Number : null, [])
+                {
+                    IsExpiryEstimated = !hasExpireTime.Value,
+                };
                 outlines.Add(new KeyOutline(key, Math.Max(1, size.Number ?? 0)));
                 if (size.Number is null) unsized.Add((i, KeyReplies.ReadLength(key)));
             }

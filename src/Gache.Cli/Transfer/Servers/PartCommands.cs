@@ -103,6 +103,21 @@ internal static class PartCommands
         return new RespCommand(key.Name, [.. arguments]) { Database = key.Database };
     }
 
+    /// <summary>Returns plain commands that add a part to its key. They must run once, and the first part needs a free name.</summary>
+    public static IEnumerable<byte[][]> AsPlainCommands(KeyPart part)
+    {
+        List<RespArgument> list = [];
+        AddItems(list, part);
+        if (part is { IsLast: true, Key.ExpiresAt: { } date }) Add(list, "PEXPIREAT", date);
+        for (int at = 0, count; at < list.Count; at += 2 + count)
+        {
+            count = int.Parse(list[at + 1].Bytes, CultureInfo.InvariantCulture);
+            byte[][] command = [list[at].Bytes, part.Key.Name, .. list.GetRange(at + 2, count).Select(static one => one.Bytes)];
+            if (command[0].AsSpan().SequenceEqual("XGROUP"u8)) (command[1], command[2]) = (command[2], command[1]);
+            yield return command;
+        }
+    }
+
     private static void AddItems(List<RespArgument> arguments, KeyPart part)
     {
         KeyType type = part.Key.Type;

@@ -38,12 +38,15 @@ internal sealed partial class ShardStatus
     /// <summary>Returns a field of <c>INFO</c>; null if the server does not tell it.</summary>
     public string? this[string name] => fields.GetValueOrDefault(name);
 
+    /// <summary>Returns a field of <c>INFO</c> that is a number; null if the server does not tell it.</summary>
+    public long? Number(string name) => long.TryParse(this[name], CultureInfo.InvariantCulture, out long number) ? number : null;
+
     /// <summary>Returns at least how many changes clients have made since an earlier status. Keys that expire do not count.</summary>
     public long CountChangesSince(ShardStatus earlier) => UnsavedChanges >= earlier.UnsavedChanges
         ? UnsavedChanges - earlier.UnsavedChanges
         : UnsavedChanges; // the server has saved meanwhile
 
-    private long UnsavedChanges => long.TryParse(this["rdb_changes_since_last_save"], CultureInfo.InvariantCulture, out long n) ? n : 0;
+    private long UnsavedChanges => Number("rdb_changes_since_last_save") ?? 0;
 
     private static long NumberOf(Group digits) => digits.Success ? long.Parse(digits.Value, CultureInfo.InvariantCulture) : 0;
 

@@ -139,6 +139,7 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         if (fill.MaxStoreBytes is { } max) json.WriteNumber("maxStoreBytes", max);
         if (fill.FreeDiskBytes is { } free) json.WriteNumber("freeDiskBytes", free);
         if (fill.IsLate is { } late) json.WriteBoolean("late", late);
+        if (fill.IsImporting) json.WriteBoolean("importing", true);
         if (fill.Version is { } version) json.WriteString("version", version);
     }
 }

@@ -147,6 +147,7 @@ internal static class Operations
         new("missing", "boolean", "true if the leader has not heard from it for a minute"),
         new("keys", "integer", "the number of keys in its store, if this node knows it"), new("storeBytes", "integer", "the memory of its store, if this node knows it"),
         new("maxStoreBytes", "integer", "the limit of that memory; this field and all below are given only for the node that you ask"), new("freeDiskBytes", "integer", "the free space where its data folder is"),
+        new("importing", "boolean", "true while its shard has an unfinished import; else missing"),
         new("late", "boolean", "true if it has not yet applied what was committed a second ago"), new("version", "string", "the version of its program"),
         new("trustedKeys", "array", "the first digits of the cluster's keys that it trusts"),
         new("oldKeyConnections", "integer", "its connections to members that still use an older key"),

@@ -1,0 +1,106 @@
+using Gache.Cli.Transfer.Files;
+using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Resp;
+using Gache.Cli.Transfer.Servers;
+
+namespace Gache.Cli.Transfer.Follow;
+
+/// <summary>Something that a primary has sent.</summary>
+internal abstract record SourceEvent
+{
+    /// <summary>A snapshot begins. All earlier keys of the primary are void.</summary>
+    public sealed record SnapshotBegins : SourceEvent;
+
+    /// <summary>A part of a key in a snapshot, and the commands that write it.</summary>
+    public sealed record SnapshotPart(KeyPart Part, List<SourceCommand> Commands) : SourceEvent;
+
+    /// <summary>Commands that take effect together, and the position after them. The first one of a history ends its snapshot.</summary>
+    public sealed record Change(List<SourceCommand> Commands, SourcePosition Position) : SourceEvent;
+}
+
+/// <summary>Turns the bytes of a primary into events.</summary>
+/// <param name="selection">The keys of the snapshot that are wanted.</param>
+/// <param name="limits">Finds the keys that gache cannot store.</param>
+/// <param name="deliver">Gets the events in their order, some at a time. It may block.</param>
+internal sealed class ChangeReader(KeySelection selection, TargetLimits limits, Action<List<SourceEvent>> deliver)
+{
+    private const long MaxTransactionBytes = 1 << 30;
+    private const int BytesOfEvent = 64;
+
+    private List<SourceEvent> events = [];
+    private long bytes;
+
+    /// <summary>Reads a history until that is disposed.</summary>
+    /// <exception cref="TransferException">It holds something that cannot come over.</exception>
+    public void Read(SourceHistory history)
+    {
+        try
+        {
+            Add(new SourceEvent.Change(history.Snapshot is null ? [] : ReadSnapshot(history.Snapshot), history.Start), 0);
+            ReadChanges(history);
+        }
+        catch (OperationCanceledException)
+        {
+            // A new snapshot follows, or the import has ended.
+        }
+        catch (IOException failure)
+        {
+            throw new TransferException($"the changes of the source cannot be read: {failure.Message}");
+        }
+    }
+
+    private static void Refuse(SourceKey key, string reason) =>
+        throw new TransferException($"key {TransferReport.Quote(key.Name)} in database {key.Database} cannot come over: {reason}");
+
+    /// <summary>Delivers the keys, and returns the commands that load the functions.</summary>
+    private List<SourceCommand> ReadSnapshot(Spool snapshot)
+    {
+        Add(new SourceEvent.SnapshotBegins(), KeyPart.MaxBytes);
+        var file = new RdbKeys(snapshot, "the snapshot of the source");
+        IEnumerable<SourceKey> keys = file.ReadAll().Where(selection.Has).Select(limits.Check);
+        foreach (KeyPart part in keys.SelectMany(static key => KeyPart.Split(key, Refuse)))
+        {
+            List<SourceCommand> commands = [.. PartCommands.AsPlainCommands(part).Select(one => new SourceCommand(part.Key.Database, one))];
+            Add(new SourceEvent.SnapshotPart(part, commands), part.Bytes);
+        }
+
+        return [.. file.Libraries.Select(static code => new SourceCommand(0, "FUNCTION"u8.ToArray(), "LOAD"u8.ToArray(), code))];
+    }
+
+    private void ReadChanges(SourceHistory history)
+    {
+        history.Changes.BeforeWait = Deliver;
+        using var input = new RespLink(history.Changes);
+        List<SourceCommand> commands = [];
+        (int database, bool isInTransaction, long size) = (history.Start.Database, false, 0);
+        while (true)
+        {
+            RespValue value = input.ReadUnasked();
+            if (value.Error == RespValue.TooLarge || size > MaxTransactionBytes)
+                throw new TransferException($"a command or a transaction of the source is too large. {TargetShard.StartAnew}");
+            if (value.Items.Length == 0) throw new IOException("it has sent something that is no command");
+            var command = new SourceCommand(database, [.. value.Items.Select(static item => item.Bytes)]);
+            size += command.Bytes;
+            if (command.Name == "SELECT") database = (int)command.NumberAt(1);
+            else if (command.Name is "MULTI" or "EXEC") isInTransaction = command.Name == "MULTI";
+            else if (!command.IsWithoutEffect) commands.Add(command);
+            if (isInTransaction) continue;
+            SourcePosition start = history.Start;
+            Add(new SourceEvent.Change(commands, new SourcePosition(start.Id, start.Offset + input.ReadBytes, database)), size);
+            (commands, size) = ([], 0);
+        }
+    }
+
+    private void Add(SourceEvent next, long size)
+    {
+        events.Add(next);
+        bytes += BytesOfEvent + size;
+        if (bytes >= KeyPart.MaxBytes) Deliver();
+    }
+
+    private void Deliver()
+    {
+        if (events.Count > 0) deliver(events);
+        (events, bytes) = ([], 0);
+    }
+}

@@ -1,0 +1,153 @@
+using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Resp;
+using Gache.Cli.Transfer.Servers;
+using Gache.Store;
+using Gache.Store.Slots;
+
+namespace Gache.Cli.Transfer.Follow;
+
+/// <summary>Puts the events of the primaries into batches for the shards of gache. A batch ends only between two transactions.</summary>
+/// <param name="target">gache.</param>
+/// <param name="shards">Its shards, which this process has taken over.</param>
+/// <param name="selection">The keys.</param>
+/// <param name="report">Counts the keys.</param>
+/// <param name="poll">Is called now and then during a long removal. It may commit.</param>
+internal sealed class ChangeWriter(RespSession target, List<TargetShard> shards, KeySelection selection, TransferReport report, Action poll)
+{
+    /// <summary>The message if a cluster has changed its shards.</summary>
+    public const string SlotsMoved = "slots of the source have moved. When the move has ended, run the command again";
+
+    /// <summary>A batch of this size takes the leader some milliseconds, so it does not stop the shard.</summary>
+    private const int FullBatchBytes = 128 * 1024;
+
+    private long uncommittedKeys;
+
+    /// <summary>The number of the source's commands that were added.</summary>
+    public long Changes { get; private set; }
+
+    /// <summary>Adds an event to the batches, and commits them if one is full. After an exception nothing may be committed.</summary>
+    public void Add(SourcePrimary primary, SourceEvent next)
+    {
+        if (next is SourceEvent.Change change) AddChange(primary, change);
+        else if (next is SourceEvent.SnapshotPart part) AddPart(primary, part);
+        else BeginSnapshot(primary);
+        if (shards.Exists(static shard => shard.BatchBytes >= FullBatchBytes)) Commit();
+    }
+
+    /// <summary>Commits all batches.</summary>
+    public void Commit()
+    {
+        foreach (TargetShard shard in shards.Where(static shard => shard.HasChanges)) shard.Commit();
+        report.Count(KeyOutcome.Copied, uncommittedKeys);
+        uncommittedKeys = 0;
+    }
+
+    private void BeginSnapshot(SourcePrimary primary)
+    {
+        primary.Poll(); // fails if it has become a replica, while the notes still have the id that its successor knows
+        if (shards.Exists(shard => shard.Note.Positions.ContainsKey(primary.Name)))
+            report.Tell("the source no longer has the missed changes, so its keys are copied anew. A larger repl-backlog-size avoids that");
+        foreach (TargetShard shard in shards) shard.Note.Positions.Remove(primary.Name);
+        (primary.Position, primary.LastWriteOffset, shards[0].Note.IsComplete) = (null, 0, false);
+        if (primary.CopiedKeys is not null) Remove(primary, selection, shards);
+        report.Count(KeyOutcome.Copied, -(primary.CopiedKeys ?? 0));
+        primary.CopiedKeys = 0;
+    }
+
+    private void AddPart(SourcePrimary primary, SourceEvent.SnapshotPart next)
+    {
+        next.Commands.ForEach(ShardOf(primary, next.Part.Key.Database, next.Part.Key.Name).Add);
+        if (!next.Part.IsLast) return;
+        primary.CopiedKeys++;
+        uncommittedKeys++;
+    }
+
+    private void AddChange(SourcePrimary primary, SourceEvent.Change change)
+    {
+        // After a break, some shards may have this change already.
+        long offset = change.Position.Offset, date = primary.DateOf(change.Position);
+        List<TargetShard> behind = shards.FindAll(shard => (shard.Note.Positions.GetValueOrDefault(primary.Name)?.Offset ?? -1) < offset);
+
+        // These commands commit by themselves. They may be repeated, but others of their transaction may not: a break needs a new copy.
+        bool commits = change.Commands.Exists(static command => command.IsFlush || command.Name == "FUNCTION");
+        if (commits && change.Commands.Count > 1) behind.ForEach(shard => shard.Note.Positions.Remove(primary.Name));
+        foreach (SourceCommand command in change.Commands.SelectMany(whole => whole.Simplify(date)))
+        {
+            if (!TryAdd(primary, command, behind)) continue;
+            Changes++;
+            if (!command.MayBeExpiry) (primary.LastWriteOffset, shards[0].Note.IsComplete) = (offset, false);
+        }
+
+        foreach (TargetShard shard in behind) shard.Note.Positions[primary.Name] = change.Position;
+        primary.Position = change.Position;
+        if (commits) Commit();
+    }
+
+    /// <summary>Returns false if the command changes none of the selected keys.</summary>
+    private bool TryAdd(SourcePrimary primary, SourceCommand command, List<TargetShard> behind)
+    {
+        if (command.Name == "FUNCTION") return TryChangeFunctions(command);
+        bool reachesOtherDatabases = command.Name is "FLUSHALL" or "MOVE" or "COPY" or "SWAPDB" or "EVAL" or "EVALSHA";
+        if (!reachesOtherDatabases && !HasDatabase(command.Database)) return false;
+        if (command.IsFlush)
+        {
+            if (reachesOtherDatabases) Remove(primary, selection, behind);
+            else if (command.Database < Databases.Count) Remove(primary, selection with { Database = command.Database }, behind);
+            return true;
+        }
+
+        List<(int Database, byte[] Name, bool IsWritten)> keys = command.FindKeys();
+        if (!keys.Exists(key => key.IsWritten && IsSelected(key))) return false;
+        bool hasPatterns = command.Name == "SORT" && Math.Max(command.Find(2, "BY"), command.Find(2, "GET")) > 0;
+        if (!keys.TrueForAll(IsSelected) || (hasPatterns && selection.Prefix is not []))
+            throw command.Refusal("it also uses keys outside --prefix or --db");
+        if (keys.Exists(static key => key.Database is < 0 or >= Databases.Count)) throw command.Refusal("gache has no such database");
+        TargetShard shard = ShardOf(primary, keys[0].Database, keys[0].Name);
+        if (keys.Skip(1).Any(key => ShardOf(primary, key.Database, key.Name) != shard))
+            throw command.Refusal("its keys belong to several shards of gache");
+        if (behind.Contains(shard)) shard.Add(command);
+        return true;
+
+        bool IsSelected((int Database, byte[] Name, bool IsWritten) key) => HasDatabase(key.Database) && selection.HasPrefix(key.Name);
+    }
+
+    /// <summary>Functions belong to no shard. So they are changed beside the batches, in a form that may be repeated.</summary>
+    private bool TryChangeFunctions(SourceCommand command)
+    {
+        if (selection is not { Prefix: [], Database: null }) return false;
+        Commit();
+        shards[0].Commit(); // fails if this process no longer owns the import
+        byte[][] all = command.Arguments;
+        RespArgument[] arguments = command.Has(1, "LOAD") ? ["FUNCTION", "LOAD", "REPLACE", all[^1]]
+            : command.Has(1, "RESTORE") && all.Length > 2 && !command.Has(3, "FLUSH") ? ["FUNCTION", "RESTORE", all[2], "REPLACE"]
+            : [.. all];
+        string? error = target.Run(new RespCommand(null, arguments)).Error;
+        return error is null or "ERR Library not found" ? true : throw command.Refusal(error);
+    }
+
+    /// <summary>Removes the keys of a primary from some shards.</summary>
+    private void Remove(SourcePrimary primary, KeySelection keys, List<TargetShard> from)
+    {
+        Commit();
+        foreach (KeyPage page in new KeyScanner(target).Scan(keys))
+        {
+            foreach (byte[] name in page.Names.Where(one => primary.Slots.Contains(Slot.Of(one))))
+            {
+                TargetShard shard = ShardOf(primary, page.Place.Database, name);
+                if (from.Contains(shard)) shard.Add(new SourceCommand(page.Place.Database, "DEL"u8.ToArray(), name));
+            }
+
+            Commit();
+            poll();
+        }
+    }
+
+    private bool HasDatabase(int database) => (selection.Database ?? database) == database;
+
+    private TargetShard ShardOf(SourcePrimary primary, int database, byte[] name)
+    {
+        if (!primary.Slots.Contains(Slot.Of(name))) throw new TransferException(SlotsMoved);
+        int slot = Databases.SlotOf(database, name);
+        return shards.Find(shard => shard.Slots.Contains(slot))!;
+    }
+}

@@ -1,0 +1,70 @@
+using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Resp;
+using Gache.Cli.Transfer.Servers;
+
+namespace Gache.Cli.Transfer.Follow;
+
+/// <summary>Begins an import, or takes an unfinished one over.</summary>
+/// <param name="source">The source.</param>
+/// <param name="target">gache.</param>
+/// <param name="selection">The keys.</param>
+/// <param name="report">Gets warnings.</param>
+internal sealed class ImportStart(RespSession source, RespSession target, KeySelection selection, TransferReport report)
+{
+    private const long AdvisedBacklogBytes = 64 << 20;
+
+    /// <summary>Returns the primaries of a source that has all its keys.</summary>
+    public List<SourcePrimary> FindPrimaries(RespEndpoint endpoint, TimeProvider clock)
+    {
+        if (source.IsGache) throw new TransferException($"{source.Name} is gache, which cannot be followed. Use --mirror without --follow");
+        if (new SourceHealth(source, clock).CheckSlots(selection.Prefix) is { } fault)
+            throw new TransferException($"{source.Name} {fault}");
+        if (SourceSurvey.FindReplicationError(source) is { } error)
+            throw new TransferException($"{source.Name} does not replicate: {error}. Allow REPLCONF, or use --mirror without --follow");
+        List<SourcePrimary> all = [.. SourcePrimary.FindSlots(source).Select(slots => new SourcePrimary(endpoint, source, slots, clock))];
+        if (selection is { Prefix: [], Database: null })
+            report.ExpectedKeys = all.Sum(static primary => primary.Status.Databases.Values.Sum(static count => count.Keys));
+        if (all.Min(static primary => primary.Status.Number("repl_backlog_size")) is < AdvisedBacklogBytes and long bytes)
+            report.Warn($"the source keeps only {bytes >> 10} KiB of changes, so a short break costs a new copy. Raise repl-backlog-size");
+        return all;
+    }
+
+    /// <summary>Takes all shards over. Their notes then have the positions from which the import can go on.</summary>
+    /// <param name="primaries">The primaries.</param>
+    /// <param name="mayRemove">True if a new import may remove the keys that gache has.</param>
+    public List<TargetShard> TakeOver(List<SourcePrimary> primaries, bool mayRemove)
+    {
+        List<TargetShard> shards = TargetShard.FindAll(target);
+        string keys = ImportNote.DigestOf($"{selection.Database} {Convert.ToHexString(selection.Prefix)}");
+        string layout = TargetShard.LayoutOf(shards), owner = Guid.NewGuid().ToString("N");
+        List<ImportNote> notes = [.. shards.Select(static shard => ImportNote.Parse(shard.Mark.Note)).OfType<ImportNote>()];
+        if (notes.Find(note => note.Selection != keys || !IsOfSource(note, primaries)) is { } other)
+        {
+            throw new TransferException(
+                $"another import from {other.Source} is unfinished. Run it with the same address, --prefix and --db, or type --abort");
+        }
+
+        bool resumes = notes.Count == shards.Count && notes.TrueForAll(note => note.Layout == layout);
+        bool hasKeys = resumes || new KeyScanner(target).Scan(selection).Any(static page => page.Names.Count > 0);
+        if (hasKeys && !resumes && !mayRemove)
+            throw new TransferException($"{target.Name} has keys already. --mirror removes them first; --prefix and --db choose others");
+        foreach (SourcePrimary primary in primaries) primary.CopiedKeys = hasKeys ? 0 : null;
+        foreach (TargetShard shard in shards)
+        {
+            shard.TakeOver(owner, new ImportNote(source.Name, keys, layout));
+
+            // Only now has the last owner stopped.
+            Dictionary<string, SourcePosition> known = (resumes ? ImportNote.Parse(shard.Mark.Note)?.Positions : null) ?? [];
+            foreach (SourcePrimary primary in primaries.Where(one => known.ContainsKey(one.Name)))
+                shard.Note.Positions[primary.Name] = known[primary.Name];
+            if (shard.Mark.Note.Length > 0) primaries.ForEach(static primary => primary.CopiedKeys = 0);
+            shard.Commit();
+        }
+
+        return shards;
+    }
+
+    /// <summary>After a failover the source has another address, and remembers its earlier id.</summary>
+    private bool IsOfSource(ImportNote note, List<SourcePrimary> primaries) => note.Source == source.Name
+        || note.Positions.Values.Any(at => primaries.Exists(one => at.Id == one.Head.Id || at.Id == one.Status["master_replid2"]));
+}

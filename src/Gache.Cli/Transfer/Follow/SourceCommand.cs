@@ -1,0 +1,113 @@
+using System.Globalization;
+using System.Text;
+using Gache.Cli.Transfer.Model;
+using Gache.Commands;
+using Gache.Commands.Scripts;
+
+namespace Gache.Cli.Transfer.Follow;
+
+/// <summary>A command that a primary has sent to its replicas.</summary>
+/// <param name="Database">The database in which it runs.</param>
+/// <param name="Arguments">Its name and its arguments.</param>
+internal sealed record SourceCommand(int Database, params byte[][] Arguments)
+{
+    /// <summary>The name, in upper case.</summary>
+    public string Name { get; } = Encoding.UTF8.GetString(Arguments[0]).ToUpperInvariant();
+
+    /// <summary>About the memory that the command takes, in bytes.</summary>
+    public long Bytes => new KeyItem(default, Arguments).Bytes;
+
+    /// <summary>True if the command changes no data.</summary>
+    public bool IsWithoutEffect => Name is "PING" or "REPLCONF" or "PUBLISH" or "SPUBLISH" or "SCRIPT" or "PFCOUNT";
+
+    /// <summary>True if a primary also sends this command without any client, when something expires.</summary>
+    public bool MayBeExpiry => Name is "DEL" or "UNLINK" or "HDEL";
+
+    /// <summary>True if the command empties databases.</summary>
+    public bool IsFlush => Name is "FLUSHDB" or "FLUSHALL";
+
+    /// <summary>Returns true if an argument exists and equals a word, in upper or lower case.</summary>
+    public bool Has(int index, string word) => index < Arguments.Length && Ascii.EqualsIgnoreCase(Arguments[index], word);
+
+    /// <summary>Returns an argument that must be a number.</summary>
+    public long NumberAt(int index) => index < Arguments.Length && long.TryParse(Arguments[index], CultureInfo.InvariantCulture, out long n)
+        ? n
+        : throw Refusal("a number is not valid");
+
+    /// <summary>Returns the error that stops the import at this command.</summary>
+    public TransferException Refusal(string reason) => new(
+        $"the source's {Name}{(Arguments.Length > 1 ? $" {TransferReport.Quote(Arguments[1])}" : "")} cannot be applied: {reason}. "
+        + TargetShard.StartAnew);
+
+    /// <summary>Returns commands with the same effect. They name as few keys as possible, and have dates for times to live.</summary>
+    /// <param name="date">A date that is not before the source has run the command, in milliseconds since 1970.</param>
+    public IEnumerable<SourceCommand> Simplify(long date)
+    {
+        byte[][] all = Arguments;
+        return (Name, all.Length) switch
+        {
+            ("DEL" or "UNLINK", > 2) => all.Skip(1).Select(key => With("DEL", key)),
+            ("MSET" or "MSETNX", _) => all.Skip(1).Chunk(2).Select(pair => With("SET", pair)), // a condition has held if it is sent
+            ("MSETEX", _) when 2 + (2 * NumberAt(1)) is > 2 and long end && end <= all.Length =>
+                all[2..(int)end].Chunk(2).Select(pair => With("SET", [.. pair, .. all[(int)end..].Where(IsNoCondition)])),
+            ("EXPIRE" or "PEXPIRE", >= 3) => [With("PEXPIREAT", all[1], DateOf(2, Name == "EXPIRE"))],
+            ("SETEX" or "PSETEX", 4) => [With("SET", all[1], all[3], "PXAT"u8.ToArray(), DateOf(2, Name == "SETEX"))],
+            ("SET", > 4) when !Has(3, "IFEQ") && Math.Max(Find(3, "EX"), Find(3, "PX")) is > 0 and int at =>
+                [With("SET", all[1], all[2], "PXAT"u8.ToArray(), DateOf(at + 1, Has(at, "EX")))],
+            ("RESTORE", >= 4) when NumberAt(2) > 0 && Find(4, "ABSTTL") < 0 =>
+                [With(Name, [all[1], DateOf(2, isSeconds: false), .. all[3..], "ABSTTL"u8.ToArray()])],
+
+            // The source has made the threshold exact. Only a replica accepts the limit beside it.
+            ("XADD" or "XTRIM", _) when FindTrimLimit() is > 0 and int limit => [With(Name, [.. all[1..limit], .. all[(limit + 2)..]])],
+            _ => [this],
+        };
+
+        static bool IsNoCondition(byte[] option) => !Ascii.EqualsIgnoreCase(option, "NX") && !Ascii.EqualsIgnoreCase(option, "XX");
+
+        byte[] DateOf(int index, bool isSeconds) =>
+            KeyItem.Digits(long.CreateSaturating(date + ((Int128)NumberAt(index) * (isSeconds ? 1_000 : 1))));
+    }
+
+    /// <summary>Returns the keys that the command uses, and for each whether it may change.</summary>
+    /// <exception cref="TransferException">gache cannot replay the command.</exception>
+    public List<(int Database, byte[] Name, bool IsWritten)> FindKeys()
+    {
+        if (CallableCommands.Find(Arguments[0]) is not { IsWrite: true } row || !row.Takes(Arguments.Length))
+        {
+            throw Refusal(Name switch
+            {
+                "EVAL" or "EVALSHA" => "the source must send the effects of scripts, as Redis 5 does with lua-replicate-commands yes",
+                "RESTORE-ASKING" => "slots of the source are moving",
+                _ => "gache does not have this command",
+            });
+        }
+
+        var args = RespArgs.Of([.. Arguments.Select(static one => (ReadOnlyMemory<byte>)one)]);
+        List<(int, byte[], bool)> keys = [];
+        foreach (int i in row.Keys.In(args))
+        {
+            int database = Name == "COPY" && i == 2 && Find(3, "DB") is > 0 and int at ? (int)NumberAt(at + 1) : Database;
+            keys.Add((database, Arguments[i], row.AccessToKey(args, i).HasFlag(KeyAccess.Write)));
+        }
+
+        if (Name == "MOVE") keys.Add(((int)NumberAt(2), Arguments[1], true));
+        return keys.Count > 0 ? keys : throw Refusal("gache finds no key in it");
+    }
+
+    /// <summary>Returns the index of the first argument from an index on that equals a word, or -1.</summary>
+    public int Find(int from, string word) => Array.FindIndex(Arguments, from, one => Ascii.EqualsIgnoreCase(one, word));
+
+    private SourceCommand With(string name, params ReadOnlySpan<byte[]> rest) => new(Database, [Encoding.ASCII.GetBytes(name), .. rest]);
+
+    /// <summary>Searches only the options. They end at the id of a new entry, whose fields may have any name.</summary>
+    private int FindTrimLimit()
+    {
+        for (int at = 2; at + 1 < Arguments.Length && Arguments[at] is [> (byte)'9', ..]; at++)
+        {
+            if (Has(at, "LIMIT")) return at;
+            if (Has(at, "MAXLEN") || Has(at, "MINID")) at += Has(at + 1, "=") ? 2 : 1;
+        }
+
+        return -1;
+    }
+}

@@ -1,0 +1,128 @@
+using System.Text;
+using Gache.Cli.Operate.View;
+using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Resp;
+using Gache.Commands;
+using Gache.Store;
+
+namespace Gache.Cli.Transfer.Servers;
+
+/// <summary>Tells in a dry run what gache lacks, and what its nodes need, to replace a server.</summary>
+/// <param name="source">The server.</param>
+/// <param name="target">gache.</param>
+internal sealed class SourceSurvey(RespSession source, RespSession target)
+{
+    /// <summary>About what the store needs beside the bytes of a key or an item.</summary>
+    private const int RecordBytes = 24;
+    private const long Mebibyte = 1 << 20;
+
+    /// <summary>Only other servers send these.</summary>
+    private static readonly string[] BetweenServers = ["psync", "sync", "replconf", "restore-asking"];
+
+    private readonly SortedDictionary<string, long> calls = new(StringComparer.Ordinal);
+    private readonly List<string> unseen = [];
+    private long storeBytes;
+    private long largestValueBytes;
+
+    /// <summary>Returns why a server will not replicate, or null. The question starts nothing there.</summary>
+    public static string? FindReplicationError(RespSession server) =>
+        server.Run(new RespCommand(null, "REPLCONF", "capa", "psync2")).Error?.TrimEnd('.', ' ');
+
+    /// <summary>Reads which commands the clients have sent. Call it before the scan adds its own.</summary>
+    public void ReadCommands()
+    {
+        foreach (int slot in source.FindShards())
+        {
+            RespValue reply = source.Run(new RespCommand(null, "INFO", "commandstats") { Slot = slot });
+            string[] lines = [.. reply.Text.Split('\n').Where(static line => line.StartsWith("cmdstat_", StringComparison.Ordinal))];
+            if (lines.Length == 0) unseen.Add($"the commands in use (INFO commandstats): {reply.Error ?? "it is empty"}");
+            foreach (string line in lines)
+            {
+                if (line["cmdstat_".Length..].ToLowerInvariant().Split(':', '=', ',') is [var name, "calls", var digits, ..]
+                    && long.TryParse(digits, out long count) && count > 0)
+                {
+                    calls[name] = calls.GetValueOrDefault(name) + count;
+                }
+            }
+        }
+    }
+
+    /// <summary>Returns the key with items that are measured when they are read.</summary>
+    public SourceKey Measure(SourceKey key)
+    {
+        storeBytes += (key.Name.Length + RecordBytes) * (key.ExpiresAt is null ? 1 : 2);
+        long stringBytes = 0;
+        return key with { Items = key.Items.Select(Count) };
+
+        KeyItem Count(KeyItem item)
+        {
+            long bytes = item.Values.Sum(static value => (long)value.Length);
+            int records = key.Type == KeyType.SortedSet || item.ExpiresAt is not null ? 2 : 1;
+            storeBytes += key.Type == KeyType.String ? bytes : records * (bytes + RecordBytes);
+            largestValueBytes = Math.Max(largestValueBytes, key.Type == KeyType.String ? stringBytes += bytes : bytes);
+            return item;
+        }
+    }
+
+    /// <summary>Adds the findings to a report. Call it after all keys were read.</summary>
+    /// <param name="report">The report.</param>
+    /// <param name="hasLogin">True if the source has needed a password.</param>
+    public void AddTo(TransferReport report, bool hasLogin)
+    {
+        report.AddSection("missingCommands", "Commands in use that gache lacks", [.. FindMissingCommands()]);
+        report.AddSection("needs", "The nodes need", [.. FindMemory(), .. FindOptions(hasLogin)]);
+        if (FindReplicationError(source) is { } error) unseen.Add($"its changes (REPLCONF), so use --mirror in place of --follow: {error}");
+        report.AddSection("unseen", "Things that the source has not shown", [.. unseen.Distinct()]);
+    }
+
+    private static long InMebibytes(long bytes) => (bytes + Mebibyte - 1) / Mebibyte;
+
+    private IEnumerable<string> FindMissingCommands()
+    {
+        RespValue list = target.Run(new RespCommand(null, "COMMAND", "LIST"));
+        if (list.Error is { } error) return [$"unknown, because gache does not list its commands: {error}"];
+        if (calls.Count == 0) return ["unknown"];
+        HashSet<string> known = [.. list.Items.Select(static name => name.Text), .. BetweenServers];
+        return calls.Where(one => !IsKnown(one.Key)).OrderByDescending(static one => one.Value)
+            .Select(static one => $"{one.Key.Replace('|', ' ').ToUpperInvariant()} (calls: {one.Value})");
+
+        // gache does not list the subcommands of a command on keys.
+        bool IsKnown(string name) => known.Contains(name) || (name.Split('|') is [var command, var subcommand]
+            && CommandTable.Find(Encoding.UTF8.GetBytes(command))?.Syntax.Split(' ').Contains(subcommand.ToUpperInvariant()) is true);
+    }
+
+    private IEnumerable<string> FindMemory()
+    {
+        long limit = Math.Max(32, InMebibytes(storeBytes * 5 / 4));
+        long value = InMebibytes(Math.Min(largestValueBytes, StoreLimits.MaxValueBytes));
+        long beside = limit >= 4_096 ? 2_048 : value > 4 ? 640 : value > 1 ? 320 : 200;
+        long? present = target.Run(new RespCommand(null, "CONFIG", "GET", "maxmemory"))["maxmemory"].ParseNumber();
+        yield return $"--max-memory {limit}MiB or more, for about {ClusterText.Size((ulong)storeBytes)} of keys in one shard"
+            + (present > 0 ? $"; the node has {ClusterText.Size((ulong)present)}" : "");
+        yield return $"{(limit * 5 / 4) + beside} MiB of memory or more for each process";
+        if (value > 1) yield return $"--max-value {value}MiB or more, for a value of {largestValueBytes} bytes";
+    }
+
+    private IEnumerable<string> FindOptions(bool hasLogin)
+    {
+        if (source.Mode != ServerMode.Unknown)
+            yield return source.Mode == ServerMode.Cluster ? "--redis-mode cluster" : "--redis-mode standalone";
+        if (hasLogin) yield return "--requirepass, or users: the source asks for a password";
+        if (calls.ContainsKey("flushall") || calls.ContainsKey("flushdb")) yield return "--redis-flush, if clients flush database 0";
+        var status = new ShardStatus(source, slot: 0); // managed services forbid CONFIG, but not INFO
+        if ((status["maxmemory_policy"] ?? SettingOf("maxmemory-policy")) is { } policy and not "noeviction" && status["maxmemory"] != "0")
+            yield return $"--evict with the prefixes or databases of the cache: the source evicts by {policy}";
+        if (SettingOf("notify-keyspace-events") is { Length: > 0 } events) yield return $"CONFIG SET notify-keyspace-events {events}";
+        RespValue sentinels = source.Run(new RespCommand(null, "PUBSUB", "NUMSUB", "__sentinel__:hello"));
+        if (sentinels.Error is { } error) unseen.Add($"whether it has Sentinels (PUBSUB NUMSUB): {error}");
+        if (sentinels.Items is [_, { Number: > 0 }]) yield return "--sentinel-port, if clients ask the source's Sentinels";
+    }
+
+    private string? SettingOf(string name)
+    {
+        RespValue reply = source.Run(new RespCommand(null, "CONFIG", "GET", name));
+        if (reply.Items is [_, var value]) return value.Text;
+        unseen.Add($"the setting {name} (CONFIG GET): {reply.Error ?? "it is hidden"}");
+        return null;
+    }
+}

@@ -1,0 +1,170 @@
+using System.Globalization;
+using System.Text;
+using Gache.Commands.Scripts;
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Slots;
+
+namespace Gache.Commands;
+
+/// <summary>The command with which <c>gache import --follow</c> changes one shard. See Gache.Cli/Transfer/Follow/DESIGN.md.</summary>
+public static class Imports
+{
+    /// <summary>The error if another tool owns the import.</summary>
+    public const string TakenOver = "ERR another command has taken the import over";
+
+    /// <summary>The error if the shard has no import.</summary>
+    public const string Ended = "ERR no import is unfinished";
+
+    private const int FirstCommandAt = 6;
+    private const int MaxTextBytes = 256 * 1024;
+    private const int ShownKeyBytes = 200;
+
+    /// <summary>For each slot, the two bytes that put the key of a mark there.</summary>
+    private static readonly Lazy<ushort[]> Suffixes = new(FindSuffixes);
+
+    /// <summary>The row. Scripts cannot call it.</summary>
+    public static CommandRow Row { get; } = new(
+        "IMPORT", CommandGroup.Cluster, "operation slot [argument…]", -3, "is only for [`gache import --follow`](moving.md)")
+    {
+        Access = KeyAccess.ReadWrite,
+        AccessOf = static args => args.Is(1, "STATE"u8) ? KeyAccess.Read : KeyAccess.ReadWrite,
+        ReachOf = static _ => Reach.Shard,
+        SlotWithoutKeys = static args => SlotOf(args) ?? 0,
+        Traits = CommandTraits.Dangerous,
+        Run = Execute,
+    };
+
+    private static int? SlotOf(in RespArgs args) =>
+        Numbers.TryParse(args.Span(2), out long slot) && slot is >= 0 and < Slot.Count ? (int)slot : null;
+
+    private static byte[] KeyOf(int slot) => KeyWith(Suffixes.Value[slot]);
+
+    private static byte[] KeyWith(ushort suffix) => [.. ReservedKeys.Import, (byte)(suffix >> 8), (byte)suffix];
+
+    private static ushort[] FindSuffixes()
+    {
+        ushort[] found = new ushort[Slot.Count];
+        for (int suffix = 0; suffix <= ushort.MaxValue; suffix++) found[Slot.Of(KeyWith((ushort)suffix))] = (ushort)suffix;
+        return found;
+    }
+
+    private static void Execute(CommandContext context, in RespArgs args)
+    {
+        if (!context.Rights.Allows(KeyAccess.ReadWrite, [])) context.Fail("NOPERM IMPORT needs the rights --read '' and --write ''");
+        else if (context.Stored is not AppliedKeys { TakesLargeCommands: true } keys)
+            context.Fail("ERR IMPORT needs feature level 4: type 'gache cluster upgrade'");
+        else if (SlotOf(args) is not { } slot) context.Fail("ERR invalid slot");
+        else if (args.Count > 3 && (args[3].Length is 0 or > MaxTextBytes || args.Span(3).Contains((byte)'\n')))
+            context.Fail("ERR invalid owner");
+        else ExecuteOn(context, args, keys, KeyOf(keys.SlotsWithImportMark().FirstOrDefault(slot)));
+    }
+
+    private static void ExecuteOn(CommandContext context, in RespArgs args, AppliedKeys keys, byte[] key)
+    {
+        var mark = ImportMark.Parse(keys.Find(key).Value);
+        ImportMark next = mark;
+        string? error = null;
+        if (args.Is(1, "BEGIN"u8) && args.Count == 5) // the new owner, and the owner that it has seen
+        {
+            if (mark.Owner != args.Text(3)) (error, next) = (CheckOwner(args.Text(4)), mark with { Owner = args.Text(3), Batch = 0 });
+        }
+        else if (args.Is(1, "APPLY"u8) && args.Count >= FirstCommandAt && Numbers.TryParse(args.Span(4), out long batch)
+            && args[5].Length <= MaxTextBytes)
+        {
+            error = CheckOwner(args.Text(3)) ?? (batch > mark.Batch + 1 ? "ERR the shard lacks an earlier batch of the import" : null);
+            if (error is null && batch > mark.Batch)
+                (error, next) = (Apply(context, args, keys), mark with { Batch = batch, Note = args.Text(5) });
+        }
+        else if (args.Is(1, "FINISH"u8) && args.Count == 3)
+        {
+            (error, next) = (mark.Exists ? null : Ended, mark with { FinishRequest = mark.FinishRequest + 1 });
+        }
+        else if (args.Is(1, "END"u8) && args.Count <= 4)
+        {
+            if (args.Count == 4 && mark.Exists) error = CheckOwner(args.Text(3));
+            foreach (int slot in keys.SlotsWithImportMark()) keys.Remove(KeyOf(slot)); // a moved slot may have brought a second one
+        }
+        else if (!args.Is(1, "STATE"u8) || args.Count != 3)
+        {
+            error = CommandErrors.Syntax;
+        }
+
+        if (error is not null)
+        {
+            context.Refuse(error);
+            return;
+        }
+
+        if (next != mark) keys.Put(key, next.Encode(), Expiry.Never);
+        context.Reply.Array(2);
+        context.Reply.Bulk(next.Encode());
+        context.Reply.Bulk(args.Is(1, "STATE"u8) ? keys.ServedSlots().ToString() : "");
+
+        string? CheckOwner(string expected) => mark.Owner == expected ? null : mark.Exists ? TakenOver : Ended;
+    }
+
+    /// <summary>Runs the commands of a batch. Each is its database, its length, and its arguments. Returns the first error.</summary>
+    private static string? Apply(CommandContext context, in RespArgs args, AppliedKeys keys)
+    {
+        for (int at = FirstCommandAt; at < args.Count && !keys.IsRefused;)
+        {
+            if (at + 2 >= args.Count || !Numbers.TryParse(args.Span(at + 1), out long count) || count < 1 || count > args.Count - at - 2)
+                return CommandErrors.Syntax;
+            if (CommandErrors.OfDatabase(args.Span(at), out int database) is { } wrong) return wrong;
+            RespArgs command = args.Slice(at + 2, (int)count);
+            context.Keys = context.Keys.In(database);
+            if (Call(context, command, keys) is { } error)
+                return $"ERR {Shown(command, 0)} {Shown(command, 1)} cannot be applied: {error}";
+            at += 2 + (int)count;
+        }
+
+        return null;
+
+        static string Shown(in RespArgs command, int index) =>
+            index < command.Count ? Encoding.UTF8.GetString(command.Span(index)[..Math.Min(command[index].Length, ShownKeyBytes)]) : "";
+    }
+
+    private static string? Call(CommandContext context, in RespArgs args, AppliedKeys keys)
+    {
+        if (CallableCommands.Find(args.Span(0)) is not { IsWrite: true } row) return "it is no write that gache has";
+        if (!row.Takes(args.Count)) return row.WrongCount;
+        foreach (int i in row.Keys.In(args))
+        {
+            if (CommandErrors.OfKey(context.Keys.Database, args[i].Length) is { } wrong) return wrong;
+            if (!context.Allows(KeyAccess.ReadWrite, args.Span(i))) return "gache keeps its own data under this prefix";
+        }
+
+        int from = context.Replies.Length;
+        keys.ShowsHeldDate = row.Group != CommandGroup.Streams; // those note the dates of deliveries, and set no expiry
+        row.Run!(context, args);
+        keys.ShowsHeldDate = false;
+        if (keys.IsRefused) return null;
+        string? error = Replies.ErrorOf(context.Replies.Written.Span[from..]);
+        context.Replies.Truncate(from);
+        return error;
+    }
+}
+
+/// <summary>All that a shard keeps of an unfinished import: the value of one reserved key.</summary>
+/// <param name="Owner">The only process that may apply changes; empty if there is no import.</param>
+/// <param name="Batch">The number of batches that the owner has applied.</param>
+/// <param name="FinishRequest">Counts the requests to finish.</param>
+/// <param name="Note">The owner's text from its last batch. The shard does not read it.</param>
+public sealed record ImportMark(string Owner, long Batch, long FinishRequest, string Note)
+{
+    /// <summary>True if an import is unfinished.</summary>
+    public bool Exists => Owner.Length > 0;
+
+    /// <summary>Reads the bytes of <see cref="Encode"/>. Other bytes stand for no import.</summary>
+    public static ImportMark Parse(ReadOnlySpan<byte> value) =>
+        Encoding.UTF8.GetString(value).Split('\n', 4) is [var owner, var batches, var requests, var note]
+        && long.TryParse(batches, CultureInfo.InvariantCulture, out long batch)
+        && long.TryParse(requests, CultureInfo.InvariantCulture, out long request)
+            ? new ImportMark(owner, batch, request, note)
+            : new ImportMark("", 0, 0, "");
+
+    /// <summary>Returns the value of the key.</summary>
+    public byte[] Encode() =>
+        Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Owner}\n{Batch}\n{FinishRequest}\n{Note}"));
+}

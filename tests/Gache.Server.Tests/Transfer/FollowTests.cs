@@ -1,0 +1,117 @@
+using System.Text;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
+using Gache.EndToEnd.Harness;
+using Gache.Server.Tests.Redis;
+using Xunit;
+
+namespace Gache.Server.Tests.Transfer;
+
+/// <summary><c>--follow</c> and <c>--mirror</c> at moments that a real source does not offer at will.</summary>
+public sealed class FollowTests
+{
+    private const string Snapshot = "\n+FULLRESYNC id 0\r\n\n$18\r\nREDIS0009\u00ff\0\0\0\0\0\0\0\0";
+
+    [Fact]
+    public async Task Each_shard_gets_a_change_once_through_a_lost_reply_and_a_break_between_two_shards()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards);
+        using RespClient client = await node.ConnectAsync();
+        using var proxy = new ReplyLosingProxy(node.Node.EndPoint.Port, "incr");
+        string first = Encode("SET d 1"), second = Encode("MULTI", "incr b", "incr a", "EXEC"), torn = Encode("MULTI", "incr b");
+        string? next = null;
+        using var redis = new ScriptedRedis { Status = () => $"master_replid:id master_repl_offset:{first.Length + second.Length}" };
+        redis.Replace = line => line.Split(' ') switch
+        {
+            ["REPLCONF", "ACK", _] => Interlocked.Exchange(ref next, null)?[..^2] ?? ScriptedRedis.Silence,
+            ["REPLCONF", ..] => "+OK",
+            ["PSYNC", "?", "-1"] => Snapshot + first[..^2],
+            ["PSYNC", "id", var offset] when offset == $"{first.Length + 1}" => "+CONTINUE id\r\n" + second + torn[..^2],
+            _ => null,
+        };
+        string source = $"127.0.0.1:{redis.Port}";
+
+        Task<TransferResult> following = ImportAsync(proxy.Address, "--from", source, "--follow");
+        await UntilAsync(following, async () => await client.AskLineAsync("EXISTS d") == ":1");
+        await client.AskLineAsync("SET a text"); // only the second shard refuses its batch
+        Volatile.Write(ref next, second);
+        Assert.Contains("incr a cannot be applied", (await following).Errors, StringComparison.Ordinal);
+        Assert.Equal(["\"1\"", ":1"], await client.AskLinesAsync("GET b", "DEL a"));
+        Assert.Contains("is unfinished", (await ImportAsync(proxy.Address, "--from", source, "--mirror")).Errors, StringComparison.Ordinal);
+
+        following = ImportAsync(proxy.Address, "--from", source, "--follow");
+        Assert.Equal((0, 0), ((await ImportAsync(proxy.Address, "--finish")).ExitCode, (await following).ExitCode));
+        Assert.Equal("[\"1\" \"1\"]", await client.AskLineAsync("MGET a b"));
+        Assert.Empty(proxy.UnusedMarks);
+    }
+
+    [Fact]
+    public async Task An_import_is_not_finished_while_clients_write_and_can_be_given_up()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        string at = $"127.0.0.1:{node.Node.EndPoint.Port}", write = Encode("SET a 1 EX 9000");
+        int polls = 0; // each poll finds one more write
+        using var redis = new ScriptedRedis { Status = () => $"master_replid:id master_repl_offset:{++polls * write.Length}" };
+        redis.Replace = line => line.Split(' ') switch
+        {
+            ["REPLCONF", "ACK", _] => ScriptedRedis.Silence,
+            ["REPLCONF", ..] => "+OK",
+            ["PSYNC", ..] => Snapshot + string.Concat(Enumerable.Repeat(write, 500))[..^2],
+            _ => null,
+        };
+
+        Task<TransferResult> following = ImportAsync(at, "--from", $"127.0.0.1:{redis.Port}", "--follow");
+        await UntilAsync(following, async () => await client.AskLineAsync("EXISTS a") == ":1");
+        Assert.Contains("clients still write", (await ImportAsync(at, "--finish")).Errors, StringComparison.Ordinal);
+        Assert.Equal((0, 1), ((await ImportAsync(at, "--abort")).ExitCode, (await following).ExitCode));
+    }
+
+    [Theory]
+    [InlineData("n", ":0", 1, ":1")]
+    [InlineData("y", ":0", 0, ":0")]
+    [InlineData("y", "-NOPERM not this key", 1, ":1")]
+    [InlineData("y", "", 1, ":1")]
+    public async Task A_mirror_removes_a_key_only_if_the_user_and_the_source_say_so(string typed, string reply, int exitCode, string exists)
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+        await rig.Client.AskLineAsync("SET c 1");
+        using var redis = new ScriptedRedis();
+        redis.Replace = line => line == "EXISTS c" ? Interlocked.Exchange(ref reply, ":0") : line is "EXISTS a" or "EXISTS b" ? ":1" : null;
+        using var input = new StringReader(typed);
+        var terminal = new Terminal(input, TextWriter.Null, TextWriter.Null, IsScreen: false, CanAsk: true, HasColour: false);
+
+        string[] args = ["import", "--from", $"127.0.0.1:{redis.Port}", "--mirror", "--at", $"127.0.0.1:{rig.Port}"];
+        Assert.Equal(exitCode, await GacheCommand.RunAsync(args, terminal, TimeProvider.System));
+        Assert.Equal(exists, await rig.Client.AskLineAsync("EXISTS c"));
+    }
+
+    [Theory]
+    [InlineData("- --follow")]
+    [InlineData("- --mirror")]
+    [InlineData("--finish --abort")]
+    [InlineData("--abort --dry-run")]
+    [InlineData("--from SELF --follow --dry-run")]
+    [InlineData("--from SELF --mirror --allow-incomplete")]
+    public async Task Options_that_contradict_each_other_are_refused(string line)
+    {
+        using var redis = new ScriptedRedis();
+        string at = $"127.0.0.1:{redis.Port}";
+        Assert.Equal(64, (await ImportAsync(at, line.Replace("SELF", at, StringComparison.Ordinal).Split(' '))).ExitCode);
+    }
+
+    private static string Encode(params string[] lines) =>
+        string.Concat(lines.Select(static line => Encoding.Latin1.GetString(RespClient.Encode(line.Split(' ')))));
+
+    private static Task<TransferResult> ImportAsync(string at, params string[] args) =>
+        TransferRig.RunAsync([], ["import", .. args, "--at", at]);
+
+    private static async Task UntilAsync(Task<TransferResult> following, Func<Task<bool>> isTrue)
+    {
+        while (!await isTrue())
+        {
+            if (following.IsCompleted) Assert.Fail((await following).Errors);
+            await Task.Delay(10, TestContext.Current.CancellationToken);
+        }
+    }
+}
