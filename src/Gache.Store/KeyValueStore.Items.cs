@@ -22,6 +22,9 @@ public sealed partial class KeyValueStore
     /// <summary>A counter that rises with the work of <see cref="Pack"/>, by about one for each item. It is not replicated.</summary>
     public long PackingWork { get; private set; }
 
+    /// <summary>A counter that rises by the bytes of each deleted item of a removed collection. It is not replicated.</summary>
+    public long SweptBytes { get; private set; }
+
     /// <summary>Returns a string, a hash or a list as one value; null if it is too large, or of another type.</summary>
     /// <param name="slot">The slot of the key.</param>
     /// <param name="head">The key's present head.</param>
@@ -92,11 +95,13 @@ public sealed partial class KeyValueStore
     {
         int tree = Trees.ItemsOf(slot);
         ReadOnlySpan<byte> prefix = ItemKeys.PrefixOf(from);
+        bool isDropped = from.Length == prefix.Length;
         Unsafe.SkipInit(out BlockCursor cursor);
         for (int removed = 0; removed < most; removed++)
         {
             cursor.SeekFrom(table.Blocks, tree, from);
             if (!cursor.IsAtPrefix(prefix)) return removed;
+            if (isDropped) SweptBytes += CollectionHead.BytesOfItem(cursor.Record.Key.Length, cursor.Record.Value.Length);
             NoteChange(tree, cursor.Record.Key);
             table.Remove(ref cursor.Path);
         }

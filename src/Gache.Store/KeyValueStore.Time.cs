@@ -31,7 +31,7 @@ public sealed partial class KeyValueStore
 
     /// <summary>True if records wait for their deletion, so that a leader should propose the next time entry at once.</summary>
     /// <remarks>Removed collections are not hurried beside a snapshot or a backup. It would have to keep each deleted item.</remarks>
-    public bool IsBehind => due.NextAt <= time.Applied || hasFieldsLeft
+    public bool IsBehind => due.NextAt <= time.Applied || (hasFieldsLeft && HasExpired)
         || (sweeping.Count > 0 && table.Capture is null && table.Backups.Length == 0);
 
     /// <summary>

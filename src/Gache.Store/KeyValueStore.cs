@@ -57,6 +57,9 @@ public sealed partial class KeyValueStore : IDisposable
         SlotTable.EmptyBytes + table.Blocks.UsedBytes + table.Dues.UsedBytes + table.DueFields.UsedBytes + ledger.ValueBytes
         + table.PreimageBlockBytes;
 
+    /// <summary>The part of <see cref="Bytes"/> in the old records that a snapshot and backups keep for a while.</summary>
+    public long PreimageBytes => (table.Capture?.PreimageBytes ?? 0) + table.Backups.Sum(static backup => backup.KeptBytes);
+
     /// <summary>The part of <see cref="Bytes"/> that keys, values and stored answers use. A snapshot of them is about as long.</summary>
     public long ContentBytes => table.Blocks.UsedBytes + ledger.ValueBytes;
 

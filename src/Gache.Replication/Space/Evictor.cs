@@ -21,6 +21,7 @@ internal sealed class Evictor
     private readonly ColdKeys cold;
     private (ulong Term, ulong Index) lastEntry;
     private long emptySearchTick = -1;
+    private long sweptGoal; // the store's SweptBytes when the items of all evicted collections are deleted
     private bool hasLogged;
 
     /// <summary>Begins to follow the reads and writes of the store.</summary>
@@ -43,13 +44,23 @@ internal sealed class Evictor
 
     private bool IsPending => lastEntry.Term == state.Core.Term && lastEntry.Index > state.AppliedIndex;
 
-    /// <summary>A fifth stays free, or a tenth while removed items still hold memory. The rest would be evicted for nothing.</summary>
-    private long ExcessBytes => (space.MemoryBoundBytes / (store.HasDroppedItems ? 10 : 5)) - space.FreeMemoryBytes;
+    /// <summary>A fifth stays free, or will soon be.</summary>
+    private long ExcessBytes => (space.MemoryBoundBytes / 5) - space.FreeMemoryBytes - SoonFreeBytes;
+
+    /// <summary>The memory that removed keys still hold. The size of collections that clients removed is unknown: a tenth.</summary>
+    /// <remarks>Old records count for less than the fifth, so that writes never wait for a slow backup.</remarks>
+    private long SoonFreeBytes => Math.Max(
+        UnsweptBytes + Math.Min(store.PreimageBytes, space.MemoryBoundBytes / 8), store.HasDroppedItems ? space.MemoryBoundBytes / 10 : 0);
+
+    private long UnsweptBytes => store.HasDroppedItems ? Math.Max(0, sweptGoal - store.SweptBytes) : 0;
 
     /// <summary>Searches for cold keys, and proposes their removal. Call this only if a rehearsal can follow the log.</summary>
     public void Evict()
     {
-        if (rehearser.ProposeOwn(RemoveColdKeys)) lastEntry = (state.Core.Term, state.Core.LastIndex);
+        // A little more than the excess goes, or each batch of writes would need an entry of removals.
+        long wantedBytes = ExcessBytes + (space.MemoryBoundBytes / 256); // a rehearsal would hide the old records
+        sweptGoal = store.SweptBytes + UnsweptBytes;
+        if (rehearser.ProposeOwn(rehearsal => RemoveColdKeys(rehearsal, wantedBytes))) lastEntry = (state.Core.Term, state.Core.LastIndex);
         else emptySearchTick = state.NowTick;
     }
 
@@ -71,18 +82,18 @@ internal sealed class Evictor
         foreach (uint hash in message.Hashes) reads.Note(hash, store.Revision);
     }
 
-    private void RemoveColdKeys(Rehearsal rehearsal)
+    private void RemoveColdKeys(Rehearsal rehearsal, long wantedBytes)
     {
         store.Reads = null; // a removal is no use, and would take the place of one
-
-        // A little more than the excess goes, or each batch of writes would need an entry of removals.
-        foreach (byte[] key in cold.Search(ExcessBytes + (space.MemoryBoundBytes / 256)))
+        foreach (byte[] key in cold.Search(wantedBytes))
         {
             if (rehearsal.IsFull) break;
             Invariant.Holds(keys.Contains(key), "a key would be evicted that --evict does not name");
             rehearsal.BeginCommand(Slot.Of(key), outdated: null);
+            long itemBytes = rehearsal.Find(key).Head?.Bytes ?? 0;
             if (rehearsal.Remove(key)) rehearsal.Notify(KeyEvents.Evicted, "evicted"u8, key);
             rehearsal.EndCommand(out bool hasChanged);
+            if (hasChanged) sweptGoal += itemBytes;
             if (hasChanged && state.Counters.EvictedKeys++ == 0) state.Logger.Evicts(keys);
         }
 

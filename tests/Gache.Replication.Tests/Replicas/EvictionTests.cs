@@ -1,9 +1,13 @@
 using System.Text;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
+using Gache.Replication.Requests;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Effects;
 using Gache.Store.Eviction;
+using Gache.Store.Items;
+using Gache.Store.Snapshots;
 using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
@@ -76,6 +80,40 @@ public sealed class EvictionTests
         Assert.Equal(50, room.Leader.Replica.Counters.EvictedKeys);
     }
 
+    [Fact]
+    public void No_further_keys_go_because_a_snapshot_still_holds_the_evicted_ones()
+    {
+        using Room room = Start("{c}");
+        for (int i = 0; i < 100; i++) room.Write($"{{c}}{i}", ValueBytes);
+        SnapshotCapture capture = room.Leader.Store.BeginSnapshot(SnapshotCapture.DefaultPreimageBytesMax);
+
+        for (int i = 0; room.Leader.Replica.Counters.EvictedKeys == 0; i++)
+        {
+            room.Write($"{{job}}{i}", ValueBytes);
+            room.Tick(5);
+        }
+
+        room.Tick(100);
+        capture.Abandon();
+        Assert.InRange(room.Leader.Replica.Counters.EvictedKeys, 1, 10);
+    }
+
+    [Fact]
+    public void No_further_keys_go_because_the_items_of_evicted_ones_are_deleted_in_slices()
+    {
+        using Room room = Room.With(1, Room.ReplicaSizes with { SnapshotAfterBytes = 1 << 30 });
+        for (int i = 0; i < 400; i++) Assert.Null(room.Answered(new Push($"{{c}}{i / 5}").RunAtAsync(room.Leader)));
+        (Seat seat, long limit) = (room.Leader, room.Leader.Store.Bytes);
+
+        seat.Options = seat.Options with { MaxStoreBytes = limit, Evict = CacheKeys.Parse(["{c}"], out _) };
+        seat.Kill();
+        seat.Start();
+        room.Until("it evicts", () => seat.Replica.Counters.EvictedKeys > 0);
+        room.Tick(100);
+
+        Assert.InRange(100 * seat.Store.Bytes / limit, 72, 80);
+    }
+
     [Theory]
     [InlineData("db16", "db0 to db15")]
     [InlineData("*", "write db0")]
@@ -110,5 +148,27 @@ public sealed class EvictionTests
             SnapshotAfterBytes = 1 << 20,
             Evict = CacheKeys.Parse(option.Split(','), out _),
         });
+    }
+
+    /// <summary>Adds small items to a list.</summary>
+    private sealed class Push(string key) : StoreRequest
+    {
+        public override int Count => 1;
+
+        public override int Bytes => 1;
+
+        public async Task<Refusal?> RunAtAsync(Seat seat)
+        {
+            await seat.Replica.RunAsync(this).ConfigureAwait(false);
+            return Refusal;
+        }
+
+        public override bool Run(AppliedKeys keys, Refusal? noSpace)
+        {
+            keys.BeginCommand(0, null);
+            Collection list = keys.Open(Encoding.UTF8.GetBytes(key), ValueKind.List)!;
+            for (int i = 0; i < 200; i++) list.Put(Encoding.ASCII.GetBytes($"{list.Count++:d6}"), "v"u8);
+            return keys.EndCommand(out _) != CommandEnd.EntryFull;
+        }
     }
 }

@@ -44,6 +44,17 @@ public sealed class ExpiringFieldsTests : IDisposable
         Assert.InRange(store.Bytes - bytes, 0, 8_192 * lasting);
     }
 
+    /// <summary>No time entry would follow, and a full store with a cache holds all writes while it is behind.</summary>
+    [Fact]
+    public void The_store_is_not_behind_after_a_command_has_removed_the_last_expired_fields()
+    {
+        Fill([.. Enumerable.Repeat(Soon, 1_026), Expiry.Never]);
+        MoveDriver.Apply(store, Command.EncodeTime(100));
+        Assert.True(store.IsBehind);
+        store.Run(Key, static keys => keys.Remove(Key), new Moment(100));
+        Assert.False(store.IsBehind);
+    }
+
     [Fact]
     public void A_read_is_overdue_only_if_it_depends_on_a_field_whose_time_has_come()
     {
