@@ -163,6 +163,9 @@ public readonly record struct CallOptions(bool IsVersion3, int MaxValueBytes, in
     /// <summary>The caller's rights, for commands that reach more than their named keys. Null allows them nothing.</summary>
     public KeyRights? Rights { get; init; }
 
+    /// <summary>True if the client tracks keys, so that its node needs to know which ones the call has used.</summary>
+    public bool ReportsKeys { get; init; }
+
     /// <summary>For a blocking command that has waited: when it came to its node, in ticks of the date. Otherwise 0.</summary>
     public long Arrival { get; init; }
 }

@@ -63,6 +63,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>Returns the text of INFO for a script.</summary>
     public Func<RespArgs, string>? DescribeNode { get; init; }
 
+    /// <summary>Takes the stored keys that scripts read with commands that only read; null if the client does not track them.</summary>
+    public KeyList? ReadByScripts { get; set; }
+
     /// <summary>The error with which a function has refused the present call; null if none has.</summary>
     public string? Refusal { get; set; }
 

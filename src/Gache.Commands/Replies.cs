@@ -36,7 +36,7 @@ public static class Replies
             byte kind = replies[0];
             long number = TakeHead(ref replies);
             if (kind is (byte)'$' or (byte)'=' && number >= 0) replies = replies[((int)number + 2)..];
-            else if (kind is (byte)'*' or (byte)'~' or (byte)'%' && number > 0) left += kind == '%' ? 2 * number : number;
+            else if (kind is (byte)'*' or (byte)'~' or (byte)'%' or (byte)'>' && number > 0) left += kind == '%' ? 2 * number : number;
         }
 
         return all[..^replies.Length];

@@ -159,6 +159,9 @@ public enum PlantedFault
 
     /// <summary>A replica stops at a fixed index inside a whole group of entries, and may begin a snapshot there (breaks P5).</summary>
     SnapshotInsideGroup,
+
+    /// <summary>A key is tracked after its read, although its change has already passed. The client's cache stays old.</summary>
+    ChangeDuringReadMissed,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -32,6 +32,11 @@ public sealed partial class KeyValueStore
         foreach (IChangeObserver observer in observers) observer.KeyChanged(change);
     }
 
+    private void TellTouched(int slot, ReadOnlySpan<byte> key)
+    {
+        foreach (IChangeObserver observer in observers ?? []) observer.KeyTouched(slot, key);
+    }
+
     private void TellSlot(int slot, in SlotState before, in SlotState after)
     {
         foreach (IChangeObserver observer in observers ?? []) observer.SlotChanged(slot, before, after);

@@ -95,6 +95,7 @@ public sealed partial class KeyValueStore
             case EffectKind.SetDue:
                 Invariant.Holds(table.Blocks.TryFind(slot, effect.Key, out _), $"entry {AppliedIndex} sets the expiry of a missing key");
                 table.SetDue(slot, effect.Key, effect.Due);
+                TellTouched(slot, effect.Key);
                 break;
         }
 

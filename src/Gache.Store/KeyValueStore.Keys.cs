@@ -59,6 +59,7 @@ public sealed partial class KeyValueStore
         ulong revision = present.Revision;
         table.SetDue(slot, key, newDue);
         Reads?.Note(key, Revision);
+        TellTouched(slot, key);
         NoteChange(slot, key);
         Notify(KeyEvents.Generic, "expire"u8, slot, key);
         return new ApplyResult(ApplyStatus.Done, revision, true);

@@ -161,6 +161,8 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     public Replication.Waiting.ItemWaits? ItemWaits => null;
 
+    public Replication.History.ChangeHistory? History => null;
+
     /// <summary>If true, the shard is below feature level 3 and runs no requests.</summary>
     public bool IsOld { get; set; }
 

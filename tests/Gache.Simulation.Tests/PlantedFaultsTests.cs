@@ -49,6 +49,7 @@ public class PlantedFaultsTests
             : fault == PlantedFault.WriteOvertakesLocalRead ? RedisSeedsTests.Options with { Planted = fault }
             : fault is >= PlantedFault.IncompleteGroupApplied and <= PlantedFault.SnapshotInsideGroup
             ? RedisSeedsTests.OfLargeCommands with { Planted = fault }
+            : fault == PlantedFault.ChangeDuringReadMissed ? RedisSeedsTests.OfCaches with { Planted = fault }
             : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
             : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
         if (SeedVariables.One is ulong one)
@@ -84,6 +85,7 @@ public class PlantedFaultsTests
         PlantedFault.NotAppliedOnTruncation => 24,
         PlantedFault.ReadConfirmedByEarlierRound => 19,
         PlantedFault.DamagedMemberVotes => 11,
+        PlantedFault.ChangeDuringReadMissed => 2,
         PlantedFault.HandedToLostStays => 18,
         PlantedFault.RightsFromBeforePause => 49,
         PlantedFault.OlderStreamTakesOver => 46,

@@ -50,6 +50,24 @@ public class RedisSeedsTests
     [Fact]
     public void No_seed_loses_or_doubles_a_keyspace_notification() => Play(OfNotifications, RedisPlot.Notifications, count: 1);
 
+    /// <summary>Clients with caches.</summary>
+    internal static WorldOptions OfCaches { get; } = Options with
+    {
+        ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts(), RedisPlot.Caches),
+    };
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void No_seed_leaves_an_old_value_in_a_cache(bool hasShards) => Play(hasShards ? OfShards : Options, RedisPlot.Caches, count: 1);
+
+    [Fact]
+    public void Caches_outlive_moves_and_new_leaders()
+    {
+        if (Play(OfShards with { Duration = TimeSpan.FromSeconds(40), Faults = [] }, RedisPlot.CalmCaches, count: 1) is { } counts)
+            Assert.True(counts[RedisCounts.DroppedCaches] * 20 < counts[RedisCounts.Invalidations], $"{counts}");
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -107,6 +125,7 @@ public class RedisSeedsTests
         string[] checks = plot == RedisPlot.CalmQueues ? [RedisCounts.Jobs, RedisCounts.Wakings] :
             plot == RedisPlot.FullCache ? [RedisCounts.Evictions, RedisCounts.Tallies, RedisCounts.Jobs] :
             plot == RedisPlot.Notifications ? [RedisCounts.Messages] :
+            plot is RedisPlot.Caches or RedisPlot.CalmCaches ? [RedisCounts.Invalidations] :
             plot == RedisPlot.LargeCommands ? [RedisCounts.Groups, RedisCounts.Tallies] :
         [
             RedisCounts.Tallies, RedisCounts.Conflicts, RedisCounts.SumsAcrossSlots, RedisCounts.Orders, RedisCounts.Expiries,

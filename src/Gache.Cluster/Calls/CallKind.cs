@@ -101,13 +101,16 @@ public enum CallKind : byte
 
     /// <summary>A question that the caller asks all nodes. The first byte of the body says which.</summary>
     Question = 33,
+
+    /// <summary>Asks a leader for the keys whose value or expiry has changed, for client tracking. It waits a moment for some.</summary>
+    ChangedKeys = 34,
 }
 
 /// <summary>Properties of call kinds.</summary>
 internal static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.Question;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.ChangedKeys;
 
     /// <summary>Returns the most bytes in the body of a request of this kind, and of its answer.</summary>
     public static int MaxBodyBytes(this CallKind kind) =>

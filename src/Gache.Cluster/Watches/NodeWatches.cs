@@ -205,8 +205,8 @@ public sealed class NodeWatches
         {
             ChangeHistory? history = questions.IsAnyWaiting || Index.Count > 0 ? Options.Replica()?.History : null;
             if (history == listenedTo) return;
-            if (listenedTo is { } before) before.Listener = null;
-            if (history is not null) history.Listener = HistoryGrew;
+            if (listenedTo is { } before) before.Grown -= HistoryGrew;
+            if (history is not null) history.Grown += HistoryGrew;
             listenedTo = history;
         }
     }

@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Commands.Scripts.Functions;
 using Gache.Lua;
+using Gache.Store;
 using Gache.Store.Effects;
 
 namespace Gache.Commands.Scripts;
@@ -108,6 +109,9 @@ internal sealed class ScriptRun
         else context.Refuse($"{CommandErrors.NoRight("key", row!.AccessToKey(args, forbidden), args.Span(forbidden))}. Nothing was done.");
 
         if (context.Stored.IsRefused) throw new RefusedException(lua.Line);
+        if (context.ReadByScripts is { } read && !row!.IsWrite)
+            foreach (int i in row.Keys.In(args)) read.Add(Databases.KeyOf(context.Keys.Database, args[i]).Span);
+
         reportedWork += workBefore - context.Stored.WorkLeft;
         lua.Budget.Charge(workBefore - context.Stored.WorkLeft);
 

@@ -1,6 +1,7 @@
 using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Problems;
+using Gache.Node.Tracking;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -171,6 +172,9 @@ internal readonly record struct ShardResult(
 
     /// <summary>True if a large command has used up the time of a refused operation, and its next try gets the whole time.</summary>
     public bool HasNewTimeout { get; init; }
+
+    /// <summary>The keys that the call of a tracking client has used; null if they are not known.</summary>
+    public KeyReport? Report { get; init; }
 
     /// <summary>True if a call has changed keys.</summary>
     public bool HasChanged { get; init; }

@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Commands.Scripts.Functions;
 using Gache.Node.Batches;
+using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store;
@@ -46,6 +47,7 @@ internal static class RequestWire
     private const byte SecondFlag = 2; // of a call: a transaction. Of a reply: a watched key has changed
     private const byte RightsFlag = 4; // of a call: it has the caller's prefixes
     private const byte ArrivalFlag = 8; // of a call: it has waited
+    private const byte ReportFlag = 16; // of a call: it wants a KeyReport. Of a reply: one follows. Only from feature level 4 on
     private const int BytesOfEnd = 2 + sizeof(uint);
 
     /// <summary>The result of a call that surely had no effect, although a leader may have seen it.</summary>
@@ -86,6 +88,7 @@ internal static class RequestWire
         {
             KeyRights? rights = call.Options.Rights;
             int parts = (rights is null ? 0 : RightsFlag) | (call.Options.Arrival == 0 ? 0 : ArrivalFlag);
+            if (call.Options.ReportsKeys) parts |= ReportFlag;
             writer.WriteByte((byte)(Flags(call.Options.IsVersion3, call.IsTransaction) | parts));
             writer.WriteUInt32((uint)call.Options.MaxValueBytes);
             writer.WriteUInt32((uint)call.Options.MaxReplyBytes);
@@ -179,8 +182,10 @@ internal static class RequestWire
             }
             else if (end.Kind == ShardResultKind.Replied)
             {
-                writer.WriteByte(Flags(end.HasChanged, end.HasWatchedChanged));
+                KeyReport? report = capacity == int.MaxValue ? end.Report : null; // a receipt has none
+                writer.WriteByte((byte)(Flags(end.HasChanged, end.HasWatchedChanged) | (report is null ? 0 : ReportFlag)));
                 writer.WriteBlob(end.Value.Span);
+                report?.WriteTo(writer);
             }
         }
 
@@ -216,6 +221,7 @@ internal static class RequestWire
             ends[i] = new ShardResult(kind, Value: kind == ShardResultKind.Replied ? ReadPart(ref reader, bytes) : default)
             {
                 HasChanged = (second & FirstFlag) != 0, HasWatchedChanged = (second & SecondFlag) != 0,
+                Report = (second & ReportFlag) != 0 ? KeyReport.Read(ref reader) : null,
             };
             if (ends[i].Value.Span.SequenceEqual(Queued.Value.Span) && calls[i].Commands is [{ Row.Blocking: not null }])
                 ends[i] = new ShardResult(ShardResultKind.MustQueue); // a script may give any reply, but a blocking command cannot
@@ -266,6 +272,7 @@ internal static class RequestWire
         byte flags = reader.ReadByte();
         int maxValueBytes = (int)Math.Min(reader.ReadUInt32(), StoreLimits.MaxValueBytes);
         var options = new CallOptions((flags & FirstFlag) != 0, maxValueBytes, (int)Math.Min(reader.ReadUInt32(), maxReplyBytes));
+        if ((flags & ReportFlag) != 0) options = options with { ReportsKeys = true };
         if ((flags & ArrivalFlag) != 0) options = options with { Arrival = (long)reader.ReadUInt64() };
         if ((flags & RightsFlag) != 0) options = options with { Rights = new KeyRights(ReadList(ref reader), ReadList(ref reader)) };
         WatchedKey[] watched = ReadCount(ref reader) is var keys and > 0 ? new WatchedKey[keys] : [];
@@ -288,7 +295,7 @@ internal static class RequestWire
         }
 
         var call = new CommandCall(commands, watched) { Options = options, IsTransaction = (flags & SecondFlag) != 0 };
-        bool isValid = flags < 2 * ArrivalFlag && call.Slot >= 0 && (call.IsTransaction || commands.Length == 1);
+        bool isValid = flags < 2 * ReportFlag && call.Slot >= 0 && (call.IsTransaction || commands.Length == 1);
         return reader.IsValid && isValid ? call : null;
     }
 

@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Batches;
 using Gache.Node.Commands.Blocked;
+using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -115,13 +116,21 @@ internal sealed class ShardRequest : StoreRequest
         };
         Rehearsal? receipts = Receipt is null ? null : keys as Rehearsal;
         receipts?.ReserveReceipt(RequestWire.LeastBytesOfEnds(calls.Count));
-        int count = 0, bytesOfReads = 0;
+        int count = 0, bytesOfReads = 0, bytesOfReports = 0;
         bool goesOn = true;
-        while (goesOn && count < calls.Count && (count == 0 || !(keys.IsFull || replies.Length >= EnoughReplyBytes)))
+        while (goesOn && count < calls.Count && (count == 0 || !(keys.IsFull || replies.Length + bytesOfReports >= EnoughReplyBytes)))
         {
             // A read cannot run again after a later write (P14). So the write waits for the next request, unless the receipt has the read.
             if (receipts is not null && bytesOfReads > RequestWire.MaxReceiptBytesOfReads && !calls[count].IsReadOnly) break;
+            KeyReport? report =
+                calls[count].Options.ReportsKeys ? new(keys.Revision, context.ReadByScripts = new(), keys.Changed = new()) : null;
             ends[count] = Execute(calls[count], keys, context, replies, noSpace);
+            if (report is not null)
+            {
+                (context.ReadByScripts, keys.Changed, bytesOfReports) = (null, null, bytesOfReports + report.Bytes);
+                ends[count] = ends[count] with { Report = report };
+            }
+
             if (!ends[count].HasChanged) bytesOfReads += ends[count].Value.Length;
             goesOn = !ends[count].IsHandedBack && !ends[count].MayGoElsewhere; // later calls must not overtake this one
             count++;

@@ -4,6 +4,7 @@ using Gache.Node.Life.Bootstrap;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.History;
 using Gache.Replication.Membership;
 using Gache.Replication.Node;
 using Gache.Replication.Node.Founding;
@@ -189,6 +190,9 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
 
     /// <inheritdoc/>
     public ItemWaits? ItemWaits => Replica?.ItemWaits;
+
+    /// <inheritdoc/>
+    public ChangeHistory? History => Replica?.History;
 
     /// <inheritdoc/>
     public ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadLevel level) =>

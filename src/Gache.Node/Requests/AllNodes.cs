@@ -29,6 +29,9 @@ internal enum NodeQuestion : byte
 
     /// <summary>Returns hot and large keys, commands and clients, and keeps the node sampling.</summary>
     Top = 20,
+
+    /// <summary>Gives invalidations to a Redis client that another one redirects to.</summary>
+    Invalidate = 48,
 }
 
 /// <summary>One node's reply to a question.</summary>

@@ -29,8 +29,11 @@ internal sealed class BlockedClient : IDisposable
         using CancellationTokenRegistration stopping = connection.Stopping.Register(() => client.TryUnblock(withError: false));
         if (session.Host.Shard is { } own)
         {
-            Task blocked = session.Host.Runner.Blocking.RunAsync(own, operation, timeout, BeginWaiting, gone, connection.IsAway);
+            Action<bool>? setTrying = session.IsTracking ? session.Tracking!.HoldKeys : null;
+            setTrying?.Invoke(true);
+            Task blocked = session.Host.Runner.Blocking.RunAsync(own, operation, timeout, BeginWaiting, gone, connection.IsAway, setTrying);
             await connection.ReceiveUntilAsync(blocked).ConfigureAwait(false);
+            setTrying?.Invoke(false);
         }
 
         session.Blocked = null;

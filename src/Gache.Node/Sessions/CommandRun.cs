@@ -319,6 +319,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         if (operation is { Call.Watched.Count: > 0 } && (operation.Result.HasWatchedChanged || outcome.Kind == CommandOutcomeKind.Unknown))
             session.Watch.Break();
 
+        session.Tracking?.Ended(operation);
         operation?.Release();
     }
 

@@ -46,7 +46,7 @@ internal sealed class PlainRun(SessionHost host)
     /// <summary>Counts a session's commands up to the next one that is not on keys. Returns 0 unless all may take the shortcut.</summary>
     public int CountCandidates(RedisSession session, RedisCommand first)
     {
-        if (session is not { Queue: null, Database: 0, OnlyReceives: false, IsEnding: false }) return 0;
+        if (session is not { Queue: null, Database: 0, OnlyReceives: false, IsEnding: false, IsTracking: false }) return 0;
         if (host.Shard is not { } own || session.LevelOf(own, onlyReads: !first.IsWrite) is not { } ofReads) return 0;
         (Own, level, only, HasWrites) = (own, ofReads, first, first.IsWrite);
         ReadOnlySpan<RespArgs> all = NextOf(session);

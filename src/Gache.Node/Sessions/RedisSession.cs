@@ -3,6 +3,7 @@ using Gache.Commands.Scripts;
 using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Commands;
+using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -16,6 +17,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     private const int BytesInARow = 2 * 1024 * 1024;
 
     private CommandRun? run; // only while commands on keys run
+    private ClientTracking? tracking;
     private Script? foundScript; // for the next command; the cache may have no memory for it
 
     /// <summary>The parts that all sessions of the node share.</summary>
@@ -80,6 +82,12 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <summary>The subscriptions; null if the client has never had any.</summary>
     public Subscriber? Subscriber { get; set; }
 
+    /// <summary>Null if the client has never tracked keys, and no other client has redirected to it.</summary>
+    public ClientTracking? Tracking => Volatile.Read(ref tracking);
+
+    /// <summary>True while client tracking is on.</summary>
+    public bool IsTracking => tracking?.Tracker is not null;
+
     /// <summary>True if the client may only subscribe and unsubscribe, because version 2 cannot tell replies from messages.</summary>
     public bool OnlyReceives => Subscriber is { Count: > 0 } && !reply.IsVersion3;
 
@@ -87,14 +95,21 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     public BlockedClient? Blocked { get; set; }
 
     /// <summary>The options of the client's commands.</summary>
-    public CallOptions Options => new(reply.IsVersion3, host.Settings.MaxValueBytes, host.Settings.MaxReplyBytes);
+    public CallOptions Options =>
+        new(reply.IsVersion3, host.Settings.MaxValueBytes, host.Settings.MaxReplyBytes) { ReportsKeys = IsTracking };
 
     /// <summary>True if a follower may answer reads from what it has applied.</summary>
     /// <remarks>EXEC compares the leader's versions of watched keys. An older value than those would lose an update.</remarks>
     private bool ReadsStale => IsReadOnly && Watch.Count == 0;
 
     /// <summary>Executes the next commands that can run together, or else the next one alone. Call it until all have ended.</summary>
-    public ValueTask RunNextAsync()
+    public ValueTask RunNextAsync() => tracking is null ? RunUntrackedAsync() : tracking.RunNextAsync();
+
+    /// <summary>Returns <see cref="Tracking"/>, and creates it if there is none. Any thread may call it.</summary>
+    public ClientTracking BeginTracking() => LazyInitializer.EnsureInitialized(ref tracking, () => new ClientTracking(this));
+
+    /// <summary>Does <see cref="RunNextAsync"/> without sending invalidations.</summary>
+    public ValueTask RunUntrackedAsync()
     {
         if (connection.DropsReplies && IsOnlyForReply(RowAt(Next)))
         {
@@ -116,7 +131,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <param name="onlyReads">True if all planned commands only read. None of them waits for items.</param>
     public ReadLevel? LevelOf(IShard own, bool onlyReads) =>
         own.Status.Role == ReplicaRole.Leader ? ReadLevel.Linearizable
-        : onlyReads && ReadsStale ? ReadLevel.Stale
+        : onlyReads && ReadsStale && !IsTracking ? ReadLevel.Stale
         : onlyReads && host.Router.ReadsAsFollower(own) ? ReadLevel.LinearizableAtAnyMember
         : null;
 
@@ -225,6 +240,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     public void Reset()
     {
         login.LogOut();
+        tracking?.TurnOff();
         (IsReadOnly, IsStandalone, reply.IsVersion3, Database) = (false, false, false, 0);
         EndTransaction();
         EndSubscriptions();
@@ -234,6 +250,10 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     public void Dispose()
     {
         Deadline.Disarm();
+        IsEnding = true;
+        Interlocked.MemoryBarrier(); // another thread may be redirecting to this session
+        Tracking?.TurnOff();
+        Tracking?.Inbox.Close();
         run?.Dispose(); // the connection has ended in the middle
         EndTransaction();
         EndSubscriptions();

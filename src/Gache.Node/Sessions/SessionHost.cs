@@ -6,6 +6,7 @@ using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
+using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication.Node;
 
@@ -35,6 +36,7 @@ internal abstract class SessionHost : IDisposable
         Monitor = parts.Monitor;
         (Queued, Running, Answers) = (NewBudget(), NewBudget(), NewBudget());
         Runner = new CommandRunner(router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout), Answers, parts);
+        Tracking = new TrackingHub(router, () => Shard, settings.Memory);
         freePlaces = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MaxIdleRuns) - 1; // an idle run may keep 32 KiB
         timer = router.Time.CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
@@ -83,6 +85,12 @@ internal abstract class SessionHost : IDisposable
 
     /// <summary>The subscriptions of all sessions.</summary>
     public abstract ChannelHub Channels { get; }
+
+    /// <summary>The keys that the clients have in their caches.</summary>
+    public TrackingHub Tracking { get; }
+
+    /// <summary>Finds the connections that get the invalidations of others.</summary>
+    public abstract Redirects Redirects { get; }
 
     /// <summary>The clock of deadlines. It must be cheap to read, and may be coarse.</summary>
     public abstract long NowMilliseconds { get; }
@@ -168,6 +176,9 @@ internal interface IClientConnection
 
     /// <summary>Returns true while the client's machine does not answer.</summary>
     bool IsAway();
+
+    /// <summary>Lets the connection call <see cref="ClientTracking.SendAsync()"/> when no command runs. Any thread may call it.</summary>
+    void Wake();
 
     /// <summary>Sends the written replies, and waits while the client reads slowly.</summary>
     ValueTask FlushAsync();

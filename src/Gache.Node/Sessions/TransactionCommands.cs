@@ -116,24 +116,27 @@ internal static class TransactionCommands
 
         Invocation[] onKeys = [.. queue.Calls.Where(IsForShard)];
         ReadOnlyMemory<byte> replies = "*0\r\n"u8.ToArray();
+        CommandOperation? operation = null;
         if (onKeys.Length + session.Watch.Count > 0)
         {
             CallOptions options = session.Options;
             if (Array.Exists(onKeys, static call => call.Row.ReachOf is not null)) options = options with { Rights = grant.KeyRights };
             if (session.Watch.Count == 0) ShowToMonitors(session, onKeys); // before the commands of their scripts
             var call = new CommandCall(onKeys, [.. session.Watch.All]) { IsTransaction = true, Options = options };
-            CommandOperation operation = await session.CallAsync(permit, call).ConfigureAwait(false);
+            operation = await session.CallAsync(permit, call).ConfigureAwait(false);
             replies = operation.Result.Value;
             if (operation.Error is not null || operation.Result.HasWatchedChanged)
             {
                 if (operation.Error is { } refused) reply.Error(refused, operation.IsUnknown);
                 else reply.NullArray();
+                session.Tracking?.Ended(operation);
                 return;
             }
         }
 
         if (session.Watch.Count > 0) ShowToMonitors(session, onKeys); // only now is it sure that they have run
         await WriteRepliesAsync(session, queue, replies, reply).ConfigureAwait(false);
+        session.Tracking?.Ended(operation); // after a CLIENT CACHING among the commands
     }
 
     private static void ShowToMonitors(RedisSession session, ReadOnlySpan<Invocation> commands)

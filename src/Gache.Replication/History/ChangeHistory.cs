@@ -44,7 +44,6 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     private long largest; // the largest change so far, in bytes
     private long signalled;
     private int changing; // odd while the owner changes what Look reads
-    private Action? listener;
 
     /// <summary>
     /// Creates a history of all changes from now on. The caller must register it with the store (<see cref="KeyValueStore.Observe"/>).
@@ -96,12 +95,10 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         }
     }
 
-    /// <summary>Called outside the step after changes were appended. There is only one listener.</summary>
-    public Action? Listener
-    {
-        get => Volatile.Read(ref listener);
-        set => Volatile.Write(ref listener, value);
-    }
+    /// <summary>Called outside the step after changes were appended.</summary>
+#pragma warning disable CA1003 // The listeners are handed to another thread as one action.
+    public event Action? Grown;
+#pragma warning restore CA1003
 
     /// <inheritdoc cref="KeyValueStore.LastRevisionWithoutEvents"/>
     internal ulong LastRevisionWithoutEvents => store.LastRevisionWithoutEvents;
@@ -145,6 +142,14 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     }
 
     /// <inheritdoc/>
+    public void KeyTouched(int slot, ReadOnlySpan<byte> key)
+    {
+        BeginChange();
+        AppendRecord(HistoryChunk.Touch, slot, epoch: 0, Math.Max(top, store.Revision), key, default);
+        EndChange();
+    }
+
+    /// <inheritdoc/>
     public void SlotChanged(int slot, in SlotState before, in SlotState after)
     {
         ulong reached = Math.Max(top, store.Revision); // a slot that arrives raises the shard's revision, and a new history begins there
@@ -177,11 +182,11 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         }
     }
 
-    /// <summary>Calls the listener if something was appended since the last call. The store's owner calls this after it has applied entries.</summary>
+    /// <summary>Calls the listeners if something was appended since the last call. The store's owner calls this after apply.</summary>
     /// <param name="run">Runs an action outside the step.</param>
     internal void Signal(Action<Action> run)
     {
-        if (Listener is not { } told || signalled == end) return;
+        if (Grown is not { } told || signalled == end) return;
         signalled = end;
         run(told);
     }

@@ -19,6 +19,9 @@ internal sealed class HistoryChunk
     /// <summary>The kind of a put whose key holds the head of a collection. The record's value is only its type and count.</summary>
     public const byte CollectionPut = 0x11;
 
+    /// <summary>The kind of a change of only the expiry. It has the revision of the change before it, and watches skip it.</summary>
+    public const byte Touch = 0x12;
+
     private const int Freed = int.MinValue;
 
     private readonly HistorySpace space;

@@ -167,7 +167,7 @@ public static class HistoryReader
                 {
                     HistoryRecord record = lease.At(at);
                     if (chunk.Start + at >= look.End) break;
-                    if (record.Revision > from && record.Kind != HistoryChunk.SlotMark)
+                    if (record.Revision > from && record.Kind is not (HistoryChunk.SlotMark or HistoryChunk.Touch))
                     {
                         bool isWanted = filter.Includes(record.Slot) && filter.Matches(record.Key) && IsNew(pieces, record)
                             && record.Revision <= last

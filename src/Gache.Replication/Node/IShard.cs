@@ -1,5 +1,6 @@
 using Gache.Log;
 using Gache.Primitives;
+using Gache.Replication.History;
 using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Proposals;
@@ -33,6 +34,9 @@ public interface IShard
 
     /// <summary>The blocking commands that wait at this node's replica; null while the node belongs to no shard.</summary>
     ItemWaits? ItemWaits { get; }
+
+    /// <summary>The latest changes that the replica has applied; null while there is no replica.</summary>
+    ChangeHistory? History { get; }
 
     /// <summary>True if a write would be refused now because too many are waiting. It is cheap, and is read before a request's body.</summary>
     bool IsFull { get; }

@@ -5,6 +5,7 @@ using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Requests;
+using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Server.ClusterPort;
@@ -107,6 +108,7 @@ internal sealed class CallPart : IAsyncDisposable
             [CallKind.Commands] = commands,
             [CallKind.LongCommands] = commands,
             [CallKind.Question] = host.Parts.AllNodes,
+            [CallKind.ChangedKeys] = new ChangedKeysHandler(router, () => host.Parts.Shard),
             [CallKind.KillScript] = new KillHandler(host.Parts.Commands.LongScript),
             [CallKind.AwaitItems] = new WaitHandler(() => host.Parts.Shard, router, host.Parts.Commands),
             [CallKind.Subscribers] = new RemoteSubscribers(router, host.Parts.Commands.Subscribers, memory.Part(memory.LimitBytes / 4)),

@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
+using Gache.Node.Tracking;
 
 namespace Gache.Server.Resp;
 
@@ -11,22 +12,25 @@ internal static class ClientCommand
     private const int LongestName = 256;
     private const int LongestLibrary = 64;
     private const string NotPrintable = "cannot contain spaces, newlines or special characters.";
-    private const string NoTracking = "ERR unknown subcommand 'TRACKING': gache has no client tracking. Turn off the client's own cache";
 
     /// <summary>The row of the table.</summary>
     public static RedisCommand Row => new(
         "CLIENT", CommandGroup.Connection,
         "SETNAME name \\| GETNAME \\| SETINFO attribute value \\| ID \\| INFO \\| LIST [TYPE type] [ID id…] \\| KILL filter… "
             + "\\| REPLY (ON \\| OFF \\| SKIP) "
+            + "\\| TRACKING (ON \\| OFF) [REDIRECT id] [BCAST] [PREFIX prefix…] [OPTIN] [OPTOUT] [NOLOOP] \\| CACHING (YES \\| NO) "
+            + "\\| GETREDIR \\| TRACKINGINFO "
             + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF) \\| STANDALONE",
         -2, "names the connection, or describes or ends connections; LIST needs `--observe`, "
             + "KILL and UNBLOCK need `--operate`")
     {
         Answer = Answer, AdminSubcommands = ["LIST", "KILL", "UNBLOCK", "NO-EVICT"],
         WaitsIf = static args =>
-            args.Is(1, "LIST"u8) || (args.Is(1, "KILL"u8) && args.Count > 2) || (args.Is(1, "UNBLOCK"u8) && args.Count is 3 or 4),
+            args.Is(1, "LIST"u8) || (args.Is(1, "KILL"u8) && args.Count > 2) || (args.Is(1, "UNBLOCK"u8) && args.Count is 3 or 4)
+            || args.Is(1, "TRACKING"u8),
         Later = static (session, args, reply) => args.Is(1, "LIST"u8) ? ListAsync(session, args, reply)
             : args.Is(1, "KILL"u8) ? KillAsync(session, args, reply)
+            : args.Is(1, "TRACKING"u8) ? TrackAsync(session, args, reply)
             : UnblockAsync(session, args, reply),
     };
 
@@ -46,8 +50,16 @@ internal static class ClientCommand
         else if (args.Is(1, "INFO"u8) && args.Count == 2) Describe(session, reply);
         else if ((args.Is(1, "NO-EVICT"u8) || args.Is(1, "NO-TOUCH"u8)) && args.Count == 3) OkOr(ErrorOfSwitch(args), reply);
         else if (args.Is(1, "STANDALONE"u8) && args.Count == 2) BecomeStandalone(session, reply);
-        else if (args.Is(1, "TRACKING"u8)) reply.Error(NoTracking);
+        else if (args.Is(1, "CACHING"u8) && args.Count == 3) OkOr(TrackingCommands.ChooseCaching(session, args), reply);
+        else if (args.Is(1, "GETREDIR"u8) && args.Count == 2) reply.Number(session.Tracking?.RedirectId ?? -1);
+        else if (args.Is(1, "TRACKINGINFO"u8) && args.Count == 2) TrackingCommands.Describe(session.Tracking, reply);
         else reply.Error(RedisCommands.UnknownSubcommand(args));
+    }
+
+    private static async Task TrackAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        if (session.Server.Sentinel is null) await TrackingCommands.SwitchAsync(session, args, reply).ConfigureAwait(false);
+        else reply.Error("ERR a Sentinel has no keys to track");
     }
 
     private static void OkOr(string? error, RespWriter reply)

@@ -6,6 +6,7 @@ using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Node.Top;
+using Gache.Node.Tracking;
 using Gache.Replication;
 using Gache.Replication.Node;
 
@@ -61,6 +62,10 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
     private char Flag =>
         session.Client.Monitor is not null ? 'O' : session.Blocked is not null ? 'b' : session.Subscriber is { Count: > 0 } ? 'P' : 'N';
 
+    private string Flags => session.Tracking is { Tracker.Mode: var mode } tracking
+        ? $"{Flag}t{(tracking.IsRedirectBroken ? "R" : "")}{(mode == TrackingMode.Broadcast ? "B" : "")}".TrimStart('N')
+        : $"{Flag}";
+
     /// <summary>Returns the line that CLIENT INFO and CLIENT LIST show.</summary>
     public string Describe()
     {
@@ -68,12 +73,13 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
         (int used, int free) = session.Client.Arriving;
         Subscriber? subscriber = session.Subscriber;
         return $"id={session.Id} addr={Address} laddr={LocalAddress} fd=0 name={Name} age={AgeSeconds} idle={idleSeconds} "
-            + $"flags={Flag} "
+            + $"flags={Flags} "
             + $"db={session.Database} sub={subscriber?.CountOf(TopicKind.Channel) ?? 0} "
             + $"psub={subscriber?.CountOf(TopicKind.Pattern) ?? 0} ssub={subscriber?.CountOf(TopicKind.Shard) ?? 0} "
             + $"multi={session.Queue?.Calls.Count ?? -1} "
             + $"watch={session.Watch.Count} qbuf={used} qbuf-free={free} argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 "
-            + $"tot-mem={used + free} events=r cmd={LastCommand?.ToLowerInvariant() ?? "NULL"} user={session.Login.User} redir=-1 "
+            + $"tot-mem={used + free} events=r cmd={LastCommand?.ToLowerInvariant() ?? "NULL"} user={session.Login.User} "
+            + $"redir={session.Tracking?.RedirectId ?? -1} "
             + $"resp={(session.Reply.IsVersion3 ? 3 : 2)} lib-name={Library} lib-ver={LibraryVersion}";
     }
 }

@@ -49,6 +49,7 @@ internal static class ConfigChange
         "busy-reply-threshold" or "lua-time-limit" => SettingId.MaxCommandTime,
         "slowlog-log-slower-than" => SettingId.SlowLogMicroseconds,
         "slowlog-max-len" => SettingId.SlowLogLength,
+        "tracking-table-max-keys" => SettingId.MaxTrackedKeys,
         _ => null,
     };
 
@@ -102,8 +103,8 @@ internal static class ConfigChange
 
     private static string ErrorOfFixed(string name) => name == "maxmemory-policy"
         ? "ERR gache never evicts keys by a policy: name the keys of a cache with --evict, or give keys a time to live"
-        : "ERR CONFIG has only these settings to SET here: notify-keyspace-events, slowlog-log-slower-than, slowlog-max-len and "
-            + "busy-reply-threshold. For the rest gache has options (gache --help)";
+        : "ERR CONFIG has only these settings to SET here: notify-keyspace-events, slowlog-log-slower-than, slowlog-max-len, "
+            + "tracking-table-max-keys and busy-reply-threshold. For the rest gache has options (gache --help)";
 
     private static string Failed(string name, string why) => $"ERR CONFIG SET failed (possibly related to argument '{name}') - {why}";
 }

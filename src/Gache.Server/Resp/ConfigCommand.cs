@@ -57,6 +57,7 @@ internal static class ConfigCommand
         yield return ("proto-max-bulk-len", Text(server.Settings.MaxValueBytes));
         yield return ("slowlog-log-slower-than", Text(values.SlowLogMicroseconds));
         yield return ("slowlog-max-len", Text(values.SlowLogLength));
+        yield return ("tracking-table-max-keys", Text(values.MaxTrackedKeys));
         yield return ("latency-monitor-threshold", "0");
         yield return ("latency-tracking", "no");
     }

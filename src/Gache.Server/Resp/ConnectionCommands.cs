@@ -146,7 +146,7 @@ internal static class ConnectionCommands
         reply.IsVersion3 = isVersion3;
         (bool isCluster, bool isReplica) = session.SeenAs(grant);
         reply.Map(7);
-        Pair("server", "gache");
+        Pair("server", "redis"); // redis-py refuses its own cache for any other name
         Pair("version", CommandTable.RedisVersion);
         reply.Bulk("proto");
         reply.Number(isVersion3 ? 3 : 2);

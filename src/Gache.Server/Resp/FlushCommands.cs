@@ -77,6 +77,8 @@ internal static class FlushCommands
         finally
         {
             server.Flushes.Release();
+            server.Tracking.InvalidateAll(); // the leaders may report the keys only after the reply
+            server.Tracking.Wake();
         }
     }
 }

@@ -101,6 +101,7 @@ internal sealed class InfoText
         Line("watching_clients", server.Sessions.Count(static one => one.Value.Watch.Count > 0));
         Line("maxclients", server.MaxClients);
         Line("blocked_clients", server.BlockedClients);
+        Line("tracking_clients", server.Tracking.Counts.Clients);
     }
 
     private void WriteMemory()
@@ -144,6 +145,9 @@ internal sealed class InfoText
         Line("keyspace_misses", server.Lookups.Misses);
         Line("pubsub_channels", server.Channels.TopicCounts.Channels);
         Line("pubsub_patterns", server.Channels.TopicCounts.Patterns);
+        Line("tracking_total_keys", server.Tracking.Counts.Keys);
+        Line("tracking_total_items", server.Tracking.Counts.Items);
+        Line("tracking_total_prefixes", server.Tracking.Counts.Prefixes);
         Line("total_error_replies", counters.Errors.Sum(static one => one.Count));
     }
 

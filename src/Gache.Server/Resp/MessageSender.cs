@@ -6,7 +6,7 @@ using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Sends a subscriber its messages while its connection waits for commands or items. So none splits a reply.</summary>
+/// <summary>Sends messages and invalidations while the connection waits for commands or items. So none splits a reply.</summary>
 /// <param name="session">The connection.</param>
 /// <param name="reply">Writes the messages.</param>
 /// <param name="flush">Sends them.</param>
@@ -21,6 +21,7 @@ internal sealed class MessageSender(RedisSession session, RespWriter reply, Func
         while (true)
         {
             Task woken = subscriber.NextWake();
+            if (session.Tracking is { } tracking) await tracking.SendAsync().ConfigureAwait(false);
             bool hasMore = await SendWaitingAsync(subscriber).ConfigureAwait(false);
             if (session.IsEnding) session.Client.Abort();
             if (reading.IsCompleted || session.IsEnding) return await reading.ConfigureAwait(false);

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Batches;
+using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Sessions;
@@ -62,6 +63,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private string? errorAfterSkip;
     private bool mayMoreFollow; // the pipeline may have more commands than those in `calls`
     private MessageSender? messages; // once the client has subscribed
+    private volatile bool awaitsInvalidations; // no read of the pipe waits without them any more
     private bool isReading; // a read of the pipe is under way while messages are sent
     private long flushingSince; // 0 while no reply waits for the client
     private ArrayBufferWriter<byte>? dropped; // takes the replies once the client has gone
@@ -126,6 +128,15 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <inheritdoc/>
     public CancellationToken Stopping { get; private set; }
 
+    private bool GetsMessages => session.Subscriber is { Count: > 0 } || session.Tracking is not null;
+
+    /// <inheritdoc/>
+    public void Wake()
+    {
+        if (!awaitsInvalidations) input.CancelPendingRead(); // another client has begun to redirect to this one
+        session.Subscriber?.Wake();
+    }
+
     /// <summary>Disconnects the client. No further command of it begins. Any thread may call it.</summary>
     public void Abort()
     {
@@ -152,7 +163,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
             while (!session.IsEnding && !stopping.IsCancellationRequested)
             {
                 ReadResult read = Monitor is { } monitor ? await MonitorUntilAsync(monitor, ReadAsync().AsTask()).ConfigureAwait(false)
-                    : session.Subscriber is { Count: > 0 } ? await SendMessagesUntilAsync(ReadAsync().AsTask()).ConfigureAwait(false)
+                    : GetsMessages ? await SendMessagesUntilAsync(ReadAsync().AsTask()).ConfigureAwait(false)
                     : await ReadAsync().ConfigureAwait(false);
                 if (stopping.IsCancellationRequested || (read.Buffer.IsEmpty && read.IsCompleted)) break;
                 if (keptBytes > LargeBytes) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
@@ -225,7 +236,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
             if (blocked.IsCompleted) return;
             Details.LastCommand = session.RowAt(session.Next)!.Name;
             Task<bool> receiving = received.ReceiveUntilAsync(blocked);
-            if (session.Subscriber is { Count: > 0 }) await SendMessagesUntilAsync(receiving).ConfigureAwait(false);
+            if (GetsMessages) await SendMessagesUntilAsync(receiving).ConfigureAwait(false);
             if (!await receiving.ConfigureAwait(false)) Abort();
         }
         finally
@@ -238,6 +249,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
 
     private async ValueTask<T> SendMessagesUntilAsync<T>(Task<T> reading)
     {
+        session.Subscriber ??= new Subscriber(Abort, Close);
+        awaitsInvalidations = session.Tracking is not null;
         (isReading, messages) = (true, messages ?? new MessageSender(session, reply, FlushAsync));
         (bool wasMuted, reply.IsMuted) = (reply.IsMuted, false);
         T read = await messages.SendUntilAsync(reading).ConfigureAwait(false);
@@ -250,7 +263,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         do
         {
             Task<Task> either = Task.WhenAny(reading, monitor.Round);
-            if (session.Subscriber is { Count: > 0 }) await SendMessagesUntilAsync(either).ConfigureAwait(false);
+            if (GetsMessages) await SendMessagesUntilAsync(either).ConfigureAwait(false);
             else await either.ConfigureAwait(false);
             isReading = true;
             if (monitor.Round.IsCompleted) await monitor.SendAsync().ConfigureAwait(false);

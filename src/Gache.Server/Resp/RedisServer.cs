@@ -9,6 +9,7 @@ using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Node.Settings;
+using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -65,7 +66,9 @@ internal sealed class RedisServer : SessionHost
         AllNodes = rows == RedisCommands.ByName ? node.AllNodes : new AllNodes(Router, settings.AdvertisedApi);
         SlowLog = new SlowLog(AllNodes, Router.Time, hasPeers: settings.IsJoinable);
         node.Live.Follow(SlowLog.Use);
+        node.Live.Follow(values => _ = Tracking.LimitKeysAsync(values.MaxTrackedKeys));
         ConnectedClients.Serve(this);
+        Redirects = new Redirects(this, AllNodes);
         if (settings.IsJoinable) SessionIdBase = node.Commands.Random.NextInt64(MaxSessionIdBase); // no other process has these ids
     }
 
@@ -80,6 +83,9 @@ internal sealed class RedisServer : SessionHost
 
     /// <inheritdoc/>
     public override ChannelHub Channels => Sentinel?.Channels ?? node.Channels;
+
+    /// <inheritdoc/>
+    public override Redirects Redirects { get; }
 
     /// <inheritdoc/>
     public override long NowMilliseconds => Environment.TickCount64;

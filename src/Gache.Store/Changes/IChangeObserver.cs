@@ -12,6 +12,11 @@ public interface IChangeObserver
     /// <summary>Called after a key changed. The store already has the new state.</summary>
     void KeyChanged(in KeyChange change);
 
+    /// <summary>Called after only the expiry time of a key changed. That takes no revision.</summary>
+    void KeyTouched(int slot, ReadOnlySpan<byte> key)
+    {
+    }
+
     /// <summary>Called after a slot's state changed.</summary>
     /// <param name="slot">0 to 16,383.</param>
     /// <param name="before">The slot's old state.</param>

@@ -61,6 +61,12 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>The measured limits of commands; null if only their work is counted.</summary>
     public CommandLimits? Limits { get; set; }
 
+    /// <summary>The revision of the last applied change.</summary>
+    public ulong Revision => store.Revision;
+
+    /// <summary>Takes the key of each effect that a command has on a key; null if nobody needs them.</summary>
+    public KeyList? Changed { get; set; }
+
     /// <summary>True if the present command has reached keys of several slots.</summary>
     public bool SpansSlots { get; private set; }
 

@@ -21,6 +21,7 @@ public sealed partial class Rehearsal
     {
         if (mayFillGroup && EntryBytes + effect.MaxBytes > Math.Min(PartBytes, maxEntryBytes)) EndPart();
         effect.WriteTo(effects);
+        if (Changed is not null && effect.IsOfKey) Changed.Add(effect.Key);
     }
 
     private void WriteMessages()

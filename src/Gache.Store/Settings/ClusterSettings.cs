@@ -6,7 +6,7 @@ namespace Gache.Store.Settings;
 /// <remarks>Format, little-endian: for each <see cref="SettingId"/> its version (8 bytes) and its value (8).</remarks>
 public sealed class ClusterSettings
 {
-    private const int Count = (int)SettingId.SlowLogLength + 1;
+    private const int Count = (int)SettingId.MaxTrackedKeys + 1;
     private const long NoValue = long.MinValue;
 
     private readonly (ulong Version, long Value)[] all;

@@ -14,6 +14,9 @@ public enum SettingId
 
     /// <summary><see cref="SettingValues.SlowLogLength"/>.</summary>
     SlowLogLength = 3,
+
+    /// <summary><see cref="SettingValues.MaxTrackedKeys"/>.</summary>
+    MaxTrackedKeys = 4,
 }
 
 /// <summary>A value for each <see cref="SettingId"/>. A new object has the defaults.</summary>
@@ -31,12 +34,16 @@ public sealed record SettingValues
     /// <summary>The most entries of the slow log.</summary>
     public int SlowLogLength { get; init; } = 128;
 
+    /// <summary>The most keys that a node tracks for the caches of its clients; 0 if only its memory limits them.</summary>
+    public long MaxTrackedKeys { get; init; } = 1_000_000;
+
     /// <summary>Returns the lowest and the highest value that a client may set.</summary>
     public static (long Least, long Most) RangeOf(SettingId id) => id switch
     {
         SettingId.Events => (0, (2 * (long)KeyEvents.Misses) - 1),
         SettingId.MaxCommandTime => (100, 300_000),
         SettingId.SlowLogMicroseconds => (-1, long.MaxValue),
+        SettingId.MaxTrackedKeys => (0, long.MaxValue),
         _ => (0, 1_024),
     };
 
@@ -50,6 +57,7 @@ public sealed record SettingValues
             MaxCommandTime = set.ValueOf(SettingId.MaxCommandTime) is { } time ? TimeSpan.FromMilliseconds(time) : MaxCommandTime,
             SlowLogMicroseconds = set.ValueOf(SettingId.SlowLogMicroseconds) ?? SlowLogMicroseconds,
             SlowLogLength = (int?)set.ValueOf(SettingId.SlowLogLength) ?? SlowLogLength,
+            MaxTrackedKeys = set.ValueOf(SettingId.MaxTrackedKeys) ?? MaxTrackedKeys,
         };
     }
 }

@@ -32,6 +32,21 @@ public sealed class ChannelTests
         Assert.Equal(["RESET", ":1"], await old.AskLinesAsync("RESET", "PUBLISH news c"));
     }
 
+    [Fact]
+    public async Task An_expiry_is_redirected_to_another_node_and_the_death_of_the_tracking_node_invalidates_everything()
+    {
+        await using Shard shard = await Shard.StartAsync(3, Shard.Steady);
+        Node leader = await shard.LeaderAsync(), follower = shard.Nodes.First(node => node != leader);
+        using RespClient target = await ConnectAsync(leader), cache = await ConnectAsync(follower);
+        string id = (await target.AskLinesAsync("CLIENT ID", "SUBSCRIBE __redis__:invalidate"))[0][1..];
+        await Wait.UntilAsync("the follower has caught up", async () => await cache.AskLineAsync("PING") == "PONG");
+        Assert.Equal(["OK", "OK"], await cache.AskLinesAsync($"CLIENT TRACKING ON BCAST NOLOOP REDIRECT {id}", "SET k 1 PX 50"));
+        Assert.Equal("[\"message\" \"__redis__:invalidate\" [\"k\"]]", await target.ReadAsync());
+
+        await follower.Process.KillAsync();
+        Assert.Equal("[\"message\" \"__redis__:invalidate\" nil]", await target.ReadAsync());
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -409,6 +409,27 @@ public sealed class ChangeHistoryTests : IDisposable
         return named;
     }
 
+    [Fact]
+    public void Changed_keys_continue_in_another_history_or_report_a_gap()
+    {
+        Shard shard = NewShard(maxBytes: 64 * 1024);
+        shard.Set("old", "");
+        HistoryPlace own = ChangedKeys.After(shard.History, default).Place, foreign = new(new(new NodeId(2), 1, 0), 12_345, own.Revision);
+        shard.History.KeyTouched(0, "t"u8);
+        shard.Set("k", "");
+        byte[] both = [2, 1, 0, 0, 0, (byte)'t', 2, 1, 0, 0, 0, (byte)'k'];
+        Assert.Equal(both, ChangedKeys.After(shard.History, own).Keys.ToArray());
+        Assert.Equal(both, ChangedKeys.After(shard.History, foreign).Keys.ToArray());
+
+        for (int i = 0; i < 100; i++) shard.Set("k", new string('v', 1_000));
+        Assert.True(ChangedKeys.After(shard.History, own).HasGap);
+        Assert.True(ChangedKeys.After(shard.History, foreign).HasGap);
+
+        own = ChangedKeys.After(shard.History, default).Place;
+        shard.History.StateReplaced();
+        Assert.True(ChangedKeys.After(shard.History, own).HasGap);
+    }
+
     private static void Move(Shard from, Shard to, string tag, ulong epoch) => Move(from, to, Slot.Of(Encoding.UTF8.GetBytes(tag)), epoch);
 
     private static void Move(Shard from, Shard to, int slot, ulong epoch)

@@ -245,8 +245,8 @@ public sealed class CommandTests
     {
         await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        Assert.StartsWith("[\"server\" \"gache\" \"version\" \"7.4.0\" \"proto\" :2", await client.AskAsync("HELLO"), StringComparison.Ordinal);
-        Assert.StartsWith("{\"server\" \"gache\" \"version\" \"7.4.0\" \"proto\" :3", await client.AskLineAsync("HELLO 3 SETNAME me"), StringComparison.Ordinal);
+        Assert.StartsWith("[\"server\" \"redis\" \"version\" \"7.4.0\" \"proto\" :2", await client.AskAsync("HELLO"), StringComparison.Ordinal);
+        Assert.StartsWith("{\"server\" \"redis\" \"version\" \"7.4.0\" \"proto\" :3", await client.AskLineAsync("HELLO 3 SETNAME me"), StringComparison.Ordinal);
         Assert.Equal("\"me\"", await client.AskLineAsync("CLIENT GETNAME"));
         Assert.Equal("nil", await client.AskLineAsync("GET none"));
         Assert.Equal("{\"databases\" \"16\"}", await client.AskLineAsync("CONFIG GET data*"));

@@ -2,6 +2,7 @@ using Gache.Cluster.Calls;
 using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -10,7 +11,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Gache.Server.Tests.Redis;
 
 /// <summary>The calls of a follower to its leader. The leader answers the first ones, and then nothing more.</summary>
-internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, int answered) : ICalls
+internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, ChangedKeysHandler changes, int answered) : ICalls
 {
     private int count;
 
@@ -33,6 +34,7 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
         node.Shard.Status = MemoryShard.Leading() with
         {
             Role = ReplicaRole.Follower,
+            Shard = leader.Status.Shard,
             Term = leader.Status.Term,
             Leader = new NodeId(9),
             LeaderApi = "leader:8001",
@@ -41,7 +43,7 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
         ManyHandler handler = TestNode.HandlerOf(leader, BodyLimits.MaxBytesOfAll);
         var budget = new ByteBudget(BodyLimits.MaxBytesOfAll);
         var commands = new RequestHandler(() => leader, node.Host.Parts.Router, budget, new CommandParts(budget, NullLogger.Instance));
-        var calls = new LeaderCalls(handler, commands, answered);
+        var calls = new LeaderCalls(handler, commands, new ChangedKeysHandler(node.Host.Parts.Router, () => leader), answered);
         node.Host.Parts.Router.Attach(null, calls, () => node.Shard.Status);
         return calls;
     }
@@ -67,7 +69,9 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
         }
         else if (Interlocked.Increment(ref count) <= answered)
         {
-            ICallHandler to = kind is CallKind.Commands or CallKind.LongCommands ? commands : handler;
+            ICallHandler to = kind is CallKind.Commands or CallKind.LongCommands ? commands
+                : kind == CallKind.ChangedKeys ? changes
+                : handler;
             to.Handle(default, kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")), givenUp);
         }
         else

@@ -254,7 +254,6 @@ public sealed class ProtocolTests
 
     [Theory]
     [InlineData("JSON.GET k", "no modules")]
-    [InlineData("CLIENT TRACKING ON", "no client tracking")]
     [InlineData("CONFIG SET maxmemory-policy allkeys-lru", "never evicts")]
     [InlineData("PSYNC ? -1", "gache cannot be the primary")]
     [InlineData("VSIM points ELE a", "gache loads no modules")]

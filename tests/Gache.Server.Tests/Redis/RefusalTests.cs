@@ -48,7 +48,7 @@ public sealed partial class RefusalTests
             ("unsupported-command", ["JSON.GET k"]),
             ("unsupported-command", ["MEMORY STATS"]),
             ("unsupported-command", ["EVAL return(coroutine.running()) 0"]),
-            ("unsupported-command", ["CLIENT TRACKING ON"]),
+            ("unsupported-command", ["CLIENT PAUSE 1"]),
             ("unsupported-command", ["MULTI", "DBSIZE", "EXEC"]),
             ("unsupported-command", ["EVAL return(redis.call('MIGRATE','k')) 0"]),
         ];

@@ -18,6 +18,8 @@ internal sealed class RedisCounts
     public const string Expiries = "expiries";
     public const string Flushes = "flushes";
     public const string Evictions = "evictions";
+    public const string Invalidations = "invalidated keys";
+    public const string DroppedCaches = "invalidated caches";
     public const string Jobs = "jobs";
     public const string Groups = "large transactions";
     public const string Wakings = "jobs after a long wait";

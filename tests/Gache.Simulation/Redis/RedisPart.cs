@@ -9,6 +9,7 @@ using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
+using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Simulation.Clock;
@@ -33,8 +34,15 @@ internal sealed class RedisPart : SessionHost, ICallHandler
     private static readonly RedisCommand LoadRow =
         new("FUNCTION", CommandGroup.Scripts, "", 2, "") { Access = KeyAccess.Write, Later = LoadLibraryAsync };
 
+    private static readonly RedisCommand ClientRow = new("CLIENT", CommandGroup.Connection, "", -3, "")
+    {
+        WaitsIf = static args => args.Is(1, "TRACKING"u8), Later = TrackingCommands.SwitchAsync,
+        Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
+            reply.Bulk(TrackingCommands.ChooseCaching(session, args) ?? "OK"),
+    };
+
     private static readonly CommandIndex<RedisCommand> AllRows =
-        new([.. CommandTable.All.Select(static row => new RedisCommand(row)), .. TransactionCommands.All, FlushRow, LoadRow]);
+        new([.. CommandTable.All.Select(static row => new RedisCommand(row)), .. TransactionCommands.All, FlushRow, LoadRow, ClientRow]);
 
     private readonly SimulatedNode node;
     private readonly RemoteSubscribers reports;
@@ -60,6 +68,9 @@ internal sealed class RedisPart : SessionHost, ICallHandler
 
     /// <summary>The subscriptions. Only a node of a cluster has the watches that they need.</summary>
     public override ChannelHub Channels { get; }
+
+    /// <inheritdoc/>
+    public override Redirects Redirects => throw new NotSupportedException("simulated clients do not redirect");
 
     /// <summary>The machine on which it runs.</summary>
     public Machine Machine => node.Machine;
@@ -98,6 +109,7 @@ internal sealed class RedisPart : SessionHost, ICallHandler
         if (kind is CallKind.Commands or CallKind.LongCommands) requests.Handle(from, kind, body, answer, abandoned);
         else if (kind == CallKind.AwaitItems) waits.Handle(from, kind, body, answer, abandoned);
         else if (kind == CallKind.Subscribers) reports.Handle(from, kind, body, answer, abandoned);
+        else if (kind == CallKind.ChangedKeys) new ChangedKeysHandler(Router, () => shard).Handle(from, kind, body, answer, abandoned);
         else batches.Handle(from, kind, body, answer, abandoned);
     }
 

@@ -75,7 +75,8 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
         return reply.IsExecuted ? reply.Items() : [.. commands.Select(_ => reply)];
     }
 
-    private static RespArgs ArgsOf(string[] parts)
+    /// <summary>Makes a command of its name and arguments.</summary>
+    public static RespArgs ArgsOf(string[] parts)
     {
         var places = new ArgPlace[parts.Length];
         for (int i = 0, at = 0; i < parts.Length; at += parts[i++].Length) places[i] = new ArgPlace(at, parts[i].Length);

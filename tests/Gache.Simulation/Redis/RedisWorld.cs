@@ -46,6 +46,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
         workloads = plot == RedisPlot.CalmQueues ? [queues] :
             plot == RedisPlot.FullCache ? [new CacheWrites(this), tallies, queues] :
             plot == RedisPlot.Notifications ? [new Publications(this, random.Fork()) { AreOfKeys = true }] :
+            plot is RedisPlot.Caches or RedisPlot.CalmCaches ? [new CachingClients(this, random.Fork())] :
             plot == RedisPlot.LargeCommands ? [new LargeTransactions(this, random.Fork()), tallies] :
         [
             tallies, tallies, tallies, new Transfers(this, random.Fork()), new OrderedPairs(this, random.Fork()), modelled, modelled,
@@ -89,7 +90,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
     /// <inheritdoc/>
     public void Begin() => World.Scheduler.After(random.Between(TimeSpan.Zero, MostGap), () =>
     {
-        if (plot == RedisPlot.CalmQueues) World.Network.Conditions = NetworkConditions.Healed;
+        if (plot is RedisPlot.CalmQueues or RedisPlot.CalmCaches) World.Network.Conditions = NetworkConditions.Healed;
         if (!isStopped) Burst();
         if (!isStopped || isBusy.Contains(true)) Begin();
         else Launch(FinishAsync);
@@ -209,4 +210,10 @@ internal enum RedisPlot
 
     /// <summary>All faults of the world meet subscribers of keyspace notifications.</summary>
     Notifications,
+
+    /// <summary>All faults of the world meet clients with caches.</summary>
+    Caches,
+
+    /// <summary>Clients with caches meet only moves and new leaders. These must rarely cost them a whole cache.</summary>
+    CalmCaches,
 }

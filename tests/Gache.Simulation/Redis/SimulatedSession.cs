@@ -12,9 +12,11 @@ internal sealed class SimulatedSession : IClientConnection
 {
     private readonly ArrayBufferWriter<byte> written = new();
     private readonly RedisSession session;
+    private bool isWoken;
 
     /// <summary>Opens the session.</summary>
-    public SimulatedSession(RedisPart node) => session = new RedisSession(node, this, new RespWriter(written), new RedisLogin(null));
+    public SimulatedSession(RedisPart node, bool isVersion3 = false) =>
+        session = new RedisSession(node, this, new RespWriter(written) { IsVersion3 = isVersion3 }, new RedisLogin(null));
 
     /// <summary>How the commands of the running pipeline have ended.</summary>
     public List<CommandOutcomeKind> Outcomes { get; } = [];
@@ -40,8 +42,9 @@ internal sealed class SimulatedSession : IClientConnection
         session.Host.Sessions.TryRemove(session.Id, out _);
         session.Reply.Flushed();
 
-        List<RedisReply> replies = [];
-        for (ReadOnlySpan<byte> rest = written.WrittenSpan; !rest.IsEmpty;) replies.Add(RedisReply.Of(Replies.Take(ref rest)));
+        List<RedisReply> all = [];
+        for (ReadOnlySpan<byte> rest = written.WrittenSpan; !rest.IsEmpty;) all.Add(RedisReply.Of(Replies.Take(ref rest)));
+        List<RedisReply> replies = all.FindAll(static one => !one.IsPush);
         if (replies.Count != session.Arrived.Count || Outcomes.Count != replies.Count
             || replies.Where((reply, i) => reply.IsUnknown && Outcomes[i] != CommandOutcomeKind.Unknown).Any())
             throw new InvalidOperationException($"the replies {string.Join("; ", replies)} have ended as {string.Join("; ", Outcomes)}");
@@ -49,7 +52,16 @@ internal sealed class SimulatedSession : IClientConnection
         session.Arrived.Clear();
         Outcomes.Clear();
         written.Clear();
-        return [.. replies];
+        return [.. all];
+    }
+
+    /// <summary>Returns the invalidations for an idle client, if the node has woken its connection.</summary>
+    public async Task<RedisReply[]> ReceiveAsync()
+    {
+        if (!isWoken) return [];
+        isWoken = false;
+        await session.Tracking!.SendAsync().ConfigureAwait(false);
+        return await RunAsync([]).ConfigureAwait(false);
     }
 
     /// <summary>Chooses the database of the next commands.</summary>
@@ -57,6 +69,8 @@ internal sealed class SimulatedSession : IClientConnection
 
     /// <summary>Forgets the watched keys.</summary>
     public void Unwatch() => session.Watch.Clear();
+
+    void IClientConnection.Wake() => isWoken = true;
 
     bool IClientConnection.IsAway() => false;
 

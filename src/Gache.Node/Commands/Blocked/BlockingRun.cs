@@ -56,9 +56,10 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <param name="beginWaiting">Called before a wait. Its token ends the waiting as the timeout does.</param>
     /// <param name="gone">Cancelled when the client has gone. No try begins then.</param>
     /// <param name="isAway">Returns true while the client's machine does not answer. No try follows a wait meanwhile.</param>
+    /// <param name="setTrying">Called with false before each long wait, and with true before the next try.</param>
     public async Task RunAsync(
         IShard own, CommandOperation operation, long timeout, Func<CancellationToken> beginWaiting, CancellationToken gone,
-        Func<bool>? isAway = null)
+        Func<bool>? isAway = null, Action<bool>? setTrying = null)
     {
         long began = router.Time.GetTimestamp(), arrival = NextArrival();
         using var late = new CancellationTokenSource(Timeout.InfiniteTimeSpan, router.Time);
@@ -91,6 +92,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         {
             wasEmpty |= operation is { IsDone: true, Error: null };
             CommandCall call = NextTry();
+            setTrying?.Invoke(false);
             bool isWoken = MayGoOn()
                 && await WaitAsync(own, operation, call, Left(), [gone, unblocked, operation.Permit.Ended]).ConfigureAwait(false);
 
@@ -105,6 +107,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             }
 
             operation.Retry(call);
+            setTrying?.Invoke(true);
             await PinAndTryAsync(MayGoOn, Left(), [gone, unblocked]).ConfigureAwait(false);
 
             // As in Redis, a value of another type that comes during the wait does not end it.

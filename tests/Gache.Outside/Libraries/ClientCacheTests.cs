@@ -1,0 +1,65 @@
+using Gache.EndToEnd.Harness;
+using Gache.Tests;
+
+namespace Gache.Outside.Libraries;
+
+/// <summary>Libraries read through their own caches at one follower, and write at the other, while leaders are killed.</summary>
+public sealed class ClientCacheTests
+{
+    private static readonly string Sources = Path.Combine(ServerBinary.Root, "tests/Gache.Outside/Libraries");
+    private static readonly TimeSpan Long = TimeSpan.FromMinutes(2);
+
+    [Fact]
+    public Task The_cache_of_node_redis_is_right_through_a_killed_leader() =>
+        StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, () => PlayAsync(kills: 1, withPython: false));
+
+    /// <summary>Debian's redis-py has no cache. This test needs a <c>python3</c> that finds redis-py 8, as by PYTHONPATH.</summary>
+    [Fact(Explicit = true)]
+    public Task The_caches_of_redis_py_and_node_redis_are_right_through_ten_killed_leaders() => PlayAsync(kills: 10, withPython: true);
+
+    private static async Task PlayAsync(int kills, bool withPython)
+    {
+        await using Shard shard = await Shard.StartAsync(3, "--redis-mode", "standalone", "--request-timeout", "30s");
+        var environment = new Dictionary<string, string>
+        {
+            ["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "node")),
+            ["PYTHONDONTWRITEBYTECODE"] = "1",
+        };
+
+        // The libraries' own nodes stay alive. A new connection would empty their caches, and so hide a missed invalidation.
+        Node victim = await shard.LeaderAsync();
+        string[] addresses = [.. shard.Nodes.Where(one => one != victim).Select(one => one.Api)];
+        await using ChildProcess node = Start("node", "node/client-cache.js");
+        await using ChildProcess? python = withPython ? Start("python3", "python/client_cache.py") : null;
+        ChildProcess[] programs = python is null ? [node] : [node, python];
+        await AwaitRoundsAsync();
+        for (int i = 0; i < kills; i++)
+        {
+            if (i > 0) await victim.StartReadyAsync();
+            await shard.TransferToAsync(victim);
+            await AwaitRoundsAsync();
+            await victim.Process.KillAsync();
+            await shard.LeaderAsync();
+            await AwaitRoundsAsync();
+        }
+
+        await File.WriteAllTextAsync(shard.Folder["finish"], "", TestContext.Current.CancellationToken);
+        foreach (ChildProcess program in programs)
+        {
+            Assert.True(await program.ExitAsync(Long) == 0, $"{program.Log}");
+            TestContext.Current.SendDiagnosticMessage(program.Output.Lines[^1]);
+        }
+
+        ChildProcess Start(string program, string file) =>
+            new(program, program, [Path.Combine(Sources, file), .. addresses], shard.Folder.Path, environment);
+
+        async Task AwaitRoundsAsync()
+        {
+            foreach (ChildProcess one in programs)
+            {
+                int before = one.Output.Lines.Count;
+                await Wait.UntilAsync("more rounds", () => Task.FromResult(one.HasExited || one.Output.Lines.Count > before), Long);
+            }
+        }
+    }
+}
