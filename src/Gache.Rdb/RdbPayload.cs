@@ -11,9 +11,10 @@ public static class RdbPayload
     private const int FootBytes = sizeof(ushort) + sizeof(ulong);
 
     /// <summary>Returns true if a payload has a known version and the right checksum. Call it before reading one.</summary>
+    /// <remarks>A checksum of 0 stands for none, as in Redis 8. Redis 8.10 sends such payloads to its replicas.</remarks>
     public static bool IsIntact(ReadOnlySpan<byte> payload) => payload.Length >= FootBytes
         && VersionOf(payload) is <= RdbVersions.LatestOfRedis or RdbVersions.OfValkey
-        && RdbChecksum.Of(payload) == 0;
+        && (BinaryPrimitives.ReadUInt64LittleEndian(payload[^sizeof(ulong)..]) == 0 || RdbChecksum.Of(payload) == 0);
 
     /// <summary>Begins to read the value of a key. Like a server, it ignores bytes behind the value.</summary>
     /// <param name="payload">The payload. It must not change until the items are read.</param>

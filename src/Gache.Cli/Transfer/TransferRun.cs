@@ -43,6 +43,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     {
         using RespSession source = RespSession.Open(from, clock);
         using RespSession target = RespSession.Open(to, clock);
+        if (mode == TransferMode.Copy && target.IsGache && (report.IsMirror || !source.IsGache)) RefuseDuringFollow(source, target);
         SourceSurvey? survey = mode == TransferMode.DryRun && target.IsGache && !source.IsGache ? new SourceSurvey(source, target) : null;
         survey?.ReadCommands();
         IEnumerable<SourceKey> keys = survey is null ? KeysOf(source) : KeysOf(source).Select(survey.Measure);
@@ -114,11 +115,17 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         + (selection.Database is { } database ? $"database {database}" : "all databases")
         + (selection.Prefix is [] ? "" : $", if it begins with {TransferReport.Quote(selection.Prefix)}");
 
+    /// <summary>If an unfinished import went on after a copy of its source, it would apply changes that the keys have already.</summary>
+    private void RefuseDuringFollow(RespSession source, RespSession target)
+    {
+        if (target.Run(new RespCommand(null, "IMPORT", "STATE", 0)).Items is not [var stored, _]) return;
+        var mark = ImportMark.Parse(stored.Bytes);
+        if (mark.Exists && (report.IsMirror || ImportNote.Parse(mark.Note)?.Source == source.Name))
+            throw new TransferException("an import with --follow is unfinished. End it first, with gache import --finish or --abort");
+    }
+
     private void WriteDifferences(IEnumerable<SourceKey> keys, RespEndpoint from, RespSession source, RespSession target)
     {
-        // If that import went on later, it would apply changes that the keys have already.
-        if (target.Run(new RespCommand(null, "IMPORT", "STATE", 0)).Items is [var mark, _] && ImportMark.Parse(mark.Bytes).Exists)
-            throw new TransferException("an import with --follow is unfinished. End it first, with gache import --finish or --abort");
         using RespSession second = RespSession.Open(from, clock); // the first one belongs to the thread of the scan
         var mirror = new KeyMirror(target, clock, report);
         var reader = new KeyReader(second, clock);

@@ -38,6 +38,7 @@ public sealed class FollowTests
         Assert.Contains("incr a cannot be applied", (await following).Errors, StringComparison.Ordinal);
         Assert.Equal(["\"1\"", ":1"], await client.AskLinesAsync("GET b", "DEL a"));
         Assert.Contains("is unfinished", (await ImportAsync(proxy.Address, "--from", source, "--mirror")).Errors, StringComparison.Ordinal);
+        Assert.Contains("is unfinished", (await ImportAsync(proxy.Address, "--from", source)).Errors, StringComparison.Ordinal);
 
         following = ImportAsync(proxy.Address, "--from", source, "--follow");
         Assert.Equal((0, 0), ((await ImportAsync(proxy.Address, "--finish")).ExitCode, (await following).ExitCode));
@@ -65,6 +66,28 @@ public sealed class FollowTests
         await UntilAsync(following, async () => await client.AskLineAsync("EXISTS a") == ":1");
         Assert.Contains("clients still write", (await ImportAsync(at, "--finish")).Errors, StringComparison.Ordinal);
         Assert.Equal((0, 1), ((await ImportAsync(at, "--abort")).ExitCode, (await following).ExitCode));
+    }
+
+    [Fact]
+    public async Task A_comparison_of_SET_and_a_payload_without_a_checksum_do_not_stop_an_import()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        string at = $"127.0.0.1:{node.Node.EndPoint.Port}", payload = "\u001f\u0001\u0001\u0001f\u0001v\u000f" + new string('\0', 9);
+        string writes = Encode("SET a 1 ifne ex", "SET b 2 IFDNE 0000000000000000 PXAT 4000000000000", $"RESTORE h 0 {payload} REPLACE");
+        using var redis = new ScriptedRedis { Status = () => $"master_replid:id master_repl_offset:{writes.Length}" };
+        redis.Replace = line => line.Split(' ') switch
+        {
+            ["REPLCONF", "ACK", _] => ScriptedRedis.Silence,
+            ["REPLCONF", ..] => "+OK",
+            ["PSYNC", ..] => Snapshot + writes[..^2],
+            _ => null,
+        };
+
+        Task<TransferResult> following = ImportAsync(at, "--from", $"127.0.0.1:{redis.Port}", "--follow");
+        await UntilAsync(following, async () => await client.AskLineAsync("EXISTS h") == ":1");
+        Assert.Equal((0, 0), ((await ImportAsync(at, "--finish")).ExitCode, (await following).ExitCode));
+        Assert.Equal([":-1", ":4000000000000", "\"v\""], await client.AskLinesAsync("TTL a", "PEXPIRETIME b", "HGET h f"));
     }
 
     [Theory]

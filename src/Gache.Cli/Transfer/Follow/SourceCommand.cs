@@ -52,7 +52,9 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
                 all[2..(int)end].Chunk(2).Select(pair => With("SET", [.. pair, .. all[(int)end..].Where(IsNoCondition)])),
             ("EXPIRE" or "PEXPIRE", >= 3) => [With("PEXPIREAT", all[1], DateOf(2, Name == "EXPIRE"))],
             ("SETEX" or "PSETEX", 4) => [With("SET", all[1], all[3], "PXAT"u8.ToArray(), DateOf(2, Name == "SETEX"))],
-            ("SET", > 4) when !Has(3, "IFEQ") && Math.Max(Find(3, "EX"), Find(3, "PX")) is > 0 and int at =>
+            ("SET", > 4) when Array.FindIndex(all, 3, IsComparison) is > 0 and int at =>
+                With(Name, [.. all[1..at], .. all.Skip(at + 2)]).Simplify(date),
+            ("SET", > 4) when Math.Max(Find(3, "EX"), Find(3, "PX")) is > 0 and int at =>
                 [With("SET", all[1], all[2], "PXAT"u8.ToArray(), DateOf(at + 1, Has(at, "EX")))],
             ("RESTORE", >= 4) when NumberAt(2) > 0 && Find(4, "ABSTTL") < 0 =>
                 [With(Name, [all[1], DateOf(2, isSeconds: false), .. all[3..], "ABSTTL"u8.ToArray()])],
@@ -61,6 +63,9 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
             ("XADD" or "XTRIM", _) when FindTrimLimit() is > 0 and int limit => [With(Name, [.. all[1..limit], .. all[(limit + 2)..]])],
             _ => [this],
         };
+
+        // IFEQ and its kin. gache lacks some of them, and the value behind one may look like an option.
+        static bool IsComparison(byte[] option) => option.Length > 2 && Ascii.EqualsIgnoreCase(option.AsSpan(0, 2), "IF");
 
         static bool IsNoCondition(byte[] option) => !Ascii.EqualsIgnoreCase(option, "NX") && !Ascii.EqualsIgnoreCase(option, "XX");
 

@@ -1,3 +1,4 @@
+using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Model;
 using Microsoft.Win32.SafeHandles;
 
@@ -55,7 +56,7 @@ internal sealed class Spool : Stream
                 for (int count; !buffer.IsEmpty; buffer = buffer[count..], written += count)
                 {
                     int at = (int)(written % FileBytes);
-                    if (at == 0) files.Add(OpenFile());
+                    if (at == 0) files.Add(NamelessFile.Create());
                     count = Math.Min(buffer.Length, FileBytes - at);
                     RandomAccess.Write(files[^1], buffer[..count], at);
                 }
@@ -115,13 +116,5 @@ internal sealed class Spool : Stream
         }
 
         base.Dispose(disposing);
-    }
-
-    private static SafeFileHandle OpenFile()
-    {
-        string path = Path.GetTempFileName(); // only this user may read it
-        SafeFileHandle file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete);
-        File.Delete(path);
-        return file;
     }
 }
