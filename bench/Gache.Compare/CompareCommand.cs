@@ -94,6 +94,7 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word(
             "redis", "Compares gache with Valkey and Redis, command by command.", 5, RedisServerMode.RunAsync, 1));
         compare.Subcommands.Add(Word("followers", "Compares clients at a follower and at the leader.", 5, FollowersMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("deployed", "Compares three nodes with Valkey and two replicas.", 5, DeployedMode.RunAsync, 1));
         compare.Subcommands.Add(Word("commands", "Measures mixed pipelines and channels.", 5, CommandsMode.RunAsync, 1));
         compare.Subcommands.Add(Word(
             "collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));

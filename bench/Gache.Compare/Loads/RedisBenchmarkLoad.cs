@@ -41,7 +41,7 @@ internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork 
         string[] server = address.Split(':');
         string[] arguments =
         [
-            "-h", server[0], "-p", server[1], "-c", $"{LoadProgram.Clients}", "-P", $"{work.Pipeline}", "-r", $"{work.Range}",
+            "-h", server[0], "-p", server[1], "-c", $"{work.Clients}", "-P", $"{work.Pipeline}", "-r", $"{work.Range}",
             "-n", $"{requests}", "--csv", .. command,
         ];
 
@@ -55,7 +55,7 @@ internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork 
 
     private long RequestsIn(TimeSpan duration)
     {
-        int atOnce = LoadProgram.Clients * work.Pipeline;
+        int atOnce = work.Clients * work.Pipeline;
         return (long)Math.Ceiling(perSecond * duration.TotalSeconds / atOnce) * atOnce;
     }
 }

@@ -46,6 +46,9 @@ internal sealed record RedisWork(string Name, string Title, params string[] Comm
     /// <summary>The number of commands that a client sends at once.</summary>
     public int Pipeline { get; init; } = 1;
 
+    /// <summary>The number of connections.</summary>
+    public int Clients { get; init; } = LoadProgram.Clients;
+
     /// <summary>True for <c>SET</c> and <c>GET</c>, which every contestant knows.</summary>
     public bool IsPlain => !Command.Contains(HotKey);
 
