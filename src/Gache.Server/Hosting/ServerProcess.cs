@@ -39,7 +39,7 @@ internal sealed partial class ServerProcess(
     private static readonly TimeSpan RequestsDeadline = TimeSpan.FromSeconds(4);
 
     /// <summary>How long the node may then take to commit pending entries and to close the log.</summary>
-    private static readonly TimeSpan NodeDeadline = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan NodeDeadline = TimeSpan.FromSeconds(3);
 
     /// <summary>How long the running calls of other nodes may take to finish.</summary>
     private static readonly TimeSpan ClusterDeadline = TimeSpan.FromSeconds(0.5);
