@@ -46,7 +46,9 @@ internal static class CommandLine
             bool isSaid = IsSaid(parse, option);
             string? value = isSaid ? row.Placeholder is null ? "true" : parse.GetValue(option) : environment[row.Variable] as string;
             if (value is not null && !row.IsVerbatim) value = TypedText.Clean(value);
-            if (value is null || (!isSaid && value.Length == 0)) continue; // an empty variable counts as unset
+
+            // An empty variable counts as unset. But a secret that failed to load must not open the node to everybody.
+            if (value is null || (!isSaid && value.Length == 0 && !row.IsSecret)) continue;
             if (row.Set(draft, value) is { } words)
             {
                 string shown = row.IsSecret ? "" : $" '{Printable(value)}'";

@@ -60,6 +60,10 @@ public sealed class PasswordOptionTests
         Assert.DoesNotContain("sesame", options.ToString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void An_empty_variable_starts_no_node_without_a_password() =>
+        Assert.Null(CommandLine.Read([], new Hashtable { ["GACHE_REQUIREPASS"] = "" }, "1").Options);
+
     internal static Passwords? ReadFile(string text, out string? fault)
     {
         string path = Path.GetTempFileName();
