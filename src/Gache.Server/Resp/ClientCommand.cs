@@ -48,7 +48,7 @@ internal static class ClientCommand
         else if (args.Is(1, "REPLY"u8) && args.Count == 3) SilentReplies.Answer(session, args, reply);
         else if (args.Is(1, "ID"u8) && args.Count == 2) reply.Number(session.Id);
         else if (args.Is(1, "INFO"u8) && args.Count == 2) Describe(session, reply);
-        else if ((args.Is(1, "NO-EVICT"u8) || args.Is(1, "NO-TOUCH"u8)) && args.Count == 3) OkOr(ErrorOfSwitch(args), reply);
+        else if ((args.Is(1, "NO-EVICT"u8) || args.Is(1, "NO-TOUCH"u8)) && args.Count == 3) OkOr(ErrorOfSwitch(session, args), reply);
         else if (args.Is(1, "STANDALONE"u8) && args.Count == 2) BecomeStandalone(session, reply);
         else if (args.Is(1, "CACHING"u8) && args.Count == 3) OkOr(TrackingCommands.ChooseCaching(session, args), reply);
         else if (args.Is(1, "GETREDIR"u8) && args.Count == 2) reply.Number(session.Tracking?.RedirectId ?? -1);
@@ -76,8 +76,12 @@ internal static class ClientCommand
 
     private static bool IsPrintable(ReadOnlySpan<byte> text) => !text.ContainsAnyExceptInRange((byte)'!', (byte)'~');
 
-    /// <summary>Checks a switch that changes nothing, because gache evicts nothing and keeps no time of a key's last use.</summary>
-    private static string? ErrorOfSwitch(in RespArgs args) => args.Is(2, "ON"u8) || args.Is(2, "OFF"u8) ? null : CommandErrors.Syntax;
+    /// <summary>Checks a switch that needs no state: gache evicts no clients, and without --evict a read leaves no trace.</summary>
+    private static string? ErrorOfSwitch(RedisSession session, in RespArgs args) =>
+        args.Is(2, "OFF"u8) ? null
+        : !args.Is(2, "ON"u8) ? CommandErrors.Syntax
+        : args.Is(1, "NO-TOUCH"u8) && session.Server.Settings.Evicts ? "ERR NO-TOUCH is not supported: with --evict each read is a use"
+        : null;
 
     private static string? SetName(RedisSession session, in RespArgs args)
     {

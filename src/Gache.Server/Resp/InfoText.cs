@@ -140,7 +140,7 @@ internal sealed class InfoText
         Line("total_net_output_bytes", counters.BytesOut);
         Line("expired_keys", status?.ExpiredKeys ?? 0);
         Line("rejected_connections", counters.RefusedConnections);
-        Line("evicted_keys", 0);
+        Line("evicted_keys", server.Shard?.Counters.EvictedKeys ?? 0);
         Line("keyspace_hits", server.Lookups.Hits);
         Line("keyspace_misses", server.Lookups.Misses);
         Line("pubsub_channels", server.Channels.TopicCounts.Channels);
