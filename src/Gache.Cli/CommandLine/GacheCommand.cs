@@ -54,7 +54,7 @@ internal static class GacheCommand
         recover.Hidden = true; // the usual form is "cluster recover"
 
         // No RootCommand: its name would be the name of its file.
-        return new Command("gache", "A highly available key-value database that you can curl.")
+        return new Command("gache", "A highly available key-value database that speaks Redis and HTTP.")
         {
             new Option<bool>(JsonOption) { Description = "Prints JSON, one object a line", Recursive = true, Arity = ArgumentArity.Zero },
             new HelpOption("--help", "-h", "-?") { Description = "Shows this help", Recursive = true, Action = new CommandHelp() },

@@ -12,7 +12,7 @@ internal static class ManPage
     public static string Write(Command root)
     {
         var page = new StringBuilder($".TH GACHE 1 \"\" \"gache {ServerProcess.Version}\" \"User Commands\"\n.ad l\n.nh\n");
-        page.Append(".SH NAME\ngache \\- a highly available key\\-value database that you can curl\n");
+        page.Append(".SH NAME\ngache \\- a highly available key\\-value database that speaks Redis and HTTP\n");
         page.Append(".SH SYNOPSIS\n.B gache\n[OPTIONS]\n.br\n.B gache\nCOMMAND [OPTIONS]\n");
         page.Append(".SH DESCRIPTION\n").Append(Line("Without a command, gache starts a node. " + HelpText.Variables));
         AppendRows(page, HelpText.ListOfCommands(root));
