@@ -3,7 +3,8 @@ using System.Text.RegularExpressions;
 
 namespace Gache.Outside;
 
-/// <summary>Sends the same random commands to gache and to a real <c>redis-server</c>, and compares the replies. docs/redis.md lists the differences that are left out here.</summary>
+/// <summary>Sends the same random commands to gache and to a real <c>redis-server</c>, and compares the replies.</summary>
+/// <remarks>docs/differences.md lists the differences that are left out here.</remarks>
 public sealed partial class RedisComparisonTests
 {
     private int lastTime = 1;

@@ -23,15 +23,17 @@ public sealed partial class ManualTests
         string[] manual = [.. Repository.Files("*.md", "docs")];
 
         Assert.InRange(LinesOf("README.md"), 1, MostLinesOfReadme);
-        Assert.InRange(manual.Length, 5, 20);
+        Assert.InRange(manual.Length, 5, 24);
         Assert.All(manual, page => Assert.InRange(LinesOf(page), 1, MostLinesOfPage));
     }
 
     [Fact]
-    public void The_readme_leads_to_each_page_of_the_manual()
+    public void The_readme_leads_to_an_index_of_all_pages_of_the_manual()
     {
-        string[] linked = [.. Links("README.md").Select(link => link.Target)];
+        const string Index = "docs/README.md";
+        string[] linked = [Index, .. Links(Index).Select(link => link.Target)];
 
+        Assert.Contains(Index, Links("README.md").Select(link => link.Target));
         Assert.All(Repository.Files("*.md", "docs"), page => Assert.Contains(page, linked));
     }
 

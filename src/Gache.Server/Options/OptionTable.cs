@@ -38,7 +38,7 @@ internal static class OptionTable
 
     private static OptionRow[] NodeRows() =>
     [
-        new("port", "PORT", "8000", "port of the HTTP API", OptionValues.Port, "-p"),
+        new("port", "PORT", "8000", "the API port, for Redis and HTTP clients", OptionValues.Port, "-p"),
         new("listen", "ADDRESSES", "127.0.0.1 and ::1", "addresses the API listens on, separated by commas; 0.0.0.0 and :: mean all",
             OptionValues.Listen),
         new("advertise", "HOST[:PORT]", "the host of --raft-addr, else of --listen, else 127.0.0.1",

@@ -15,7 +15,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params string[] 
 
     private static readonly RefusalKind Unsupported = new(
         "unsupported-command",
-        "gache does not have this command, or not in this form or place. Turn that feature of the library off; see docs/redis.md",
+        "gache does not have this command, or not in this form or place. Turn that feature of the library off; see docs/differences.md",
         "ERR unknown subcommand", "ERR access time and frequency", "ERR this bound lies between", "ERR the new value would have the form",
         "ERR this node has no shard");
 
