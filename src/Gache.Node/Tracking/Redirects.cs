@@ -7,7 +7,7 @@ namespace Gache.Node.Tracking;
 
 /// <summary>Finds the connection that <c>REDIRECT</c> names. If it is at another node, brings the invalidations there.</summary>
 /// <remarks>
-/// A message is the connection's id (8 bytes), the user and the sender's address (blobs), and "all" (1). A group (2) and a blob follow for
+/// A message is the connection's id (8 bytes), the user and the sender's name (blobs), and "all" (1). A group (2) and a blob follow for
 /// each key. The reply says whether that user has this connection (1).
 /// </remarks>
 internal sealed class Redirects
@@ -20,11 +20,13 @@ internal sealed class Redirects
     private readonly Dictionary<(long Id, string Sender), long> renewedAt = [];
     private readonly SessionHost host;
     private readonly AllNodes nodes;
+    private volatile string ownName;
 
     /// <summary>Creates the object, and lets it reply to other nodes.</summary>
     public Redirects(SessionHost host, AllNodes nodes)
     {
         (this.host, this.nodes) = (host, nodes);
+        ownName = NewName();
         nodes.ReplyTo(NodeQuestion.Invalidate, message => new[] { TryReceive(message.Span) ? (byte)1 : (byte)0 });
     }
 
@@ -48,6 +50,9 @@ internal sealed class Redirects
         async Task<ClusterPeer?> ProbeAsync(ClusterPeer peer) =>
             await SendAsync(peer, id, user, null).ConfigureAwait(false) is true ? peer : null;
     }
+
+    /// <summary>A sender changes its name when it has lost invalidations. So its new streams do not hide the end of an old one.</summary>
+    private string NewName() => $"{host.Settings.AdvertisedApi} {Time.GetUtcNow().Ticks}";
 
     private RedirectTarget? InboxOf(long id, string user) =>
         host.Sessions.GetValueOrDefault(id) is { IsEnding: false } found && found.Login.User == user ? found.BeginTracking().Inbox : null;
@@ -83,6 +88,7 @@ internal sealed class Redirects
 
         lock (gate)
         {
+            if (isThere is null) ownName = NewName();
             if (remote.GetValueOrDefault((target.Id, user)) == target) remote.Remove((target.Id, user));
         }
 
@@ -99,7 +105,7 @@ internal sealed class Redirects
         var message = new ByteWriter();
         message.WriteUInt64((ulong)id);
         message.WriteText(user);
-        message.WriteText(host.Settings.AdvertisedApi);
+        message.WriteText(ownName);
         message.WriteBoolean(invalidations is { IsAll: true });
         foreach ((byte[] key, ushort group) in invalidations?.Keys ?? [])
         {

@@ -5,6 +5,7 @@ using Gache.Node.Sessions;
 using Gache.Replication;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Slots;
 
 namespace Gache.Node.Tracking;
 
@@ -13,6 +14,8 @@ internal static class TrackingCommands
 {
     private const int MaxPrefixes = 1_024;
     private const string OffFirst = "before disabling tracking for this client, and then re-enabling it with a different mode.";
+
+    private static readonly TimeSpan LevelInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Answers <c>CLIENT TRACKING</c>.</summary>
     public static async Task SwitchAsync(RedisSession session, RespArgs args, RespWriter reply)
@@ -70,7 +73,7 @@ internal static class TrackingCommands
     private static async Task<string?> TurnOnAsync(RedisSession session, Options options)
     {
         if (options.Check(session.Tracking?.Tracker) is { } wrong) return wrong;
-        if (session.Host.Shard?.Status is { Role: not ReplicaRole.Outside, HasCaughtUp: true, FeatureLevel: < FeatureLevels.Fourth })
+        if (await HasEarlierLevelAsync(session.Host, session.Deadline.LeftToStart / 2).ConfigureAwait(false))
             return "ERR client tracking needs feature level 4. Upgrade all nodes, then type gache cluster upgrade";
 
         RedirectTarget? target = null;
@@ -80,6 +83,22 @@ internal static class TrackingCommands
         return await session.BeginTracking().TurnOnAsync(options.Mode, options.IsNoLoop, options.Prefixes, target).ConfigureAwait(false)
             ? null
             : $"OOM this node tracks too many prefixes {RedisErrors.ByMemory}";
+    }
+
+    /// <summary>Returns true if any shard is known to be below level 4. Waits up to a timeout while this node learns its level.</summary>
+    private static async Task<bool> HasEarlierLevelAsync(SessionHost host, TimeSpan timeout)
+    {
+        long began = host.Router.Time.GetTimestamp();
+        while (host.Shard?.Status is { Role: not ReplicaRole.Outside, FeatureLevel: < FeatureLevels.Fourth } own)
+        {
+            if (own.HasCaughtUp) return true;
+            if (host.Router.Time.GetElapsedTime(began) >= timeout) break;
+            await Task.Delay(LevelInterval, host.Router.Time).ConfigureAwait(false);
+        }
+
+        // A shard without a leader may be starting or lost, and says nothing about its level.
+        return host.Router.Cluster is { } cluster && cluster.Map.OwnersOf(0, Slot.Count - 1).Any(shard =>
+            shard != host.Shard?.Status.Shard && cluster.Map.LeaderOf(shard) is not null && cluster.LevelOf(shard) < FeatureLevels.Fourth);
     }
 
     private sealed class Options

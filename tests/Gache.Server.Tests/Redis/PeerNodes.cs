@@ -14,6 +14,9 @@ internal sealed class PeerNodes(TestNode[] nodes) : ICalls, IAsyncDisposable
     /// <summary>If true, calls to the dead member run into their timeout.</summary>
     public bool IsDeadOneSilent { get; set; }
 
+    /// <summary>If true, the two nodes do not reach each other.</summary>
+    public bool IsCut { get; set; }
+
     public static async Task<PeerNodes> StartAsync(RedisMode mode = RedisMode.Standalone, Func<long>? microseconds = null)
     {
         var all = new PeerNodes([await StartOneAsync(), await StartOneAsync()]);
@@ -39,7 +42,7 @@ internal sealed class PeerNodes(TestNode[] nodes) : ICalls, IAsyncDisposable
         string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done)
     {
         if (address == "3") done(new(CallOutcome.Refused, default, $"this node does not know calls of kind {(int)kind}"));
-        else if (address == "2") _ = FailAsync();
+        else if (address == "2" || IsCut) _ = FailAsync();
         else nodes[address[0] - '0'].Host.Parts.AllNodes.Handle(default, kind, body, Answer, CancellationToken.None);
 
         void Answer(ReadOnlyMemory<byte> answer) => done(new CallResult(CallOutcome.Answered, answer, ""));

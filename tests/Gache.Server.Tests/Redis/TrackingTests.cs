@@ -160,8 +160,52 @@ public sealed class TrackingTests
             $"{{\"flags\" [\"on\" \"bcast\" \"broken_redirect\"] \"redirect\" :{id} \"prefixes\" [\"\"]}}", await cache.ReadAsync());
     }
 
+    [Fact]
+    public async Task A_broken_redirect_invalidates_everything_although_its_client_is_back_at_once()
+    {
+        await using PeerNodes nodes = await PeerNodes.StartAsync();
+        using RespClient target = await nodes.ConnectAsync(0);
+        string options = $"ON REDIRECT {(await target.AskLinesAsync("HELLO 3", "CLIENT ID"))[1][1..]}";
+        using RespClient before = await TrackAsync(nodes[1], options);
+        nodes.IsCut = true;
+        Assert.True(await before.IsClosedAsync());
+        nodes.IsCut = false;
+        using RespClient after = await TrackAsync(nodes[1], options);
+        Assert.Equal(All, await target.ReadAsync());
+    }
+
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    public async Task Functions_the_empty_key_and_muted_clients_are_covered(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
+        using RespClient cache = await TrackAsync(node.Node, "ON"), writer = await node.ConnectAsync();
+        await writer.AskAsync("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return redis.call('GET','') end)");
+        Assert.Equal("nil", await cache.AskLineAsync("FCALL f 0"));
+        await writer.AskAsync("SET", "", "1");
+        Assert.Equal(Push(""), await cache.ReadAsync());
+
+        await cache.AskLineAsync("GET own");
+        await cache.SendAllAsync(RespClient.Encode("CLIENT", "REPLY", "OFF"), RespClient.Encode("SET", "own", "1"));
+        Assert.Equal(Push("own"), await cache.ReadAsync());
+    }
+
+    [Fact]
+    public async Task A_node_that_has_just_started_learns_its_level_before_it_answers()
+    {
+        await using TestNode node = await TestNode.StartAsync(static settings => settings with { RedisTimeout = TimeSpan.FromSeconds(20) });
+        node.Shard.Status = node.Shard.Status with { FeatureLevel = FeatureLevels.Third, HasCaughtUp = false };
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.SendAllAsync(RespClient.Encode("ECHO", "begun"), RespClient.Encode("CLIENT", "TRACKING", "ON"));
+        Assert.Equal("\"begun\"", await client.ReadAsync());
+        node.Shard.Status = node.Shard.Status with { HasCaughtUp = true };
+        Assert.Contains("cluster upgrade", await client.ReadAsync(), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(Way.OldLeader, "ON", "cluster upgrade")]
+    [InlineData(Way.TwoShards, "ON", "cluster upgrade")] // their leaders announce no level, like those of earlier versions
     [InlineData(Way.Leader, "ON PREFIX a", "requires BCAST")]
     [InlineData(Way.Leader, "ON BCAST PREFIX a PREFIX ab", "overlaps")]
     [InlineData(Way.Leader, "ON REDIRECT 99", "does not exist")]
