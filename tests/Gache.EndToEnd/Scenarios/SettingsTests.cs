@@ -45,7 +45,7 @@ public sealed class SettingsTests
         await Wait.UntilAsync("the new shard has the setting", async () => await LettersAsync(cluster.Nodes[2]) == "lE");
         using RespClient subscriber = await SubscribeAsync(cluster.Nodes[0]), writer = await RespClient.OpenAsync(cluster.Nodes[1].Port);
         await SetAsync(cluster.Nodes[0], "EA");
-        foreach (string key in new[] { "a", "b", "c" })
+        foreach (string key in (string[])["a", "b", "c"])
         {
             await writer.AskLinesAsync($"SET {key} 1", $"INCR {key}");
             await HearsAsync(subscriber, $"set {key}", $"incrby {key}");
