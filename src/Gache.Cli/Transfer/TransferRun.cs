@@ -49,6 +49,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         IEnumerable<SourceKey> keys = survey is null ? KeysOf(source) : KeysOf(source).Select(survey.Measure);
         if (report.IsMirror && mode != TransferMode.Verify) WriteDifferences(keys, from, source, target);
         else Deliver(keys, source, target);
+        if (selection is { Prefix: [], Database: null }) MoveLibraries(source, target);
         survey?.AddTo(report, hasLogin: from.Credentials.Count > 0);
     }
 
@@ -99,6 +100,14 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         };
         Deliver(reader.Read(selection), null, target);
         ServerLibraries.Deliver(reader.Libraries, target, mode, overwrites, report);
+    }
+
+    private void MoveLibraries(RespSession source, RespSession target)
+    {
+        List<byte[]> libraries = ServerLibraries.Read(source);
+        if (libraries.Count > 0 && !target.IsGache && target.FindShards().Length > 1)
+            report.Warn("each primary of a Redis Cluster needs the functions: use FUNCTION DUMP and FUNCTION RESTORE");
+        else ServerLibraries.Deliver(libraries, target, mode, overwrites || report.IsMirror, report);
     }
 
     private IEnumerable<SourceKey> KeysOf(RespSession source) =>

@@ -70,6 +70,19 @@ public sealed class DumpAndBackupTests
     }
 
     [Fact]
+    public async Task Functions_come_over_from_a_server_unless_keys_are_chosen()
+    {
+        await using TransferRig source = await TransferRig.StartRealAsync(), target = await TransferRig.StartRealAsync();
+        await source.Client.AskAsync("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 7 end)");
+        string[] import = ["import", "--from", $"127.0.0.1:{source.Port}", "--at", $"127.0.0.1:{target.Port}"];
+
+        await TransferRig.RunAsync([], [.. import, "--prefix", "a"]);
+        Assert.Contains("name=l", (await TransferRig.RunAsync([], [.. import, "--verify"])).Errors, StringComparison.Ordinal);
+        await TransferRig.RunAsync([], import);
+        Assert.Equal(":7", await target.Client.AskLineAsync("FCALL f 0"));
+    }
+
+    [Fact]
     public void A_key_that_a_scan_repeats_is_in_the_file_once()
     {
         var terminal = new Terminal(TextReader.Null, TextWriter.Null, TextWriter.Null, IsScreen: false, CanAsk: false, HasColour: false);

@@ -19,7 +19,8 @@ internal static class RdbExport
             {
                 RdbLoss? loss = writer.Write(new RdbKey(key.Database, key.Name, key.ExpiresAt, RdbItems.ToValue(key.Type, key.Items, now)));
                 if (loss is not null) report.Count(KeyOutcome.Copied);
-                if (WarningOf(loss) is { } warning) report.Warn($"{warning}. gache export --to has no such limit");
+                if (WarningOf(loss) is { } warning)
+                    report.Warn($"{warning}. gache export --to has no such limit, from Redis 7.4 and Valkey 9 on");
             }
             catch (BadKeyException bad)
             {

@@ -143,5 +143,10 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
         else report.Count(OutcomeOf(reply));
     }
 
-    private void Refuse(SourceKey key, string error) => report.Name(KeyOutcome.Failed, key, $"{session.Name} refuses it: {error}");
+    private void Refuse(SourceKey key, string error)
+    {
+        bool lacksFieldExpiry = key.Type == KeyType.Hash && error.Contains("command called from script", StringComparison.Ordinal);
+        string advice = lacksFieldExpiry ? ". Fields that expire need Redis 7.4 or Valkey 9; --format rdb writes them without expiry" : "";
+        report.Name(KeyOutcome.Failed, key, $"{session.Name} refuses it: {error}{advice}");
+    }
 }
