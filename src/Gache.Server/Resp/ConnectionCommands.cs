@@ -64,7 +64,13 @@ internal static class ConnectionCommands
         },
         Of("ECHO", "text", 2, "returns the text", Fast) with
         {
-            Answer = static (RedisSession _, in RespArgs args, RespWriter reply) => reply.Bulk(args.Span(1)),
+            Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
+            {
+                // This is the probe of StackExchange.Redis. See Sentinel/DESIGN.md.
+                if (session.Server.Settings.CloseClientsAfter > TimeSpan.Zero && session.Server.IsLoading) reply.Error(RedisErrors.Loading);
+                else if (session.Server.Outage.IsLong) reply.Error(Outage.Error);
+                else reply.Bulk(args.Span(1));
+            },
         },
         Of("QUIT", "", -1, "ends the connection", Fast | ForSubscribers | EndsConnection) with
         {

@@ -46,7 +46,8 @@ public sealed class OutageTests
         node.Shard.Status = CutOff;
         await Assert.ThrowsAsync<EndOfStreamException>(idle.ReadAsync);
         using RespClient probe = await RespClient.OpenAsync(node.EndPoint);
-        string[] replies = await probe.AskLinesAsync("PING", "INFO replication", "ROLE");
+        string[] replies = await probe.AskLinesAsync("PING", "INFO replication", "ROLE", "ECHO a");
+        Assert.Equal(replies[0], replies[^1]);
         Assert.Matches("(?s)^-CLUSTERDOWN .*role:slave.*master_link_status:down.*\\[\"slave\"", string.Concat(replies));
 
         node.Shard.Status = MemoryShard.Leading();

@@ -14,6 +14,7 @@ internal static class HangfireJobs
     /// <summary>Runs until the process is killed.</summary>
     public static void Run()
     {
+        ThreadPool.SetMinThreads(32, 32); // the library blocks threads of the pool while it changes the master
         string addresses = Environment.GetEnvironmentVariable("ADDRESSES")!;
         string sentinel = addresses.Contains(',') ? ",serviceName=queues,connectTimeout=1000" : "";
         GlobalConfiguration.Configuration

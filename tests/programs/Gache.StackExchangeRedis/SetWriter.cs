@@ -9,6 +9,7 @@ internal static class SetWriter
     /// <summary>Adds numbers to a set until the file <c>finish</c> is there.</summary>
     public static async Task RunAsync(string key)
     {
+        ThreadPool.SetMinThreads(32, 32); // the library blocks threads of the pool while it changes the master
         string addresses = Environment.GetEnvironmentVariable("ADDRESSES")!;
         int pauseMilliseconds = int.Parse(Environment.GetEnvironmentVariable("PAUSE_MS")!, CultureInfo.InvariantCulture);
         string timeout = $"{Environment.GetEnvironmentVariable("TIMEOUT")}000";
