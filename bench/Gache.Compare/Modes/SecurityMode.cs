@@ -44,7 +44,7 @@ internal static class SecurityMode
         }
 
         await Measured.RunRoundsAsync([.. cases.SelectMany(pair => (Measured[])[pair.Clear, pair.Secure]).Distinct()], options, stop).ConfigureAwait(false);
-        var table = new MarkdownTable("what", "who", "requests/s", "by those without", "CPU a request, us", "without");
+        var table = new MarkdownTable("what", "who", "requests/s", "rate (without a key = 1)", "CPU a request, us", "CPU without a key");
         foreach ((string what, Measured clear, Measured secure) in cases)
         {
             table.Add(
