@@ -34,11 +34,13 @@ public sealed partial class ManualTests
     {
         const string First = "<!-- rights -->", Last = "<!-- /rights -->";
         string page = File.ReadAllText(SourceFiles.PathOf("docs/security.md"));
-        var table = new StringBuilder($"{First}\n| request | needs |\n|---|---|\n");
-        foreach (ApiOperation operation in Operations.All.Where(one => one.Method != "HEAD"))
+        var table = new StringBuilder($"{First}\n| needs | requests |\n|---|---|\n");
+        foreach (IGrouping<Rights, ApiOperation> group in Operations.All.Where(one => one.Method != "HEAD").GroupBy(one => one.Needs))
         {
-            string needs = operation.Needs == Rights.None ? "nothing" : string.Join(", ", Enum.GetValues<Rights>().Where(right => right != Rights.None && operation.Needs.HasFlag(right)).Select(right => $"`--{right.ToString().ToLowerInvariant()}`"));
-            table.Append(CultureInfo.InvariantCulture, $"| `{operation.Method} {operation.Path}` | {needs} |\n");
+            IEnumerable<string> needs = Enum.GetValues<Rights>().Where(right => right != Rights.None && group.Key.HasFlag(right))
+                .Select(right => $"`--{right.ToString().ToLowerInvariant()}`").DefaultIfEmpty("nothing");
+            IEnumerable<string> requests = group.Select(one => $"`{one.Method} {one.Path}`");
+            table.Append("| ").AppendJoin(", ", needs).Append(" | ").AppendJoin(", ", requests).Append(" |\n");
         }
 
         table.Append(Last);
@@ -99,9 +101,15 @@ public sealed partial class ManualTests
     private static string ErrorTable()
     {
         var text = new StringBuilder();
-        text.Append(Begin).Append("\n| status | code | what | outcome | retryable |\n|---|---|---|---|---|\n");
-        foreach (Problem problem in ProblemTable.All.OrderBy(problem => problem.Status)) // the sort is stable: the code's order stays within a status
-            text.Append(CultureInfo.InvariantCulture, $"| {problem.Status} | `{problem.Code}` | {problem.Title} | `{problem.Outcome}` | {(problem.IsRetryable ? "yes" : "no")} |\n");
+        text.Append(Begin).Append('\n');
+        foreach (IGrouping<bool, Problem> group in ProblemTable.All.OrderBy(one => one.Status).GroupBy(one => one.IsRetryable))
+        {
+            text.Append("These errors are ").Append(group.Key ? "" : "not ").Append("retryable:\n\n| error | meaning |\n|---|---|\n");
+            foreach (Problem problem in group)
+                text.Append(CultureInfo.InvariantCulture, $"| {problem.Status} `{problem.Code}` | {problem.Title} |\n");
+            text.Append('\n');
+        }
+
         return text.Append(End).ToString();
     }
 

@@ -13,12 +13,12 @@ internal static class OptionsMarkdown
     public static string Write()
     {
         var text = new StringBuilder();
-        text.Append(Begin).Append("\n| option | environment | default | what |\n|---|---|---|---|\n");
+        text.Append(Begin).Append("\n| option | default | what |\n|---|---|---|\n");
         foreach (OptionRow row in OptionTable.Rows.Where(row => row.IsShown))
         {
             string flag = (row.Alias is { } alias ? $"`{alias}`, " : "")
                 + $"`{row.Flag}{(row.Placeholder is { } value ? " " + value : "")}`";
-            text.Append("| ").Append(flag).Append(" | `").Append(row.Variable).Append("` | ").Append(row.Default)
+            text.Append("| ").Append(flag).Append(" | ").Append(row.Default)
                 .Append(" | ").Append(row.Words).Append(" |\n");
         }
 
