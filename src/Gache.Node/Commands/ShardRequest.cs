@@ -168,7 +168,7 @@ internal sealed class ShardRequest : StoreRequest
         catch (Exception fault) when (fault is not InvariantBrokenException)
         {
             if (!keys.IsRefused) Parts.Failed(fault); // after a refusal, a function misses its own changes
-            keys.Refuse(CommandEnd.Failed);
+            keys.Refuse(fault is OutOfMemoryException && keys.TakesLargeCommands ? CommandEnd.TooMuchMemory : CommandEnd.Failed);
         }
 
         if (context.Kill?.End() is true)

@@ -5,7 +5,7 @@ namespace Gache.Server.Hosting;
 internal sealed class FreeHeap(long limitBytes)
 {
     /// <summary>A collection that stops all threads is short enough up to this heap. Above it, heartbeats must go on.</summary>
-    private const long SmallHeapBytes = 128 << 20;
+    public const long SmallHeapBytes = 128 << 20;
 
     private static readonly TimeSpan LongestCollection = TimeSpan.FromSeconds(3);
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime;
 
 namespace Gache.Server.Hosting;
 
@@ -35,7 +36,11 @@ internal static class MemoryBound
     public static void LimitHeap(long? plannedBytes)
     {
         long bytes = HeapOf(plannedBytes, CgroupLimit(CgroupRoot, MembershipFile));
-        if (bytes >= GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) return;
+        long presentBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+        // With background collections the runtime sometimes refuses a fifth of its heap in one piece, although most of it is free.
+        if (Math.Min(bytes, presentBytes) <= FreeHeap.SmallHeapBytes) GCSettings.LatencyMode = GCLatencyMode.Batch;
+        if (bytes >= presentBytes) return;
         AppContext.SetData("GCHeapHardLimit", (ulong)bytes);
         GC.RefreshMemoryLimit();
     }

@@ -49,6 +49,23 @@ public sealed class LargeRequestsTests
         Assert.All(shard.Nodes, static node => Assert.DoesNotContain(Faults, node.Process.Log.Contains));
     });
 
+    [Fact]
+    public async Task A_script_gets_a_fifth_of_a_small_heap_in_one_piece_each_time()
+    {
+        await using var shard = Shard.NotStarted(1, "--max-command-time", "60s");
+        shard.First.Start("env", Heap);
+        await shard.First.ReadyAsync();
+        using RespClient client = await RespClient.OpenAsync(shard.First.Port);
+        var random = new Random(1);
+        for (int round = 0; round < 100; round++)
+        {
+            for (int key = random.Next(12); key > 0; key--) await client.AskAsync("SET", $"k{key}", new string('x', random.Next(1 << 20)));
+            Assert.Equal(":20000000", await client.AskAsync("EVAL", "return #string.rep('x', 20000000)", "0"));
+        }
+
+        Assert.DoesNotContain(Faults, shard.First.Process.Log.Contains);
+    }
+
     private static async Task FillAsync(Shard shard)
     {
         using RespClient client = await RespClient.OpenAsync((await shard.LeaderAsync()).Port);
