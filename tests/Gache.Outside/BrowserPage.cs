@@ -18,6 +18,7 @@ internal sealed class BrowserPage : IAsyncDisposable
     private readonly Dictionary<int, TaskCompletionSource<JsonElement>> calls = [];
     private readonly Lock gate = new();
     private int lastCall;
+    private int loads;
 
     private BrowserPage(ChildProcess browser) => this.browser = browser;
 
@@ -65,6 +66,14 @@ internal sealed class BrowserPage : IAsyncDisposable
 
     /// <summary>Loads an address.</summary>
     public async Task GoToAsync(string url) => await CallAsync("Page.navigate", new { url });
+
+    /// <summary>Does something that reloads the page, and waits for the new page. The old one drops calls when it goes.</summary>
+    public async Task ReloadByAsync(Func<Task> action)
+    {
+        int before = Volatile.Read(ref loads);
+        await action();
+        await Wait.UntilAsync("the page is loaded again", () => Task.FromResult(Volatile.Read(ref loads) > before), LongWait);
+    }
 
     /// <summary>Runs an expression in the page, and returns its value. It waits for promises.</summary>
     public async Task<JsonElement> RunAsync(string expression)
@@ -164,6 +173,7 @@ internal sealed class BrowserPage : IAsyncDisposable
 
         string method = message.GetProperty("method").GetString()!;
         JsonElement told = message.GetProperty("params");
+        if (method == "Page.loadEventFired") Interlocked.Increment(ref loads);
         if (method == "Runtime.exceptionThrown") Faults.Add(told.ToString());
         if (method == "Log.entryAdded" && told.GetProperty("entry") is var entry && entry.GetProperty("source").GetString() is "security" or "javascript") Faults.Add(entry.ToString());
         if (method == "Page.javascriptDialogOpening") Faults.Add(string.Create(CultureInfo.InvariantCulture, $"a dialog opened: {told}"));

@@ -14,14 +14,18 @@ public sealed class RedisBalancerTests
     public Task HAProxy_frees_only_the_clients_of_a_frozen_node() => StallMeter.RoundWithDiskAsync(TimeSpan.FromSeconds(1), async () =>
     {
         await using Balancer balancer = await Balancer.StartHaproxyAsync("haproxy-redis.cfg", await Shard.StartAsync(3, Options));
-        await LoseNodeAsync(balancer, UnixSignal.Stop);
+        await LoseNodeAsync(balancer, static node =>
+        {
+            node.Process.Send(UnixSignal.Stop);
+            return Task.CompletedTask;
+        });
     });
 
     [Fact]
     public Task Nginx_frees_only_the_clients_of_a_killed_node() => StallMeter.RoundWithDiskAsync(TimeSpan.FromSeconds(2), async () =>
     {
         await using Balancer balancer = await Balancer.StartNginxForRedisAsync(await Shard.StartAsync(3, Options));
-        await LoseNodeAsync(balancer, UnixSignal.Kill);
+        await LoseNodeAsync(balancer, static node => node.Process.KillAsync()); // a dying process may still accept a connection
     });
 
     /// <summary>The restart is the last step of adding a password: it ends <c>nopass</c>.</summary>
@@ -63,7 +67,7 @@ public sealed class RedisBalancerTests
         }
     }
 
-    private static async Task LoseNodeAsync(Balancer balancer, UnixSignal signal)
+    private static async Task LoseNodeAsync(Balancer balancer, Func<Node, Task> fail)
     {
         (Node lost, Node kept) = (balancer.Shard.Nodes[1], balancer.Shard.Nodes[2]);
         using RespClient lostWorker = await ConnectAsync(balancer, lost), lostSubscriber = await ConnectAsync(balancer, lost);
@@ -73,7 +77,7 @@ public sealed class RedisBalancerTests
         await lostSubscriber.AskLineAsync("SUBSCRIBE news");
         await subscriber.AskLineAsync("SUBSCRIBE news");
 
-        lost.Process.Send(signal);
+        await fail(lost);
 
         Assert.True(await lostWorker.IsClosedAsync());
         Assert.True(await lostSubscriber.IsClosedAsync());

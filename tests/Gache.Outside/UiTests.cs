@@ -470,14 +470,14 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.RunAsync("history.back()");
         await page.ShowsAsync("#value pre", "shown");
 
-        await page.CallAsync("Page.reload");
+        await page.ReloadByAsync(() => page.CallAsync("Page.reload"));
         await page.ShowsAsync("#value pre", "shown"); // without asking again
         await ToolAsync("access", "revoke", "ann", "--at", node.Api, "--as", "cluster.key");
         await page.ShowsAsync("#token", "The cluster does not know this password or token.");
         Assert.Equal("", (await page.RunAsync("document.getElementById('value').textContent")).GetString()); // what it could see is gone, too
         await LogInAsync(await ToolAsync("access", "token", "ann", "--at", node.Api, "--as", "cluster.key"));
         await page.ShowsAsync("#value pre", "shown");
-        await page.ClickAsync("[data-do=log-out]");
+        await page.ReloadByAsync(() => page.ClickAsync("[data-do=log-out]"));
         await page.ShowsAsync("#token", "This cluster asks who you are.");
         await LogInAsync(LoginOf(writer).Split(':')[1]);
         await page.ShowsAsync("#shards", node.Api);
