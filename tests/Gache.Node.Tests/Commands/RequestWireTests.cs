@@ -76,7 +76,7 @@ public sealed class RequestWireTests
     [Theory]
     [InlineData("NEWER", "k")]
     [InlineData("GET", "k", "too many")]
-    [InlineData("GET", "")]
+    [InlineData("GET")]
     public void A_request_with_a_wrong_command_is_refused(params string[] words)
     {
         var call = new CommandCall([new Invocation(CommandTable.Find("GET"u8)!, RandomLines.ArgsOf(words))]) { Options = default };

@@ -229,7 +229,7 @@ public sealed class DocumentedRequestsTests
         node.Login = "Authorization: Bearer root\r\n";
         Assert.True(ShardId.TryParse(QueryParameters.ExampleShard, out ShardId shard));
         DateTimeOffset then = DateTimeOffset.UnixEpoch.AddDays(1);
-        ReplicaStatus status = MemoryShard.Leading();
+        ReplicaStatus status = MemoryShard.Leading() with { Alarms = [new Alarm(AlarmCode.ImportUnfinished, "why")] };
         node.Shard.Status = status with { Shard = shard, Members = [.. status.Members, new MemberStatus(new NodeId(8), "127.0.0.1:7002", "127.0.0.1:8002", "voter", 0, false) { IsMissing = true }] };
         node.Shard.Folder = new FolderReport(MemoryShard.Node, "127.0.0.1:8001", false, shard, "127.0.0.1:8001")
         {

@@ -100,7 +100,7 @@ public sealed class SnapshotTests : IDisposable
         Assert.Equal(0, reader.Remaining);
 
         byte[] later = writer.Written.ToArray();
-        later[0] += 2;
+        later[0] = 100; // a format that no version knows
         Assert.Throws<SnapshotDamagedException>(() =>
         {
             var laterReader = new ByteReader(later);
