@@ -62,7 +62,8 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
     }
 
     /// <inheritdoc/>
-    public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
+    public Span<byte> GetSpan(int sizeHint = 0) =>
+        State == ReplyState.Complete && sizeHint < bytes.Length - Length ? bytes.AsSpan(Length) : GetMemory(sizeHint).Span;
 
     private void Grow(int needed)
     {
@@ -75,7 +76,9 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
     {
         if (size > FreeBytes + share.Bytes && !share.TryGrow(size - FreeBytes - share.Bytes)) return false;
         if (size > LargeBytes && keys.IsLong && !keys.MayAllocate(size)) return false;
-        Array.Resize(ref bytes, size);
+        byte[] larger = GC.AllocateUninitializedArray<byte>(size);
+        Written.CopyTo(larger);
+        bytes = larger;
         return true;
     }
 

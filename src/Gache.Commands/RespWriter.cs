@@ -220,7 +220,10 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     private static int HeadTo(Span<byte> to, byte kind, long number)
     {
         to[0] = kind;
-        Utf8Formatter.TryFormat(number, to[1..], out int digits);
+        int digits;
+        if (number is >= 0 and < 10) (digits, to[1]) = (1, (byte)('0' + number));
+        else if (number is >= 0 and < 100) (digits, to[1], to[2]) = (2, (byte)('0' + (number / 10)), (byte)('0' + (number % 10)));
+        else Utf8Formatter.TryFormat(number, to[1..], out digits);
         to[digits + 1] = (byte)'\r';
         to[digits + 2] = (byte)'\n';
         return digits + 3;
@@ -228,6 +231,7 @@ public sealed class RespWriter(IBufferWriter<byte> output)
 
     private Span<byte> Reserve(int most)
     {
+        if (output is ReplyBuffer buffer) return buffer.GetSpan(most); // a call through the interface costs as much as an item
         if (space.Length - filled < most)
         {
             HandOver();
@@ -239,8 +243,14 @@ public sealed class RespWriter(IBufferWriter<byte> output)
 
     private void Advance(int count)
     {
-        filled += count;
         Unflushed += count;
+        if (output is ReplyBuffer buffer)
+        {
+            buffer.Advance(count);
+            return;
+        }
+
+        filled += count;
         if (!isGathering) HandOver();
     }
 

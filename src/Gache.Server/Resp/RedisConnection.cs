@@ -290,7 +290,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     {
         keptBytes = 0;
         if (at == bytes.Length) kept = [];
-        else Keep(bytes.Span[at..]);
+        else Keep(new ReadOnlySequence<byte>(bytes[at..]));
         bytes = default;
         MakeRoom();
     }
@@ -393,7 +393,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private ReadOnlyMemory<byte> Join(in ReadOnlySequence<byte> arrived)
     {
         if (keptBytes == 0 && arrived.IsSingleSegment) return arrived.First;
-        foreach (ReadOnlyMemory<byte> piece in arrived) Keep(piece.Span);
+        Keep(arrived);
         return kept.AsMemory(0, keptBytes);
     }
 
@@ -405,16 +405,16 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         {
             long missing = (2 * (keptBytes + arrived.Length + server.Settings.BufferBytes)) - share.Bytes; // the array grows by doubling
             if (missing > 0 && !share.TryGrow(missing)) break;
-            foreach (ReadOnlyMemory<byte> piece in arrived) Keep(piece.Span);
+            Keep(arrived);
             arrived = received.Next(arrived);
         }
 
         return arrived;
     }
 
-    private void Keep(ReadOnlySpan<byte> more)
+    private void Keep(in ReadOnlySequence<byte> more)
     {
-        int length = keptBytes + more.Length;
+        int length = keptBytes + (int)more.Length;
         if (kept.Length < length) Array.Resize(ref kept, Math.Max(length, Math.Min(2 * kept.Length, server.Settings.MaxCommandBytes)));
         more.CopyTo(kept.AsSpan(keptBytes));
         keptBytes = length;

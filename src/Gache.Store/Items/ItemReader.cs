@@ -13,7 +13,7 @@ public ref struct ItemReader
     private const int BytesOfWork = 16;
 
     private readonly Collection collection;
-    private readonly Keyspace keys;
+    private readonly AppliedKeys keys;
     private readonly SlotTable table;
     private readonly int step;
     private BlockCursor cursor;
@@ -21,7 +21,7 @@ public ref struct ItemReader
     private long rank;
     private long left;
 
-    internal ItemReader(Collection collection, Keyspace keys, SlotTable table, long first, long most, int step) =>
+    internal ItemReader(Collection collection, AppliedKeys keys, SlotTable table, long first, long most, int step) =>
         (this.collection, this.keys, this.table, this.step, rank, left) = (collection, keys, table, step, first - step, most);
 
     /// <summary>The present item.</summary>
@@ -49,8 +49,9 @@ public ref struct ItemReader
         if (version == table.Version && step > 0) cursor.MoveNext();
         else if (version != table.Version || !cursor.TryMoveBackInLeaf()) collection.Seek(ref cursor, rank);
         version = table.Version;
-        Current = new Item(cursor.Record, rank);
-        keys.Spend(WorkOfItem + cursor.Record.Length + (cursor.Record.IsLarge ? cursor.Record.Large.Length / BytesOfWork : 0));
+        BlockRecord record = cursor.Record;
+        Current = new Item(record, rank);
+        keys.Spend(WorkOfItem + record.Length + (record.IsLarge ? record.Large.Length / BytesOfWork : 0));
         return true;
     }
 }

@@ -13,12 +13,12 @@ public readonly struct ItemsByRank
     private const int WorkOfRead = 256;
 
     private readonly Collection collection;
-    private readonly Keyspace keys;
+    private readonly AppliedKeys keys;
     private readonly SlotTable table;
     private readonly BlockRecord[] records = [];
     private readonly long version = -1;
 
-    internal ItemsByRank(Collection collection, Keyspace keys, SlotTable table, long reads)
+    internal ItemsByRank(Collection collection, AppliedKeys keys, SlotTable table, long reads)
     {
         (this.collection, this.keys, this.table) = (collection, keys, table);
         if (reads <= 1 + (collection.Items / ItemsPerSearch)) return;

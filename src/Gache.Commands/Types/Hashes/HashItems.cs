@@ -36,7 +36,7 @@ internal static class HashItems
     {
         Span<byte> key = KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]);
         bool exists = hash.TryGet(key, out ReadOnlySpan<byte> old);
-        ulong number = exists ? new HashItem(key, old).Number : BinaryPrimitives.ReadUInt64LittleEndian(hash.State);
+        ulong number = exists ? new HashItem(key, old).Number : NextNumberOf(hash);
         if (!exists) SetNextNumber(hash, number + 1);
         Expiry? expiry = keepsExpiry && hash.MayExpire ? hash.ExpiryOf(key) : null;
         Put(hash, key, number, field, value);
@@ -95,6 +95,13 @@ internal static class HashItems
     public static long[] RanksByAge(CommandContext context, Collection hash)
     {
         context.Keys.Spend(hash.Items * WorkOfField);
+        if (hash.Exists && hash.LiveCount == hash.Items && NextNumberOf(hash) == (ulong)hash.Items)
+        {
+            long[] placed = context.Stored.NewArray<long>(hash.Items); // no field was removed, so each number is the field's place
+            foreach (Item item in hash.Read()) placed[Read(item).Number] = item.Rank;
+            return context.Keys.IsRefused ? [] : placed;
+        }
+
         Weighed[] fields = context.Stored.NewArray<Weighed>(hash.LiveCount);
         int count = 0;
         foreach (Item item in hash.Read()) fields[count++] = new Weighed(Read(item).Number, (int)item.Rank);
@@ -112,6 +119,8 @@ internal static class HashItems
         if (hash.Put(key, item.Written)) hash.Count++;
         item.ClearAndTrim(KeptBytes);
     }
+
+    private static ulong NextNumberOf(Collection hash) => BinaryPrimitives.ReadUInt64LittleEndian(hash.State);
 
     private static Span<byte> KeyOf(ReadOnlySpan<byte> field, Span<byte> buffer) => buffer[..ItemName.WriteScattered(field, buffer)];
 }
