@@ -38,6 +38,9 @@ internal sealed class CommandRunner
         Blocking = new BlockingRun(this, router, parts);
     }
 
+    /// <summary>Finds and calls the leaders.</summary>
+    public Router Router => router;
+
     /// <summary>Limits the memory of replies while they are made.</summary>
     public ByteBudget Replies { get; }
 

@@ -69,6 +69,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
             if (result.Outcome == CallOutcome.Answered && result.Body.Span.SequenceEqual(RequestWire.ScriptsWanted.Span))
             {
                 if (texts.Count > 0) return [ShardResult.Error(ScriptCache.Busy)];
+                await router.Yield(); // the texts may be large
                 calls = TakeWithTexts(calls, texts, isLong ? MaxLongBytes : RequestWire.MaxCallBytes);
                 if (calls.Count > 0) return await SendAsync(wait, until).ConfigureAwait(false);
                 return [isLong ? ShardResult.Error(ScriptsTooLarge) : new ShardResult(ShardResultKind.MustRunLong)];

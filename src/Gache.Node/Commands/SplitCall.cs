@@ -48,6 +48,7 @@ internal static class SplitCall
         string? stopped = null;
         await runner.RunAsync(own, operations, () => (stopped = Reserve(operations, share, call.Options, gone)) is null, gone)
             .ConfigureAwait(false);
+        await runner.Router.Yield(); // the last answer may have gone to a socket loop, and the others may be large
 
         // If there are several errors, the client must get the one that says that the command may have had an effect.
         string? error = operations.Select(one => one.IsDone ? one.Error : stopped ?? RedisErrors.Late).OfType<string>().FirstOrDefault()

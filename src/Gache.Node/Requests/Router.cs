@@ -11,6 +11,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
+using Gache.Replication.Requests;
 using Gache.Store.Slots;
 
 namespace Gache.Node.Requests;
@@ -196,8 +197,8 @@ internal sealed class Router
         ClusterPeer peer, int slot, CallKind kind, ReadOnlyMemory<byte> body, bool isRead, CancellationToken gone, TimeSpan? timeout = null)
 #pragma warning restore CA1068
     {
-        var call = new TaskCompletionSource<CallResult>();
-        Action<CallResult> end = result => handOver(() => call.TrySetResult(result));
+        var call = new AwaitedCall(handOver, kind == CallKind.Commands ? CallerThread.Current : null);
+        Action<CallResult> end = call.End;
         if (isRead) (end, gone) = (kind is CallKind.ForwardWait or CallKind.AwaitItems ? waitingReads : reads).Add(peer, slot, end, gone);
         calls!.Call(peer.ClusterAddress, peer.Node, kind, body, timeout ?? CallTimeout, end, gone);
         return call.Task;

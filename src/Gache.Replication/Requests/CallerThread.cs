@@ -27,6 +27,7 @@ public abstract class CallerThread
 
     private readonly ConcurrentQueue<IAnswered> answered = new();
     private readonly ConcurrentQueue<Action> deferred = new();
+    private bool isWoken; // by HandBack, since the thread last looked for answers
 
     /// <summary>The object that stands for this thread; null on other threads. The thread sets it when it starts.</summary>
     public static CallerThread? Current
@@ -57,6 +58,13 @@ public abstract class CallerThread
         }
     }
 
+    /// <summary>Hands one answer back to this thread. Any thread may call it.</summary>
+    public void HandBack(IAnswered request)
+    {
+        answered.Enqueue(request);
+        if (!Interlocked.Exchange(ref isWoken, true)) Wake();
+    }
+
     /// <summary>Lets the thread do some work after it has made the requests that have arrived. Any thread may call it.</summary>
     /// <param name="work">It may block. Its owner must call <see cref="Replace"/> if that lasts.</param>
     public void Defer(Action work)
@@ -83,6 +91,7 @@ public abstract class CallerThread
     /// <summary>Gives queued answers, the oldest first.</summary>
     protected void GiveAnswers(int most)
     {
+        Interlocked.Exchange(ref isWoken, false);
         BeginAnswers();
         for (; most > 0 && answered.TryDequeue(out IAnswered? request); most--) request.Complete();
         EndAnswers();

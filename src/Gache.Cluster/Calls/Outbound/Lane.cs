@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Gache.Cluster.Calls.Wire;
 using Gache.Primitives;
+using Gache.Replication.Requests;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Cluster.Calls.Outbound;
@@ -52,6 +53,7 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
             {
                 call.Place = waiting.AddLast(call);
                 if (call.Kind.IsGossip()) runner = TakeBell();
+                else if (call.Kind == CallKind.Commands && CallerThread.Current is { } caller) RingAfterPoll(caller);
                 else Ring();
                 if (running.IsCompleted) running = Task.Run(RunAsync, CancellationToken.None);
             }
@@ -158,7 +160,12 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
                 writer = new FrameWriter(connection.Output, options.Time);
             }
 
-            if (await SendWaitingAsync(connection, writer!).ConfigureAwait(false)) continue;
+            if (await SendWaitingAsync(connection, writer!).ConfigureAwait(false))
+            {
+                if (CallerThread.Current is not null && waiting.Count > 0) await Task.Yield(); // others' calls must not hold a socket loop
+                continue;
+            }
+
             bool isIdle = !await RungAsync(connection.IsOneOfMany ? CallTimes.IdleOfMany : CallTimes.Idle).ConfigureAwait(false);
             // A connection with waiting calls may still have to say that one was given up.
             if (isIdle && !(kind >= LaneKind.Waiting && connection.HasCalls)) connection.Retire();
@@ -204,6 +211,7 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
     {
         bool hasCancelled = await WriteCancelledAsync(connection, writer).ConfigureAwait(false); // first, because they free places at the receiver
         List<PendingCall> taken = Gather();
+        if (CallerThread.Current is not null && taken is [.., { BodyLength: > CallLimits.SmallBodyBytes }]) await Task.Yield();
         for (int i = 0; i < taken.Count; i++)
         {
             PendingCall call = taken[i];
@@ -367,6 +375,18 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
     private void Ring()
     {
         if (TakeBell() is { } runner) ThreadPool.UnsafeQueueUserWorkItem(static waiting => waiting.TrySetResult(), runner, preferLocal: false);
+    }
+
+    /// <summary>Lets a socket loop send when it has read all its sockets. The calls then share a packet, and wake no thread.</summary>
+    private void RingAfterPoll(CallerThread caller)
+    {
+        if (waiting.Count > 1) return; // the first waiting call has seen to that
+        caller.Defer(() =>
+        {
+            TaskCompletionSource? runner;
+            lock (gate) runner = TakeBell();
+            runner?.TrySetResult();
+        });
     }
 
     // Returns the runner if it waits. The thread that completes it continues the runner's work.
