@@ -52,6 +52,7 @@ public sealed class Replica : ITransportEvents
     private readonly TaskCompletionSource closed = new();
     private int ticks;
     private volatile bool holdsWrites; // a sync is running, or writes gather: its end takes the queued ones, so a new write need not signal
+    private bool isSignalDeferred; // a socket loop starts a step for the queued reads when it has polled its sockets
     private volatile bool holdsReads; // a read round runs, or waits for more reads: its end or a tick takes the queued reads, so a new read need not signal
 
     // The parts of the step, each with its own state.
@@ -571,7 +572,15 @@ public sealed class Replica : ITransportEvents
     /// <summary>Starts a step for a read that was queued, unless it must wait for the next round anyway.</summary>
     private void SignalRead(ReadLevel level)
     {
-        if (!holdsReads || level == ReadLevel.Stale || reads.AreGathered(default)) guard.Signal();
+        if (holdsReads && level != ReadLevel.Stale && !reads.AreGathered(default)) return;
+        if (level == ReadLevel.Stale || !reads.Gathering.IsTimed || CallerThread.Current is not { } caller) guard.Signal();
+        else if (!Interlocked.Exchange(ref isSignalDeferred, true)) caller.Defer(SignalDeferred); // its other reads share the round
+    }
+
+    private void SignalDeferred()
+    {
+        Interlocked.Exchange(ref isSignalDeferred, false);
+        guard.Signal();
     }
 
     private Task<T> Signal<T>(Task<T> answer)
