@@ -185,8 +185,11 @@ internal sealed class SnapshotSchedule
         return lastFixed.Tick - space.LowSinceTick < lowForTicks / 2 || store.Bytes < lastFixed.StoreBytes - (lastFixed.StoreBytes / LengthParts);
     }
 
-    // A start applies the log after the snapshot, which takes about five times as long as loading as many keys from the snapshot.
     private long LeastAfterBytes => Math.Max(options.SnapshotAfterBytes, taker.LastSizeBytes / 4);
+
+    // Fewer snapshots spare the disk. But a start applies the log after one, at a fifth of the speed at which it loads the snapshot.
+    private long PresentAfterBytes =>
+        space.SpareBytes > 2 * taker.LastSizeBytes ? Math.Max(LeastAfterBytes, taker.LastSizeBytes / 3 * 2) : LeastAfterBytes;
 
     // A member that starts again with a large state must find the entries of that time in others' logs. Else it needs a whole snapshot.
     private long KeptBeforeBytes => Math.Max(options.KeptBeforeSnapshotBytes, taker.LastSizeBytes / 8);
@@ -194,14 +197,14 @@ internal sealed class SnapshotSchedule
     /// <summary>Returns how many bytes of log are kept at most for a member that catches up. If its link is faster than the writes, less
     /// than a snapshot's size is written while it receives one. The disk must have room for the log to grow on.</summary>
     private long MostKeptBytes() => space.SpareBytes > 4 * LeastAfterBytes
-        ? Math.Max(KeptBeforeBytes, 2 * (taker.LastSizeBytes + LeastAfterBytes))
+        ? Math.Max(KeptBeforeBytes, 2 * (taker.LastSizeBytes + PresentAfterBytes))
         : KeptBeforeBytes;
 
     /// <summary>Returns how many bytes of log may follow a snapshot before the next one is due. Each member has a length of its own. So they do not
     /// all take a snapshot at once, and a majority is free to answer.</summary>
     private long AfterBytes()
     {
-        long least = LeastAfterBytes;
+        long least = PresentAfterBytes;
         ImmutableArray<Member> all = core.Configuration.Members;
         int place = 0;
         while (place < all.Length && all[place].Id != state.Identity.Node) place++;

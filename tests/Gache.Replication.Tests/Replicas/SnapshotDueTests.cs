@@ -45,6 +45,29 @@ public sealed class SnapshotDueTests
         Assert.All(answers, answer => Assert.Null(answer.Result.Refusal));
     }
 
+    [Fact]
+    public void A_snapshot_waits_for_a_longer_log_only_while_the_disk_has_ample_space()
+    {
+        const int Keys = 400;
+        using Room room = Room.OfVoters(1);
+        Seat leader = Restart(room, room.Leader);
+        int written = 0;
+        while (written < Keys) WritesUntilSnapshot();
+
+        Assert.InRange(WritesUntilSnapshot(), Keys / 2, Keys);
+        leader.FreeDiskBytes = static () => Sizes.ReservedDiskBytes + (5L * Keys * ValueBytes / 2);
+        Assert.InRange(WritesUntilSnapshot(), Keys / 5, Keys / 3);
+
+        int WritesUntilSnapshot()
+        {
+            (ulong before, int first) = (leader.Core.SnapshotIndex, written);
+            for (; leader.Core.SnapshotIndex == before && written - first <= Keys; room.Tick(10))
+                room.Write($"k{written++ % Keys}", ValueBytes);
+
+            return written - first;
+        }
+    }
+
     /// <summary>So a majority is always free, even if the entries between two fixed indexes exceed the log's limit.</summary>
     [Fact]
     public void Members_take_their_snapshots_one_after_the_other_even_with_large_values()
