@@ -33,7 +33,8 @@ internal static class CompareCommand
         var works = new Option<string?>("--works")
         {
             HelpName = "NAMES",
-            Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]",
+            Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]; "
+                + "with three nodes [set,get,get16,zrange,hgetall,getlarge,setlarge,window]",
         };
         var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
         Option<TimeSpan[]?> roundTrips = RoundTripsOption.Create();
@@ -63,7 +64,7 @@ internal static class CompareCommand
             if (name == "growth") word.Options.Add(mostCallers);
             if (name == "large") word.Options.Add(items);
             if (name == "network") word.Options.Add(roundTrips);
-            if (name == "redis") word.Options.Add(works);
+            if (name is "redis" or "deployed" or "slowdisk") word.Options.Add(works);
             if (name is "redis" or "followers") word.Options.Add(beside);
             word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
 
@@ -95,6 +96,8 @@ internal static class CompareCommand
             "redis", "Compares gache with Valkey and Redis, command by command.", 5, RedisServerMode.RunAsync, 1));
         compare.Subcommands.Add(Word("followers", "Compares clients at a follower and at the leader.", 5, FollowersMode.RunAsync, 1));
         compare.Subcommands.Add(Word("deployed", "Compares three nodes with Valkey and two replicas.", 5, DeployedMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("slowdisk", "Like deployed, but each sync takes 2 ms more.", 5, DeployedMode.RunWithSlowDiskAsync, 1));
+        compare.Subcommands.Add(Word("disk", "Compares the written bytes and the restart with Valkey's.", 3, DiskMode.RunAsync, 30));
         compare.Subcommands.Add(Word("commands", "Measures mixed pipelines and channels.", 5, CommandsMode.RunAsync, 1));
         compare.Subcommands.Add(Word(
             "collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));

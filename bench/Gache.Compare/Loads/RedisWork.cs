@@ -49,11 +49,14 @@ internal sealed record RedisWork(string Name, string Title, params string[] Comm
     /// <summary>The number of connections.</summary>
     public int Clients { get; init; } = LoadProgram.Clients;
 
+    /// <summary>The number of keys that a plain work chooses from.</summary>
+    public int Keys { get; init; } = KeyCount;
+
     /// <summary>True for <c>SET</c> and <c>GET</c>, which every contestant knows.</summary>
     public bool IsPlain => !Command.Contains(HotKey);
 
     /// <summary>The range of the random numbers. Nearly each item is new, because adding a known member would write nothing.</summary>
-    public int Range => IsPlain ? KeyCount : 1_000_000_000;
+    public int Range => IsPlain ? Keys : 1_000_000_000;
 
     /// <summary>Returns the key with a number, as <c>redis-benchmark</c> writes it.</summary>
     public static string KeyOf(int number) => string.Create(CultureInfo.InvariantCulture, $"key:{number:D12}");

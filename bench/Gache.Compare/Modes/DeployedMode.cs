@@ -17,7 +17,22 @@ internal static class DeployedMode
 
     private static readonly string Large = new('v', 50_000);
 
-    public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
+    public static Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop) =>
+        RunAsync(bench, options, "deployed", stop);
+
+    /// <summary>Adds 2 ms to each sync of every server, as on a cloud's disk. The kernel's filter lets all other calls pass.</summary>
+    public static Task RunWithSlowDiskAsync(Workbench bench, CompareOptions options, CancellationToken stop)
+    {
+        bench.Launcher =
+        [
+            Workbench.Find("strace") ?? throw new CompareException("strace is not installed. To install it: apt-get install strace"),
+            "--daemonize", "--follow-forks", "--seccomp-bpf", "--output=/dev/null", "--trace=fsync,fdatasync",
+            "--inject=fsync,fdatasync:delay_exit=2000",
+        ];
+        return RunAsync(bench, options with { Works = options.Works ?? ["set", "setlarge", "window"] }, "slowdisk", stop);
+    }
+
+    private static async Task RunAsync(Workbench bench, CompareOptions options, string mode, CancellationToken stop)
     {
         string tool = RedisBenchmarkLoad.FindTool();
         string circumstances = bench.Circumstances(options);
@@ -32,7 +47,7 @@ internal static class DeployedMode
 
         var table = new MarkdownTable(
             "work", $"{peer.Title}, requests a second", "gache's leader ÷ that", "a follower ÷ that", "CPU a request, us, in this order");
-        foreach (RedisWork work in WorksWith(script))
+        foreach (RedisWork work in WorksWith(script).Where(work => options.Works?.Contains(work.Name) ?? true))
         {
             RateCell[] cells = [.. addresses.Select(address => CellOf(address, work))];
             for (int round = 0; round <= options.Rounds; round++)
@@ -47,7 +62,7 @@ internal static class DeployedMode
                 string.Join(", ", cells.Select(static cell => cell.Microseconds.ToString("0.0", CultureInfo.InvariantCulture))));
         }
 
-        PerformancePage.Write(bench, options, "deployed", $"{circumstances} {LoadProgram.Clients} clients unless stated.\n\n{table}");
+        PerformancePage.Write(bench, options, mode, $"{circumstances} {LoadProgram.Clients} clients unless stated.\n\n{table}");
 
         RateCell CellOf(string address, RedisWork work) =>
             new(address, address == primary ? servers : nodes.Processes, new RedisBenchmarkLoad(tool, address, work));

@@ -32,7 +32,7 @@ internal static class FollowersMode
             }
         }
 
-        PerformancePage.Write(bench, options, "followers", $"{circumstances} {LoadProgram.Clients} clients.\n\n{Format(rows)}");
+        Console.Out.WriteLine($"{circumstances} {LoadProgram.Clients} clients.\n\n{Format(rows)}");
         if (others.Length == 0) return;
         var table = new MarkdownTable("this build ÷ the other", "at the leader", "at a follower");
         foreach (((string title, RateCell leader, RateCell follower), Row theirs) in rows.Zip(others))

@@ -15,7 +15,7 @@ internal sealed class MeasuredServer : IDisposable
 
     public MeasuredServer(string name, string program, string[] arguments, string folder)
     {
-        Name = name;
+        (Name, Program, Arguments) = (name, program, arguments);
         string one = $"{name}-{Guid.NewGuid():N}";
         LogFile = Path.Combine(folder, one + ".log");
         log = new StreamWriter(LogFile) { AutoFlush = true };
@@ -40,6 +40,10 @@ internal sealed class MeasuredServer : IDisposable
     }
 
     public string Name { get; }
+
+    public string Program { get; }
+
+    public string[] Arguments { get; }
 
     public string LogFile { get; }
 

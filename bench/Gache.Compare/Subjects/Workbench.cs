@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 
 namespace Gache.Compare.Subjects;
 
@@ -30,6 +29,9 @@ internal sealed class Workbench : IDisposable
 
     /// <summary>A client for requests that are not part of the load.</summary>
     public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromSeconds(2) };
+
+    /// <summary>A command that starts each server, and becomes its process; empty for none.</summary>
+    public string[] Launcher { get; set; } = [];
 
     /// <summary>Returns the path of a program that the script has built.</summary>
     public static string Built(string variable) =>
@@ -69,9 +71,17 @@ internal sealed class Workbench : IDisposable
     /// <summary>Starts a server; its output goes to a log in <see cref="Folder"/>.</summary>
     public MeasuredServer Start(string name, string program, params string[] arguments)
     {
-        var process = new MeasuredServer(name, program, arguments, Folder);
+        string[] command = [.. Launcher, program, .. arguments];
+        var process = new MeasuredServer(name, command[0], command[1..], Folder);
         processes.Add(process);
         return process;
+    }
+
+    /// <summary>Kills a server, and starts it again with its arguments.</summary>
+    public MeasuredServer Restart(MeasuredServer process)
+    {
+        Remove(process);
+        return Start(process.Name, process.Program, process.Arguments);
     }
 
     /// <summary>Ends a process that is no longer needed.</summary>
@@ -128,7 +138,9 @@ internal sealed class Workbench : IDisposable
         string fileSystem = FirstLine("findmnt", "--noheadings", "--output", "FSTYPE", "--target", Folder);
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{TimeProvider.System.GetUtcNow():yyyy-MM-dd}, gache {FirstLine("git", "-C", Root, "rev-parse", "--short", "HEAD")}, .NET {Environment.Version}, {Environment.ProcessorCount} processors ({processor}) shared by load and servers, data on {fileSystem}, {RuntimeInformation.OSDescription}, load before the run {load}; medians of {options.Rounds} interleaved rounds of {options.Duration.TotalSeconds:0} s [least-most].");
+            $"{TimeProvider.System.GetUtcNow():yyyy-MM-dd}, .NET {Environment.Version}, "
+            + $"{Environment.ProcessorCount} processors ({processor}), {fileSystem}, load {load}; "
+            + $"medians of {options.Rounds} interleaved rounds of {options.Duration.TotalSeconds:0} s [least-most].");
     }
 
     public void Dispose()
