@@ -46,13 +46,15 @@ public sealed class SlowLinkTests : IDisposable
     public void The_log_does_not_grow_for_ever_for_a_member_whose_link_is_slower_than_the_writes()
     {
         StartBehindLink(bytesPerSecond: 100_000);
-        for (int n = 0; n < 6 * Keys; n++)
+        List<ulong> writesInLog = []; // most entries only lead to a fixed index, and take next to no space
+        for (int n = 0; n < 8 * Keys; n++)
         {
             Write();
+            writesInLog.Add(room.Leader.Core.LastIndex);
             room.Tick();
+            writesInLog.RemoveAll(index => index < room.Leader.Core.FirstIndex);
+            Assert.InRange(writesInLog.Count, 0, 5 * Keys);
         }
-
-        Assert.InRange(room.Leader.Core.LastIndex - room.Leader.Core.FirstIndex, 0ul, 5ul * Keys);
     }
 
     private void Write() => room.Write($"k{written++ % Keys}", ValueBytes);
