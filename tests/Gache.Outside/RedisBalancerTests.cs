@@ -1,4 +1,3 @@
-using System.Net;
 using Gache.EndToEnd.Harness;
 using Gache.Tests;
 
@@ -92,18 +91,19 @@ public sealed class RedisBalancerTests
         Assert.Contains("hello", await subscriber.ReadAsync(), StringComparison.Ordinal);
     }
 
-    /// <summary>Connects from one local address after the other, until the balancer chooses this node.</summary>
-    private static Task<RespClient> ConnectAsync(Balancer balancer, Node node)
+    /// <summary>Connects until the balancer chooses this node. The other connections stay meanwhile, because HAProxy counts them.</summary>
+    private static async Task<RespClient> ConnectAsync(Balancer balancer, Node node)
     {
-        int tries = 0;
-        return Wait.ForAsync($"the balancer chooses {node.Name}", async () =>
+        List<RespClient> others = [];
+        RespClient found = await Wait.ForAsync($"the balancer chooses {node.Name}", async () =>
         {
-            var from = new IPAddress([127, 0, 0, (byte)(1 + (tries++ % 200))]);
-            RespClient client = await RespClient.OpenAsync(new IPEndPoint(IPAddress.Loopback, balancer.Port), from: from);
+            RespClient client = await RespClient.OpenAsync(balancer.Port);
             if ((await client.AskLineAsync("INFO server")).Contains($"tcp_port:{node.Port}", StringComparison.Ordinal)) return client;
-            client.Dispose();
+            others.Add(client);
             return null;
         });
+        others.ForEach(other => other.Dispose());
+        return found;
     }
 
     /// <summary>Sends a command again if its connection ends before the reply, as client libraries do.</summary>
