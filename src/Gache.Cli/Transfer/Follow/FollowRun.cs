@@ -10,6 +10,9 @@ namespace Gache.Cli.Transfer.Follow;
 /// <summary>Runs <c>gache import --follow</c>. Only the calling thread writes to gache. DESIGN.md has the rules.</summary>
 internal sealed class FollowRun : IDisposable
 {
+    /// <summary>Each batch carries them, so they must be few.</summary>
+    private const int MaxStoredSamples = 128;
+
     private const int MaxWaitingDeliveries = 8;
 
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(100);
@@ -43,6 +46,7 @@ internal sealed class FollowRun : IDisposable
         var start = new ImportStart(source, target, selection, report);
         primaries = start.FindPrimaries(from, clock);
         shards = start.TakeOver(primaries, mayRemove);
+        foreach (SourcePrimary primary in primaries) primary.InheritSamples(shards[0].Note.Samples);
         writer = new ChangeWriter(target, shards, selection, report, KeepAlive);
     }
 
@@ -133,6 +137,7 @@ internal sealed class FollowRun : IDisposable
         if (isClose && !hasCaughtUp) report.Tell("gache has caught up. To switch, stop the writers, and type gache import --finish");
         hasCaughtUp |= isClose;
         _ = PollSource();
+        shards[0].Note.Samples = [.. primaries.SelectMany(one => one.ChooseSamples(1 + (MaxStoredSamples / primaries.Count)))];
         report.Progress = primaries.Exists(static primary => primary.Position is null) ? null : DescribeLag();
     }
 

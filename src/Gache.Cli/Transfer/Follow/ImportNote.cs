@@ -10,6 +10,9 @@ namespace Gache.Cli.Transfer.Follow;
 /// <param name="Database">The database that is selected there.</param>
 internal sealed record SourcePosition(string Id, long Offset, int Database);
 
+/// <summary>Says that the primary with this replication id had reached an offset by a date, in milliseconds since 1970.</summary>
+internal readonly record struct OffsetSample(string Id, long Offset, long Date);
+
 /// <summary>The text that the tool commits with each batch for a shard.</summary>
 /// <param name="Source">The address of the source, without secrets.</param>
 /// <param name="Selection">A digest of the prefix and the database.</param>
@@ -25,6 +28,9 @@ internal sealed record ImportNote(string Source, string Selection, string Layout
     /// <summary>The changes that the shard has, by the digest of their primary's slots. A missing primary needs a new copy.</summary>
     public Dictionary<string, SourcePosition> Positions { get; } = [];
 
+    /// <summary>The dates of changes that are not applied yet, for the process that takes over.</summary>
+    public List<OffsetSample> Samples { get; set; } = [];
+
     /// <summary>Returns a short name for a text.</summary>
     public static string DigestOf(string text) => Convert.ToHexString(XxHash3.Hash(Encoding.UTF8.GetBytes(text)));
 
@@ -36,6 +42,12 @@ internal sealed record ImportNote(string Source, string Selection, string Layout
         var note = new ImportNote(source, selection, layout) { AnsweredRequest = request, IsComplete = complete == bool.TrueString };
         foreach (string[] parts in positions.Select(static line => line.Split(' ')))
         {
+            if (parts is [var id, _, _] && NumberOf(parts[1]) is { } reached && NumberOf(parts[2]) is { } date)
+            {
+                note.Samples.Add(new OffsetSample(id, reached, date));
+                continue;
+            }
+
             if (parts.Length != 4 || NumberOf(parts[2]) is not { } offset || NumberOf(parts[3]) is not { } database) return null;
             note.Positions[parts[0]] = new SourcePosition(parts[1], offset, (int)database);
         }
@@ -47,5 +59,6 @@ internal sealed record ImportNote(string Source, string Selection, string Layout
 
     /// <summary>Returns the text.</summary>
     public string Encode() => $"{Source}\n{Selection}\n{Layout}\n{AnsweredRequest}\n{IsComplete}"
-        + string.Concat(Positions.Select(static one => $"\n{one.Key} {one.Value.Id} {one.Value.Offset} {one.Value.Database}"));
+        + string.Concat(Positions.Select(static one => $"\n{one.Key} {one.Value.Id} {one.Value.Offset} {one.Value.Database}"))
+        + string.Concat(Samples.Select(static one => $"\n{one.Id} {one.Offset} {one.Date}"));
 }

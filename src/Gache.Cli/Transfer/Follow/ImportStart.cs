@@ -54,7 +54,9 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
             shard.TakeOver(owner, new ImportNote(source.Name, keys, layout));
 
             // Only now has the last owner stopped.
-            Dictionary<string, SourcePosition> known = (resumes ? ImportNote.Parse(shard.Mark.Note)?.Positions : null) ?? [];
+            ImportNote? earlier = resumes ? ImportNote.Parse(shard.Mark.Note) : null;
+            Dictionary<string, SourcePosition> known = earlier?.Positions ?? [];
+            shard.Note.Samples = earlier?.Samples ?? [];
             foreach (SourcePrimary primary in primaries.Where(one => known.ContainsKey(one.Name)))
                 shard.Note.Positions[primary.Name] = known[primary.Name];
             if (shard.Mark.Note.Length > 0) primaries.ForEach(static primary => primary.CopiedKeys = 0);

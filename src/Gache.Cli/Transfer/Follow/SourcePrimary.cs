@@ -11,10 +11,10 @@ internal sealed class SourcePrimary
     /// <summary>The samples of about a day. Without further ones, the dates of changes are taken too late.</summary>
     private const int MaxSamples = 100_000;
 
-    private readonly Queue<(string Id, long Offset, long Date)> samples = new(); // offsets that the primary had reached by a date
     private readonly RespSession session;
     private readonly TimeProvider clock;
     private readonly int slot;
+    private Queue<OffsetSample> samples = new();
 
     /// <summary>Asks the primary of some slots for its status.</summary>
     public SourcePrimary(RespEndpoint endpoint, RespSession session, SlotSet slots, TimeProvider clock)
@@ -67,7 +67,7 @@ internal sealed class SourcePrimary
         if (Status["master_replid"] is not { } id || Status.Number("master_repl_offset") is not { } offset)
             throw new TransferException($"{session.Name} does not tell its offset. Allow the user INFO, or use --mirror without --follow");
         var head = new SourcePosition(id, offset, 0);
-        if (head != Head && samples.Count < MaxSamples) samples.Enqueue((id, offset, clock.GetUtcNow().ToUnixTimeMilliseconds()));
+        if (head != Head && samples.Count < MaxSamples) samples.Enqueue(new(id, offset, clock.GetUtcNow().ToUnixTimeMilliseconds()));
         Head = head;
     }
 
@@ -77,6 +77,13 @@ internal sealed class SourcePrimary
         while (samples.TryPeek(out var oldest) && (oldest.Id != position.Id || oldest.Offset < position.Offset)) samples.Dequeue();
         return samples.TryPeek(out var next) ? next.Date : clock.GetUtcNow().ToUnixTimeMilliseconds();
     }
+
+    /// <summary>Returns at most so many samples, evenly spread. Leaving one out only makes dates later.</summary>
+    public IEnumerable<OffsetSample> ChooseSamples(int most) => samples.Chunk(1 + (samples.Count / most)).Select(static some => some[^1]);
+
+    /// <summary>Adds the samples that an earlier process has taken of this primary.</summary>
+    public void InheritSamples(IEnumerable<OffsetSample> earlier) =>
+        samples = new(earlier.Where(one => one.Id == Head.Id && one.Offset <= Head.Offset).Concat(samples));
 
     /// <summary>Returns true if <see cref="Position"/> is at or behind another one of the same history.</summary>
     public bool HasReached(SourcePosition goal) => Position is { } own && own.Id == goal.Id && own.Offset >= goal.Offset;
