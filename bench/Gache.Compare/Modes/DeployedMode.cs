@@ -20,15 +20,11 @@ internal static class DeployedMode
     public static Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop) =>
         RunAsync(bench, options, "deployed", stop);
 
-    /// <summary>Adds 2 ms to each sync of every server, as on a cloud's disk. The kernel's filter lets all other calls pass.</summary>
+    /// <summary>Adds 2 ms to each sync of every server, as on a cloud's disk.</summary>
     public static Task RunWithSlowDiskAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
-        bench.Launcher =
-        [
-            Workbench.Find("strace") ?? throw new CompareException("strace is not installed. To install it: apt-get install strace"),
-            "--daemonize", "--follow-forks", "--seccomp-bpf", "--output=/dev/null", "--trace=fsync,fdatasync",
-            "--inject=fsync,fdatasync:delay_exit=2000",
-        ];
+        string library = Workbench.Built("GACHE_COMPARE_SLOW_SYNC");
+        bench.Launcher = ["env", $"LD_PRELOAD={library}", $"LD_AUDIT={library}"];
         return RunAsync(bench, options with { Works = options.Works ?? ["set", "setlarge", "window"] }, "slowdisk", stop);
     }
 
