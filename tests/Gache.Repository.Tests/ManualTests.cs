@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Xunit;
@@ -52,30 +51,20 @@ public sealed partial class ManualTests
     public void The_readmes_in_both_languages_have_the_same_commands() =>
         Assert.Equal(MarkdownCode.Commands(Repository.Read("README.md")), MarkdownCode.Commands(Repository.Read("README.zh.md")));
 
-    /// <summary>The READMEs round the rates to two digits. <c>bench/compare</c> updates only those on the page.</summary>
+    /// <summary><c>bench/compare</c> updates only the page. Its first table is that of three nodes.</summary>
     [Theory]
-    [InlineData("README.md", "gache, one node, Redis protocol", ", ", "three nodes")]
-    [InlineData("README.zh.md", "gache，单节点，Redis 协议", "，", "三个节点")]
-    public void The_readmes_rates_and_versions_are_the_measured_ones(string readme, string oneNode, string comma, string threeNodes)
+    [InlineData("README.md")]
+    [InlineData("README.zh.md")]
+    public void The_readmes_rates_and_versions_are_the_measured_ones(string readme)
     {
-        // The peer's column follows gache's.
-        string expected = $"""
-            | {oneNode} | {Rate("`GET`")} | {Rate("`SET`")} |
-            | {Measured(@"The peer is (\w+ [\d.]*\d)")}{comma}`appendfsync always` | {Rate(@"`GET` \| \S+")} | {Rate(@"`SET` \| \S+")} |
-            | gache{comma}{threeNodes}{comma}HTTP | {HttpRates("gache3")} |
-            | {Measured(@"`etcd3-grpc`: (etcd [\d.]+)")}{comma}{threeNodes}{comma}gRPC | {HttpRates("etcd3-grpc")} |
-            """;
+        foreach (string work in (string[])["`SET`", "`GET`", "`ZRANGE`[^|]*", "`GET` of 50[^|]*", "`SET` of 50[^|]*", "a sliding[^|]*"])
+            AssertHas(readme, $"| {Cell(work, 0)} | {Cell(work, 1)} | {Cell(work, 2)} |");
 
-        AssertHas(readme, expected);
+        AssertHas(readme, Measured(@"\| work \| (\w+ [\d.]+)"));
+        AssertHas(readme, Measured(@"`etcd3-grpc`: (etcd [\d.]+)"));
+        foreach (string method in (string[])["GET", "POST"]) AssertHas(readme, $" {Cell($@"{method} \| 64 \| gache3", 1)} ");
 
-        static string HttpRates(string contestant) => $"{Rate($@"GET \| 64 \| {contestant}")} | {Rate($@"POST \| 64 \| {contestant}")}";
-
-        static string Rate(string firstCells)
-        {
-            double figure = double.Parse(Measured($@"(?m)^\| {firstCells} \| ([\d,]+) "), CultureInfo.InvariantCulture);
-            double unit = Math.Pow(10, Math.Floor(Math.Log10(figure)) - 1);
-            return (Math.Round(figure / unit) * unit).ToString("N0", CultureInfo.InvariantCulture);
-        }
+        static string Cell(string firstCells, int skipped) => Measured($@"(?m)^\| {firstCells} \|(?:[^|]*\|){{{skipped}}} ([\d,.]+) ");
     }
 
     [Fact]
