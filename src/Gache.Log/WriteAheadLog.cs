@@ -286,7 +286,7 @@ public sealed class WriteAheadLog : IDisposable
     {
         long end = encoder.End.Offset;
         Invariant.Holds(end <= segment.Size, $"a batch up to {end} in a segment of {segment.Size} bytes");
-        chain.ZeroTo(end);
+        chain.Claim(start, end);
         segment.File.Write(start, encoder.Written);
         chain.Written = encoder.End;
         Volatile.Write(ref bytesWritten, segment.BytesBefore + end);

@@ -184,7 +184,6 @@ internal sealed class LogRecovery(SegmentFolder folder, SnapshotMark? whole = nu
         segment.BytesBefore = isFirst ? 0 : log.Segments[^1].BytesBefore + log.End.Offset;
         if (!isFirst && syncedUpTo > log.SyncedUpTo) log.SyncedUpTo = syncedUpTo;
         tail.LastWrite = Math.Max(tail.LastWrite, lastWrite);
-        log.IsClosed = false;
         offset += headSize + record.Length;
         return true;
     }

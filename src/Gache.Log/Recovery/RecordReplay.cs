@@ -32,7 +32,6 @@ internal sealed class RecordReplay(RecoveredLog log, SnapshotMark? whole, LogOpt
     public void Step(Segment segment, long offset, ReadOnlySpan<byte> record)
     {
         LogTail tail = log.Tail;
-        log.IsClosed = false;
         switch (RecordBody.TypeOf(record))
         {
             case RecordType.Entry when RecordBody.TryReadEntry(record, out ulong index, out ulong term, out EntryKind kind, out ReadOnlySpan<byte> payload):
@@ -67,7 +66,6 @@ internal sealed class RecordReplay(RecoveredLog log, SnapshotMark? whole, LogOpt
                 if (claimed > new LogPosition(segment.Number, offset)) throw Misplaced(segment, offset, "a batch head says that bytes after it were already synced");
                 if (claimed > log.SyncedUpTo) log.SyncedUpTo = claimed;
                 tail.LastWrite = Math.Max(tail.LastWrite, lastWrite);
-                log.IsClosed = RecordBody.TypeOf(record) == RecordType.ClosingMark;
                 break;
 
             case RecordType.SegmentStart when log.Passed is not null && RecordBody.TryReadSegmentStart(record, out SegmentStart start) && GoesOnWith(start):

@@ -27,9 +27,6 @@ internal sealed class RecoveredLog
     /// <summary>The highest position that a batch head proves to be synced.</summary>
     public LogPosition SyncedUpTo { get; set; }
 
-    /// <summary>True if the last record is a closing mark.</summary>
-    public bool IsClosed { get; set; }
-
     public CutTail? Cut { get; set; }
 
     /// <summary>The damage that recovery must read around, or null if there is none.</summary>

@@ -24,17 +24,14 @@ internal static class TailRewrite
         log.Unused.Clear();
         if (log.Segments.Count == 0) return;
         Segment last = log.Segments[^1];
-        last.ZeroedTo = log.IsClosed ? log.End.Offset : Math.Clamp(last.File.WrittenLength, log.End.Offset, last.Size);
+        last.ZeroedTo = Math.Clamp(last.File.WrittenLength, log.End.Offset, last.Size);
         if (Planted.Is(PlantedFault.RecoveredTailTrusted)) return;
         long from = log.SyncedUpTo.Segment == last.Number ? log.SyncedUpTo.Offset : SegmentHead.Size;
         Rewrite(last.File, from, log.End.Offset);
-        if (!log.IsClosed)
-        {
-            // Zeroes without reading first: old records may be on the disk although the page cache shows zeros. After a clean stop this can wait. A later process may have
-            // written records after the closing mark and lost them in a power failure. SegmentChain.ZeroTo zeroes that part before it is used.
-            ZeroFill.Write(last.File, log.End.Offset, last.ZeroedTo);
-        }
 
+        // Zeroes without reading first: old records may be on the disk although the page cache shows zeros. A closing mark is no excuse:
+        // a later process may have written records after it, and lost only the first of them in a power failure.
+        ZeroFill.Write(last.File, log.End.Offset, last.ZeroedTo);
         last.File.Sync();
         folder.Sync();
     }

@@ -22,7 +22,7 @@ internal sealed class Segment(IFile file, SegmentHead head, long zeroedTo)
     /// <summary>Returns the same segment, read through another open handle of its file.</summary>
     public Segment Through(IFile another) => new(another, head, ZeroedTo);
 
-    /// <summary>The offset up to which the file is written or zero-filled, and synced. No batch may reach beyond it.</summary>
+    /// <summary>The offset up to which the file is zero-filled, or claimed for batches. Further zeros begin here.</summary>
     public long ZeroedTo
     {
         get => Volatile.Read(ref zeroed);

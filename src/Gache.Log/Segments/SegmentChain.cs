@@ -8,10 +8,17 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
 {
     private const int SpareTries = 16; // tries per segment to create the next one on a full disk; they begin at its half, so half as many happen
 
-    private readonly Lock preparing = new(); // held while files are prepared or deleted; the writer takes it only when it is ahead of the preparation
+    /// <summary>With batches of this size, zeros cost the disk more than they save. See DESIGN.md, "Zeros".</summary>
+    private const int LargeBatchBytes = 64 << 10;
+
+    private const int AveragedBatches = 16;
+
+    private readonly Lock preparing = new(); // held while files are prepared or deleted; the writer takes it for the next segment
+    private readonly Lock zeroing = new(); // held for one step of zeros; the writer takes it only when it is ahead of them
     private readonly Lock gate = new(); // guards the list, held for a few instructions
     private readonly List<Segment> chain = [.. segments];
     private Segment? spare;
+    private volatile int usualBatchBytes; // a moving average
     private long spareAfter; // after the disk was too full for the next segment: try again beyond this offset
     private LogPosition written;
     private LogPosition synced;
@@ -75,11 +82,7 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
     {
         get
         {
-            lock (gate)
-            {
-                Segment last = chain[^1];
-                return last.ZeroedTo < Math.Min(last.Size, written.Offset + (folder.Options.ZeroAhead / 2)) || WantsSpare || chain[0].Number <= deletableUpTo;
-            }
+            lock (gate) return WantsZeros(folder.Options.ZeroAhead / 2) || WantsSpare || chain[0].Number <= deletableUpTo;
         }
     }
 
@@ -127,12 +130,13 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
         }
     }
 
-    /// <summary>Makes sure that the last segment is zeroed up to here and far enough beyond, so that no old record can follow. Usually this was done long ago.</summary>
-    public void ZeroTo(long end)
+    /// <summary>Takes a part of the last segment for a batch, so that no zeros are written there afterwards.</summary>
+    public void Claim(long start, long end)
     {
+        usualBatchBytes += (int)(end - start - usualBatchBytes) / AveragedBatches;
         Segment last = Last;
-        if (last.ZeroedTo >= Math.Min(last.Size, end + RecordFormat.HeadSize)) return;
-        lock (preparing) Zero(last.File, last, Math.Min(last.Size, end + ZeroFill.StepBytes));
+        if (last.ZeroedTo >= end) return;
+        lock (zeroing) last.ZeroedTo = Math.Max(last.ZeroedTo, end);
     }
 
     /// <summary>Moves on to the next segment. The caller has synced the last one.</summary>
@@ -162,26 +166,29 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
         }
     }
 
+    private bool WantsZeros(int bytesAhead)
+    {
+        lock (gate) return usualBatchBytes < LargeBatchBytes && chain[^1].ZeroedTo < Math.Min(chain[^1].Size, written.Offset + bytesAhead);
+    }
+
     private bool TryZeroStep()
     {
         lock (preparing)
         {
+            if (!WantsZeros(folder.Options.ZeroAhead)) return false;
             Segment last = Last;
-            long wanted = Math.Min(last.Size, Written.Offset + folder.Options.ZeroAhead);
-            if (last.ZeroedTo >= wanted) return false;
             // The system reports a failed write-back once to each open file. A sync on the writer's own file could take the error that the writer must see.
             using IFile file = folder.OpenAnother(last);
-            Zero(file, last, Math.Min(last.ZeroedTo + ZeroFill.StepBytes, last.Size));
+            lock (zeroing)
+            {
+                long to = Math.Min(last.ZeroedTo + ZeroFill.StepBytes, last.Size);
+                ZeroFill.Write(file, last.ZeroedTo, to);
+                last.ZeroedTo = to;
+            }
+
+            file.Sync();
             return true;
         }
-    }
-
-    private static void Zero(IFile file, Segment segment, long to)
-    {
-        if (segment.ZeroedTo >= to) return;
-        ZeroFill.Write(file, segment.ZeroedTo, to);
-        file.Sync();
-        segment.ZeroedTo = to;
     }
 
     private void MakeSpare()

@@ -246,7 +246,7 @@ public class RecoveryTests
         test.Open();
         Assert.Equal(1ul, test.Recovered.LastIndex);
         test.WriteAndSync(entries: Range(2, 10, term: 5));
-        int pages = ZeroFill.StepBytes / Page; // the file is filled with zeros up to here
+        int pages = ZeroFill.StepBytes / Page; // past the first step of zeros
         test.WriteAndSync(entries: [.. Range(12, pages - 1, term: 5), Of(11 + (ulong)pages, term: 5, Page - RecordFormat.BatchHeadSize)]);
         test.Files.Kill();
         test.Open();
