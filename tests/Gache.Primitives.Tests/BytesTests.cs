@@ -96,4 +96,8 @@ public sealed class BytesTests
     [Fact]
     public void A_checksum_can_be_continued() => Gen.Select(Gen.Byte.Array[0, 64], Gen.Byte.Array[0, 64]).Sample((first, second) =>
         Crc32C.Compute([.. first, .. second]) == Crc32C.Compute(second, Crc32C.Compute(first)));
+
+    [Fact]
+    public void Many_bytes_have_the_checksum_of_their_short_pieces() => Gen.Select(Gen.Byte.Array[6_000, 20_000], Gen.UInt).Sample(
+        (bytes, seed) => Crc32C.Compute(bytes, seed) == bytes.Chunk(100).Aggregate(seed, (crc, piece) => Crc32C.Compute(piece, crc)));
 }
