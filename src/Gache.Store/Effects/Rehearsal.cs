@@ -21,6 +21,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
 
     private const int EnoughBytes = 4 << 20;
     private const int KeptBytes = 64 * 1024;
+    private const int KeptEffectsBytes = 1 << 20; // a new buffer for each batch of large values would cause full collections
     private const int KeptKeys = 64;
 
     /// <summary>The work of a change: it is made, undone, and made again by apply.</summary>
@@ -199,7 +200,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         // Replies that rest on pending effects are true only if those are committed, which an entry after them proves.
         bool needsEntry = effects.Length > 0 || parts.Count > 0 || hasMetExpired || (restsOnPending && hasReplies);
         byte[][] entries = needsEntry ? EncodeEntries() : [];
-        effects.ClearAndTrim(KeptBytes);
+        effects.ClearAndTrim(KeptEffectsBytes);
         receipts.ClearAndTrim(KeptBytes);
         return entries;
     }
