@@ -1,3 +1,5 @@
+using System.Numerics;
+
 namespace Gache.Store.Time;
 
 /// <summary>The slots with records that expire, the earliest first: a heap that knows the place of each slot.</summary>
@@ -5,7 +7,7 @@ namespace Gache.Store.Time;
 internal sealed class DueSlots
 {
     private readonly List<(ulong At, int Slot)> heap = [];
-    private readonly Dictionary<int, int> places = [];
+    private int[] places = []; // by slot; a place counts only if the heap has that slot there
 
     /// <summary>The earliest time at which a record expires, in the shard's time, or <see cref="ulong.MaxValue"/> if none does.</summary>
     public ulong NextAt { get; private set; } = ulong.MaxValue;
@@ -16,13 +18,15 @@ internal sealed class DueSlots
     /// <summary>Sets the time at which a slot's next record expires, or null if none does.</summary>
     public void Set(int slot, ulong? at)
     {
-        bool isThere = places.TryGetValue(slot, out int place);
+        int place = slot < places.Length ? places[slot] : 0;
+        bool isThere = place < heap.Count && heap[place].Slot == slot;
         if (at is not { } moment)
         {
             if (isThere) RemoveAt(place);
         }
         else if (!isThere)
         {
+            if (slot >= places.Length) Array.Resize(ref places, (int)BitOperations.RoundUpToPowerOf2((uint)slot + 1));
             heap.Add(default);
             Rise(heap.Count - 1, (moment, slot));
         }
@@ -37,13 +41,11 @@ internal sealed class DueSlots
     public void Clear()
     {
         heap.Clear();
-        places.Clear();
         NextAt = ulong.MaxValue;
     }
 
     private void RemoveAt(int place)
     {
-        places.Remove(heap[place].Slot);
         (ulong At, int Slot) last = heap[^1];
         heap.RemoveAt(heap.Count - 1);
         if (place < heap.Count) Settle(place, last);
