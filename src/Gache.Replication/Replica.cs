@@ -625,7 +625,7 @@ public sealed class Replica : ITransportEvents
     /// <returns>True if there is more to do at once.</returns>
     private bool Step()
     {
-        (bool more, bool isLent) = (false, loan.IsOut);
+        (bool more, bool isLent, bool areReadsLeft) = (false, loan.IsOut, false);
         try
         {
             if (isLent)
@@ -656,7 +656,7 @@ public sealed class Replica : ITransportEvents
                 more = Apply() || proposal == NextProposal.AtOnce || (proposal == NextProposal.AfterApply && state.AppliedIndex != applied);
                 more |= waits.SeeChanges() && (writes.Count > 0 || reads.Count > 0);
                 ItemWaits.SeeChanges();
-                if (!expiry.HoldsReads) more |= reads.ServeConfirmed();
+                areReadsLeft = !expiry.HoldsReads && reads.ServeConfirmed(inSlices: state.AppliedIndex == applied && writes.Count == 0);
                 while (inspections.TryDequeue(out Action<bool>? look)) look(!state.IsLoading);
                 Observe();
                 isLent = !state.HasEnded && (applier.TryLend() || (proposal == NextProposal.LongRequest && rehearser.TryLend()));
@@ -669,8 +669,8 @@ public sealed class Replica : ITransportEvents
         }
 
         more |= Publish();
-        bool answersFirst = more && answers.Count >= Answers.Many;
-        if (answersFirst) answers.AfterStep(guard.Signal);
+        bool answersFirst = areReadsLeft || (more && answers.Count >= Answers.Many);
+        if (answersFirst && guard.TrySuspend()) answers.AfterStep(guard.Resume);
         answers.HandOver();
         return more && !answersFirst && !isLent; // the end of the loan starts the next step
     }

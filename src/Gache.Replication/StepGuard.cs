@@ -10,6 +10,8 @@ internal sealed class StepGuard(Func<bool> step, Action afterwards, Action<Actio
     private const int MaxRounds = 16;
 
     private int signals;
+    private uint resumptions;
+    private bool isSuspended;
 
     /// <summary>Signals that something was queued. Runs the step unless it is running already.</summary>
     public void Signal() => Signal(afterwards);
@@ -19,6 +21,22 @@ internal sealed class StepGuard(Func<bool> step, Action afterwards, Action<Actio
     public void Signal(Action tell)
     {
         if (Interlocked.Increment(ref signals) == 1) Run(tell);
+    }
+
+    /// <summary>Returns true if the caller must call <see cref="Resume"/> after the step. One such call is under way at a time.</summary>
+    public bool TrySuspend() => !Interlocked.Exchange(ref isSuspended, true);
+
+    /// <summary>Continues work that a step has left in order to give its answers. Now and then another thread takes it over.</summary>
+    public void Resume()
+    {
+        if (++resumptions % MaxRounds == 0)
+        {
+            handOver(Resume);
+            return;
+        }
+
+        Interlocked.Exchange(ref isSuspended, false);
+        Signal();
     }
 
     /// <summary>

@@ -46,4 +46,23 @@ public sealed class StepGuardTests
         },
         () => answered++,
         static _ => Assert.Fail("one thread is enough"));
+
+    [Fact]
+    public void Work_that_is_resumed_again_and_again_passes_to_another_thread()
+    {
+        Queue<Action> elsewhere = [];
+        int steps = 0;
+        var guard = new StepGuard(() => ++steps < 0, static () => { }, elsewhere.Enqueue);
+
+        for (int i = 0; i < 16; i++)
+        {
+            Assert.True(guard.TrySuspend());
+            guard.Resume();
+        }
+
+        Assert.False(guard.TrySuspend()); // or this thread would go on beside the other one
+        Assert.Equal(15, steps);
+        Assert.Single(elsewhere)();
+        Assert.Equal(16, steps);
+    }
 }

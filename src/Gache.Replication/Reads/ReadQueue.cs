@@ -15,6 +15,9 @@ internal sealed class ReadQueue(
     StepState state, RequestLimits limits, Answers answers, ConditionWaits waits, FollowerReads follower, Freshness freshness,
     TimeProvider time)
 {
+    /// <summary>About 0.3 ms. Clients can read the replies of one slice while the next one runs.</summary>
+    private const long WorkOfSlice = 700_000;
+
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly PendingReads pending = new();
@@ -79,12 +82,13 @@ internal sealed class ReadQueue(
     }
 
     /// <summary>Serves the confirmed reads whose index is applied.</summary>
+    /// <param name="inSlices">True to stop after little work. Beside writes, that would leave reads too small a share.</param>
     /// <returns>True if the next step must follow: requests have used up the work of this one (P10), or need a time entry.</returns>
-    public bool ServeConfirmed()
+    public bool ServeConfirmed(bool inSlices)
     {
         bool neededEntry = Overdue.NeedEntry;
-        bool isLeft = ServeConfirmed(pending, ownTime);
-        if (follower.Pending.Count > 0) isLeft |= ServeConfirmed(follower.Pending, leadersTime);
+        bool isLeft = ServeConfirmed(pending, ownTime, inSlices);
+        if (follower.Pending.Count > 0) isLeft |= ServeConfirmed(follower.Pending, leadersTime, inSlices);
         return isLeft || (Overdue.NeedEntry && !neededEntry);
     }
 
@@ -119,13 +123,14 @@ internal sealed class ReadQueue(
     }
 
     /// <summary>Serves reads at a time. Returns true if they have used up the work of this step.</summary>
-    private bool ServeConfirmed(PendingReads reads, Func<Moment> now)
+    private bool ServeConfirmed(PendingReads reads, Func<Moment> now, bool inSlices)
     {
         hasBegunKeys = false;
         long lastPacking = store.PackingWork + KeyValueStore.MaxPackingWork;
         long lastScan = store.ScanWork + (ScanQuery.MaxBlocksOfPage / 2); // one search of all slots is enough for a step
         for (int left = 0; !(hasBegunKeys && keys.IsFull) && store.PackingWork < lastPacking && store.ScanWork < lastScan; left--)
         {
+            if (inSlices && hasBegunKeys && keys.Work > WorkOfSlice && reads.Count > 0) break;
             if (left <= 0 && !state.IsLoading) left = ExpectNext(reads);
             RoundOperation? repeated = Overdue.TakeServable(state.AppliedIndex);
             if ((repeated ?? reads.TakeServable(state.AppliedIndex)) is not { } read) return false;

@@ -58,6 +58,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>True if no further command may begin now, because the store's owner has other work.</summary>
     public virtual bool IsFull => work >= MaxWork || meter.IsFull;
 
+    /// <summary>The work of all commands since <see cref="Begin"/>.</summary>
+    public long Work => work;
+
     /// <summary>The measured limits of commands; null if only their work is counted.</summary>
     public CommandLimits? Limits { get; set; }
 
