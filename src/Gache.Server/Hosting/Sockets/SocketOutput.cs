@@ -5,15 +5,16 @@ using System.Runtime.InteropServices;
 
 namespace Gache.Server.Hosting.Sockets;
 
-/// <summary>Sends bytes to a client. A small answer goes straight to the kernel. All other bytes wait in a pipe.</summary>
+/// <summary>Sends bytes to a client. A small answer, which would not fill the pipe, goes straight to the kernel.</summary>
 /// <remarks>A flush that waits continues on the thread that ends its wait, so its caller must never block.</remarks>
 /// <param name="socket">A socket that does not block.</param>
 /// <param name="options">The memory and the bounds of the pipe.</param>
 internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWriter
 {
     private const int OwnBytes = 512;
-    private const int SmallBytes = 4 * 1024;
+    private const int HeldBytes = 4 * 1024; // a longer answer is sent at once, while the processor's cache still has it
 
+    private readonly int maxSmallBytes = (int)Math.Max(HeldBytes, options.PauseWriterThreshold - 1);
     private readonly byte[] own = new byte[OwnBytes];
     private readonly Lock gate = new(); // for the small answer, from its flush until it is sent
     private readonly SocketSignal writable = new();
@@ -111,19 +112,21 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     {
         SendFlushed();
         int wanted = Math.Max(1, sizeHint);
-        if (isInPipe || wanted > SmallBytes - smallBytes)
+        if (isInPipe || wanted > maxSmallBytes - smallBytes)
         {
             MoveToPipe(from: 0);
             return pipe.Writer.GetMemory(sizeHint);
         }
 
-        if (rented is null && wanted > OwnBytes - smallBytes)
+        if (wanted > Small.Length - smallBytes)
         {
-            rented = ArrayPool<byte>.Shared.Rent(SmallBytes);
-            own.AsSpan(0, smallBytes).CopyTo(rented);
+            byte[] larger = ArrayPool<byte>.Shared.Rent(wanted > HeldBytes - smallBytes ? maxSmallBytes : HeldBytes);
+            Small.AsSpan(0, smallBytes).CopyTo(larger);
+            if (rented is not null) ArrayPool<byte>.Shared.Return(rented);
+            rented = larger;
         }
 
-        return Small.AsMemory(smallBytes);
+        return Small.AsMemory(smallBytes..Math.Min(Small.Length, maxSmallBytes));
     }
 
     /// <inheritdoc/>
@@ -143,7 +146,7 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
         SendFlushed();
         if (smallBytes == 0 || Volatile.Read(ref waitingBytes) > 0 || needsPipe) return FlushPipeAsync(from: 0, cancellationToken);
         isFlushed = true;
-        if (HeldSends.TryAdd(this)) return default;
+        if (smallBytes <= HeldBytes && HeldSends.TryAdd(this)) return default;
         SendFlushed();
         return Volatile.Read(ref waitingBytes) == 0 ? default : pipe.Writer.FlushAsync(cancellationToken); // the client may be gone
     }
