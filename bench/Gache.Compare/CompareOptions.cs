@@ -38,4 +38,12 @@ internal sealed record CompareOptions
 
     /// <summary>Returns whether this contestant takes part.</summary>
     public bool Wants(string name) => Only is null || Only.Contains(name);
+
+    /// <summary>Checks that a mode has each work that was asked for.</summary>
+    /// <exception cref="CompareException">It lacks one.</exception>
+    public void CheckWorks(IReadOnlyCollection<string> known)
+    {
+        if (Works?.Except(known).FirstOrDefault() is { } unknown)
+            throw new CompareException($"there is no work {unknown}. Choose from {string.Join(',', known)}");
+    }
 }

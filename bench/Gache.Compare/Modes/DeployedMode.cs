@@ -30,6 +30,7 @@ internal static class DeployedMode
 
     private static async Task RunAsync(Workbench bench, CompareOptions options, string mode, CancellationToken stop)
     {
+        options.CheckWorks([.. WorksWith(script: "").Select(static work => work.Name)]);
         string tool = RedisBenchmarkLoad.FindTool();
         string circumstances = bench.Circumstances(options);
         RedisProgram peer = RedisProgram.FindAll().FirstOrDefault(static program => program.HasWaitAof)

@@ -29,9 +29,7 @@ internal sealed class RedisServerMode(Workbench bench, CompareOptions options)
         if (options.Other is not null && !File.Exists(options.Other))
             throw new CompareException($"the program {options.Other} does not exist");
 
-        if (options.Works?.Except(Works).FirstOrDefault() is { } unknown)
-            throw new CompareException($"there is no work {unknown}. Choose from {string.Join(',', Works)}");
-
+        options.CheckWorks(Works);
         return new RedisServerMode(bench, options.OrOnly(One, Valkey, Redis, BareRedis)).CompareAsync(stop);
     }
 

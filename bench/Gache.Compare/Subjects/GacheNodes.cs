@@ -54,8 +54,7 @@ internal sealed class GacheNodes
     /// <summary>Starts or restarts one node and waits until it is ready.</summary>
     public async Task StartAsync(int number, CancellationToken stop)
     {
-        if (processes[number] is { } old) bench.Remove(old);
-        processes[number] = bench.Start(name, program, arguments[number]);
+        processes[number] = processes[number] is { } old ? bench.Restart(old) : bench.Start(name, program, arguments[number]);
         await bench.AnswersAsync(processes[number], $"http://{Addresses[number]}/readyz", stop).ConfigureAwait(false);
     }
 

@@ -81,7 +81,8 @@ internal sealed class Workbench : IDisposable
     public MeasuredServer Restart(MeasuredServer process)
     {
         Remove(process);
-        return Start(process.Name, process.Program, process.Arguments);
+        processes.Add(new MeasuredServer(process.Name, process.Program, process.Arguments, Folder)); // these include the launcher
+        return processes[^1];
     }
 
     /// <summary>Ends a process that is no longer needed.</summary>
