@@ -1,3 +1,4 @@
+using System.Net;
 using Gache.EndToEnd.Harness;
 using Gache.Tests;
 
@@ -26,6 +27,20 @@ public sealed class RedisBalancerTests
     {
         await using Balancer balancer = await Balancer.StartNginxForRedisAsync(await Shard.StartAsync(3, Options));
         await LoseNodeAsync(balancer, static node => node.Process.KillAsync()); // a dying process may still accept a connection
+    });
+
+    [Fact]
+    public Task HAProxy_keeps_a_machine_at_one_node() => StallMeter.RoundWithDiskAsync(TimeSpan.FromSeconds(1), async () =>
+    {
+        await using Balancer balancer = await Balancer.StartHaproxyAsync("haproxy-redis.cfg", await Shard.StartAsync(3, Options));
+        HashSet<string> ports = [];
+        for (int n = 0; n < 20; n++)
+        {
+            using RespClient client = await RespClient.OpenAsync(balancer.Port);
+            ports.Add(await client.AskLineAsync("CONFIG GET port"));
+        }
+
+        Assert.Single(ports);
     });
 
     /// <summary>The restart is the last step of adding a password: it ends <c>nopass</c>.</summary>
@@ -91,19 +106,18 @@ public sealed class RedisBalancerTests
         Assert.Contains("hello", await subscriber.ReadAsync(), StringComparison.Ordinal);
     }
 
-    /// <summary>Connects until the balancer chooses this node. The other connections stay meanwhile, because HAProxy counts them.</summary>
-    private static async Task<RespClient> ConnectAsync(Balancer balancer, Node node)
+    /// <summary>Connects from one address after another, until the balancer chooses this node.</summary>
+    private static Task<RespClient> ConnectAsync(Balancer balancer, Node node)
     {
-        List<RespClient> others = [];
-        RespClient found = await Wait.ForAsync($"the balancer chooses {node.Name}", async () =>
+        byte machine = 1;
+        return Wait.ForAsync($"the balancer chooses {node.Name}", async () =>
         {
-            RespClient client = await RespClient.OpenAsync(balancer.Port);
+            var from = new IPAddress([127, 0, 0, ++machine]);
+            RespClient client = await RespClient.OpenAsync(new IPEndPoint(IPAddress.Loopback, balancer.Port), from: from);
             if ((await client.AskLineAsync("INFO server")).Contains($"tcp_port:{node.Port}", StringComparison.Ordinal)) return client;
-            others.Add(client);
+            client.Dispose();
             return null;
         });
-        others.ForEach(other => other.Dispose());
-        return found;
     }
 
     /// <summary>Sends a command again if its connection ends before the reply, as client libraries do.</summary>

@@ -98,7 +98,7 @@ public sealed class WatchTests
         ComesBack(await TickAsync(node.AskAsync("GET", "/watch?prefix=", $"{EventSource}Last-Event-ID: {id}\r\n"), watches), "no-leader");
         ComesBack(await TickAsync(node.AskAsync("GET", "/watch?prefix=", EventSource), watches), "no-leader");
 
-        node.Host.AnnounceStop();
+        node.Host.Dispatcher.EndWatches();
         ComesBack(await node.AskAsync("GET", "/watch?prefix=", EventSource), "shutting-down");
         AssertProblem.Is(await node.AskAsync("GET", "/watch?prefix=", Program), 503, "shutting-down", isRetryable: true);
     }

@@ -40,6 +40,9 @@ internal sealed record ApiSettings
     /// </summary>
     public int BufferBytes { get; init; } = LargestBufferBytes;
 
+    /// <summary>The clock of routing, and of the times at which connections close.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <summary>The largest batch, in bytes. It leaves room for others in its budget.</summary>
     public int MaxRequestBytes => (int)Math.Min(ManyLimits.MaxBatchBytes, Memory.LargestPartBytes / 4 * 3);
 

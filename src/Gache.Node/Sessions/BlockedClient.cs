@@ -22,6 +22,7 @@ internal sealed class BlockedClient : IDisposable
         IClientConnection connection = session.Connection;
         if (session.Reply.Unflushed > 0) await connection.FlushAsync().ConfigureAwait(false);
         if (connection.IsGone) session.IsEnding = true; // nobody would get the item
+        if (connection.Stopping.IsCancellationRequested) session.IsEnding = true; // the worker's other connections are closing
         if (session.IsEnding) return;
         session.Deadline.Start(); // it is not armed, but limits the wait for a stopped shard
         using var client = new BlockedClient();

@@ -156,9 +156,8 @@ internal sealed class ApiHost : IAsyncDisposable
     /// <param name="saved">The copy that is still there after a restart; null for none.</param>
     public void KeepAccess(ISavedAccess? saved) => Parts.Access?.Start(new AccessKey(Parts.Router, () => Parts.Shard).AskAsync, saved);
 
-    /// <summary>Makes <c>/readyz</c> say that the node is stopping, and ends all watches.</summary>
-    /// <remarks>With a Sentinel they end when the port closes. Otherwise subscribers would come back to this node.</remarks>
-    public void AnnounceStop() => dispatcher.BeginStop(endsWatches: Settings.Sentinel is null);
+    /// <summary>Makes <c>/readyz</c> say that the node is stopping.</summary>
+    public void AnnounceStop() => dispatcher.BeginStop();
 
     /// <summary>Returns what <c>/readyz</c> says, in one line.</summary>
     public string ReadyLine() => string.Join("; ", dispatcher.JudgeReadiness().Lines);
@@ -170,7 +169,10 @@ internal sealed class ApiHost : IAsyncDisposable
         await redis!.LetClientsMoveAsync().ConfigureAwait(false);
         using var end = new CancellationTokenSource(deadline);
         Task closing = app.StopAsync(end.Token);
-        dispatcher.BeginStop();
+
+        // Subscribers go last: they cannot come back to this node then, and a worker that loses its subscription holds no job.
+        await Task.WhenAny(closing, Task.Delay(PendingClose.LongestWait, Parts.Router.Time)).ConfigureAwait(false);
+        dispatcher.EndWatches();
         await closing.ConfigureAwait(false);
     }
 

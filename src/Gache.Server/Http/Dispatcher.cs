@@ -90,15 +90,16 @@ internal sealed partial class Dispatcher
         docs = new DocsPage(settings);
     }
 
-    /// <summary>Makes <c>/readyz</c> say that the node is stopping, so that load balancers send no more requests. Ends all watches, because they never end by
-    /// themselves, and all backups, because they may take long.</summary>
-    /// <param name="endsWatches">False to let watches and subscriptions go on until another call.</param>
-    public void BeginStop(bool endsWatches = true)
+    /// <summary>Makes <c>/readyz</c> say that the node is stopping, so that load balancers send no more requests.</summary>
+    /// <remarks>It ends all backups, because they may take long.</remarks>
+    public void BeginStop()
     {
         isStopping = true;
-        if (endsWatches) stopWatches?.Invoke();
         backups.Stop();
     }
+
+    /// <summary>Ends all watches and subscriptions for a stop, because they never end by themselves.</summary>
+    public void EndWatches() => stopWatches?.Invoke();
 
     /// <summary>Enables watches.</summary>
     /// <param name="source">Returns the node's watches. It is called when a request needs them.</param>

@@ -38,9 +38,6 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
     /// <summary>True if the node has called itself a replica only because of an outage. Clients remember that.</summary>
     public bool WasToldOfOutage { get; set; }
 
-    /// <summary>True if the node stops, and calls itself a replica so that this client of the Sentinels goes to another one.</summary>
-    public bool MustMove { get; set; }
-
     /// <summary>The client's machine.</summary>
     public IPAddress? Host => (remote as IPEndPoint)?.Address;
 
@@ -111,7 +108,7 @@ internal static class ServerSession
     {
         RedisServer server = session.Server;
         bool isCluster = session.SeesCluster(grant);
-        if (session.Details.MustMove) return (isCluster, true);
+        if (server.MovingHosts.Contains(session.Details.Host)) return (isCluster, true);
         if (server.Outage.IsLong)
         {
             session.Details.WasToldOfOutage = true;

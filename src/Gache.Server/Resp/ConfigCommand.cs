@@ -40,8 +40,9 @@ internal static class ConfigCommand
         SettingValues values = server.Live.Values;
         session.Login.Identify(out Grant grant);
         yield return ("databases", Text(Store.Databases.Count));
-        yield return ("replica-read-only", "yes");
-        yield return ("slave-read-only", "yes");
+        string readOnly = session.SeenAs(grant).IsCluster ? "yes" : "no"; // a node that appears as one server forwards each write
+        yield return ("replica-read-only", readOnly);
+        yield return ("slave-read-only", readOnly);
         yield return ("timeout", "0");
         yield return ("save", "");
         yield return ("appendonly", "yes");

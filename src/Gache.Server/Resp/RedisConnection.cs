@@ -53,6 +53,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private readonly List<RespArgs> calls;
     private readonly BudgetShare share;
     private readonly BudgetShare running;
+    private readonly PendingClose close;
     private ReadOnlyMemory<byte> bytes; // from BeginBytes to EndBytes
     private int at; // the first of these bytes that is not read yet
     private int refusedBytes; // of the command after the calls, if it finds no memory to run
@@ -79,6 +80,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         reader = new RespReader(server.Settings.MaxCommandBytes, server.Settings.MaxArguments);
         share = new BudgetShare(server.Arriving);
         running = new BudgetShare(server.Running);
+        close = new PendingClose(input, server.Router.Time);
         ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
         bool isLocal = connection.LocalEndPoint is IPEndPoint local && IPAddress.IsLoopback(local.Address);
         bool lacksTls = !trust.IsEncrypted && !isLocal && server.Settings.Access is { AllowsClearText: false };
@@ -145,8 +147,12 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         connection.Abort();
     }
 
-    /// <summary>Closes the connection as a stop does: the commands that have begun are answered first. Any thread may call it.</summary>
-    public void Close() => connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+    /// <summary>Closes the connection as soon as the commands that have begun are answered. Any thread may call it.</summary>
+    public void Close()
+    {
+        connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+        close.MakeDue();
+    }
 
     /// <inheritdoc/>
     public bool IsAway() => socket is not null && Keepalive.IsUnanswered(socket);
@@ -157,15 +163,16 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     {
         CancellationToken stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
         Stopping = stopping;
-        using CancellationTokenRegistration stop = stopping.Register(static reader => ((PipeReader)reader!).CancelPendingRead(), input);
+        using CancellationTokenRegistration stop = stopping.Register(static pending => ((PendingClose)pending!).Begin(), close);
         try
         {
-            while (!session.IsEnding && !stopping.IsCancellationRequested)
+            while (!session.IsEnding && !close.IsDue)
             {
                 ReadResult read = Monitor is { } monitor ? await MonitorUntilAsync(monitor, ReadAsync().AsTask()).ConfigureAwait(false)
                     : GetsMessages ? await SendMessagesUntilAsync(ReadAsync().AsTask()).ConfigureAwait(false)
                     : await ReadAsync().ConfigureAwait(false);
-                if (stopping.IsCancellationRequested || (read.Buffer.IsEmpty && read.IsCompleted)) break;
+                if (close.IsDue || (read.Buffer.IsEmpty && read.IsCompleted)) break;
+                close.EndPause();
                 if (keptBytes > LargeBytes) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
                 ReadOnlySequence<byte> arrived = BeginBytes(read);
                 for (RespFound found = RespFound.Command; found != RespFound.Incomplete && !session.IsEnding; EndCalls(found))
@@ -192,6 +199,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                 EndBytes();
                 if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
                 received.End(arrived);
+                if (keptBytes == 0 && session.Queue is null) close.BeginPause();
             }
         }
         catch (Exception gone) when (gone is IOException or OperationCanceledException or ConnectionAbortedException)
@@ -218,6 +226,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         received.Dispose();
         share.Dispose();
         running.Dispose();
+        close.Dispose();
     }
 
     /// <inheritdoc/>

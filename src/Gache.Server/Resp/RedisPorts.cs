@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using System.Net;
 using Gache.Node.Clients;
 using Gache.Node.Sessions;
 using Gache.Server.Hosting.Clients;
@@ -50,9 +49,7 @@ internal sealed class RedisPorts : IDisposable
 
         // Other clients, such as those of a balancer, know no second master. They would stop writing too early.
         bool hasOtherMaster = Api.Shard?.Status is { IsLeaderHeard: true } status && status.Leader != status.Node;
-        HashSet<IPAddress?> hosts = [.. Sentinel.Sessions.Values.Select(static session => session.Details.Host)];
-        foreach (RedisSession session in Api.Sessions.Values)
-            session.Details.MustMove = hasOtherMaster && hosts.Contains(session.Details.Host);
+        if (hasOtherMaster) Api.MovingHosts = Sentinel.Sessions.Values.Select(static session => session.Details.Host).ToHashSet();
 
         for (int i = 0; i < RequestsToMove; i++)
         {

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using System.Net;
 using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
@@ -77,6 +78,9 @@ internal sealed class RedisServer : SessionHost
 
     /// <summary>Tells whether the node sends its clients away.</summary>
     public Outage Outage { get; }
+
+    /// <summary>The machines to whose clients a node that stops calls itself a replica, so that they go to another one.</summary>
+    public IReadOnlySet<IPAddress?> MovingHosts { get; set; } = new HashSet<IPAddress?>();
 
     /// <inheritdoc/>
     public override IShard? Shard => node.Shard;

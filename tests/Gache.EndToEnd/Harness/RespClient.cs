@@ -21,9 +21,10 @@ internal sealed class RespClient : IDisposable
 
     public static Task<RespClient> OpenAsync(int port) => OpenAsync(new IPEndPoint(IPAddress.Loopback, port));
 
-    public static async Task<RespClient> OpenAsync(IPEndPoint to, Func<Stream, Task<Stream>>? secure = null)
+    public static async Task<RespClient> OpenAsync(IPEndPoint to, Func<Stream, Task<Stream>>? secure = null, IPAddress? from = null)
     {
         var tcp = new TcpClient { NoDelay = true };
+        if (from is not null) tcp.Client.Bind(new IPEndPoint(from, 0));
         await tcp.ConnectAsync(to);
         Stream stream = tcp.GetStream();
         return new RespClient(tcp, secure is null ? stream : await secure(stream));

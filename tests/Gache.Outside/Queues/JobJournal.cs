@@ -47,10 +47,10 @@ internal sealed class JobJournal(string path) : IDisposable
     }
 
     /// <summary>Returns the longest time within a period in which no plain job was done. Celery keeps others in its memory.</summary>
-    public TimeSpan LongestStandstill(DateTimeOffset from, DateTimeOffset to)
+    public TimeSpan LongestStandstill(DateTimeOffset from, DateTimeOffset to, params int[] lost)
     {
         (long first, long last) = (from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds());
-        IEnumerable<long> plain = doneAt.Where(job => job.Key % 10 is not (3 or 7)).Select(job => job.Value);
+        IEnumerable<long> plain = doneAt.Where(job => job.Key % 10 is not (3 or 7) && !lost.Contains(job.Key)).Select(job => job.Value);
         long[] times = [first, .. plain.Where(time => time > first && time < last).Order(), last];
         return TimeSpan.FromMilliseconds(times.Zip(times[1..], (earlier, later) => later - earlier).Max());
     }

@@ -77,7 +77,7 @@ internal sealed record QueueTrial(int Jobs, int Kills)
 
     private static QueueResult ResultOf(string name, JobJournal journal, List<DateTimeOffset> times) => new(
         name, journal.Acknowledged, journal.Refused, journal.Retried, [.. journal.Missing], journal.DoneTwice,
-        [.. times.Zip(times[1..], journal.LongestStandstill)]);
+        [.. times.Zip(times[1..], (from, to) => journal.LongestStandstill(from, to))]);
 
     private static int? Variable(string name) =>
         Environment.GetEnvironmentVariable(name) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;

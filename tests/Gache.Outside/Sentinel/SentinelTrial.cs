@@ -25,7 +25,7 @@ public enum MachineFault
 /// <param name="Acknowledged">The writes or enqueues that succeeded.</param>
 /// <param name="Lost">Those of them that the store lacks, or that no worker did.</param>
 /// <param name="Errors">The writes or enqueues that ended with an error, or never.</param>
-/// <param name="Pause">The longest time without a write or a finished job.</param>
+/// <param name="Pause">The longest time without a write that was kept, or a finished job.</param>
 internal sealed record ClientResult(string Name, bool IsWriter, int Acknowledged, int Lost, int Errors, TimeSpan Pause)
 {
     public override string ToString() =>
@@ -103,12 +103,12 @@ internal sealed class SentinelTrial(SentinelStore store) : IAsyncDisposable
         foreach (RunningQueue client in Clients) await client.DisposeAsync();
     }
 
-    private static async Task<int> CountLostAsync(RunningQueue writer, IPEndPoint master)
+    private static async Task<int[]> FindLostAsync(RunningQueue writer, IPEndPoint master)
     {
         string members = await Wait.ForAsync("the master answers", async () =>
             await SentinelStore.AskAsync(master, $"SMEMBERS {writer.Name}") is ['[', ..] reply ? reply : null);
         string[] numbers = members.Split(['[', ']', '"', ' '], StringSplitOptions.RemoveEmptyEntries);
-        return writer.Journal.AcknowledgedNumbers.Except(numbers.Select(text => int.Parse(text, CultureInfo.InvariantCulture))).Count();
+        return [.. writer.Journal.AcknowledgedNumbers.Except(numbers.Select(text => int.Parse(text, CultureInfo.InvariantCulture)))];
     }
 
     private async Task<ClientResult[]> FinishAsync(DateTimeOffset began, DateTimeOffset ended, int[] living)
@@ -120,9 +120,9 @@ internal sealed class SentinelTrial(SentinelStore store) : IAsyncDisposable
         return await Task.WhenAll(Clients.Select(async client =>
         {
             (JobJournal journal, bool isWriter) = (client.Journal, writers.Contains(client));
-            int lost = isWriter ? await CountLostAsync(client, master) : journal.Missing.Count();
-            int errors = journal.RefusedSince(began);
-            return new ClientResult(client.Name, isWriter, journal.Acknowledged, lost, errors, journal.LongestStandstill(began, ended));
+            int[] lost = isWriter ? await FindLostAsync(client, master) : [.. journal.Missing];
+            TimeSpan pause = journal.LongestStandstill(began, ended, lost);
+            return new ClientResult(client.Name, isWriter, journal.Acknowledged, lost.Length, journal.RefusedSince(began), pause);
         }));
     }
 

@@ -16,13 +16,14 @@ internal static class HangfireJobs
     {
         ThreadPool.SetMinThreads(32, 32); // the library blocks threads of the pool while it changes the master
         string addresses = Environment.GetEnvironmentVariable("ADDRESSES")!;
-        string sentinel = addresses.Contains(',') ? ",serviceName=queues,connectTimeout=1000" : "";
+        string password = Environment.GetEnvironmentVariable("PASSWORD") ?? "";
+        string sentinel = addresses.Contains(',') ? ",serviceName=queues,connectTimeout=1000,syncTimeout=1000" : "";
         GlobalConfiguration.Configuration
             .SetDataCompatibilityLevel(CompatibilityLevel.Version_180)
             .UseColouredConsoleLogProvider(LogLevel.Error)
-            .UseRedisStorage($"{addresses},password={Environment.GetEnvironmentVariable("PASSWORD")}{sentinel}");
+            .UseRedisStorage($"{addresses},password={password}{sentinel}");
         using var workers = new BackgroundJobServer(new BackgroundJobServerOptions { SchedulePollingInterval = TimeSpan.FromSeconds(1) });
-        Produce();
+        Produce(retries: password.Length > 0 ? 3 : 0); // only the trial with a password takes the client's own node away
         Thread.Sleep(Timeout.Infinite);
     }
 
@@ -39,16 +40,17 @@ internal static class HangfireJobs
         Note("done", number);
     }
 
-    private static void Produce()
+    private static void Produce(int retries)
     {
         int pauseMilliseconds = int.Parse(Environment.GetEnvironmentVariable("PAUSE_MS")!, CultureInfo.InvariantCulture);
+        var client = new BackgroundJobClient { RetryAttempts = retries };
         for (int number = 0; !File.Exists("finish"); number++)
         {
             try
             {
                 Note("sent", number);
-                if (number % 10 == 7) BackgroundJob.Schedule(() => Perform(number, null), TimeSpan.FromSeconds(1));
-                else BackgroundJob.Enqueue(() => Perform(number, null));
+                if (number % 10 == 7) client.Schedule(() => Perform(number, null), TimeSpan.FromSeconds(1));
+                else client.Enqueue(() => Perform(number, null));
                 Note("acknowledged", number);
             }
             catch (BackgroundJobClientException error)

@@ -27,7 +27,7 @@ internal sealed class NodeParts
     public NodeParts(ApiSettings settings, RequestTimer timer, ILogger log)
     {
         (Timer, Log, valueLimit) = (timer, log, settings.UpgradedLimit);
-        Router = new Router(TimeProvider.System, Router.ToThreadPool, settings.ForwardTimeout)
+        Router = new Router(settings.Time, Router.ToThreadPool, settings.ForwardTimeout)
         {
             LeaderTimeout = settings.LeaderTimeout, MaxValueBytes = () => settings.MaxValueBytes,
         };
