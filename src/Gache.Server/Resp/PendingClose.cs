@@ -35,7 +35,7 @@ internal sealed class PendingClose(PipeReader input, TimeProvider time) : IDispo
         input.CancelPendingRead();
     }
 
-    /// <summary>Notes that the client has all its replies.</summary>
+    /// <summary>Notes that all commands of the client are answered.</summary>
     public void BeginPause() => timer?.Change(AtMost(Pause), Timeout.InfiniteTimeSpan);
 
     /// <summary>Notes that the client has sent more.</summary>

@@ -194,12 +194,12 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                     }
                 }
 
+                if (at == bytes.Length && session.Queue is null) close.BeginPause();
                 if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
                 if (session.IsEnding) break;
                 EndBytes();
                 if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
                 received.End(arrived);
-                if (keptBytes == 0 && session.Queue is null) close.BeginPause();
             }
         }
         catch (Exception gone) when (gone is IOException or OperationCanceledException or ConnectionAbortedException)

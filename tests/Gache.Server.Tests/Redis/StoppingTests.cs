@@ -22,7 +22,6 @@ public sealed class StoppingTests
         Assert.Equal("OK", await busy.AskAsync("MULTI"));
         time.Advance(PendingClose.Pause); // no pause, because a transaction is open
         Assert.Equal("[]", await busy.AskAsync("EXEC"));
-        await Polling.UntilAsync(() => time.TimersDueIn(PendingClose.Pause) == 1);
         time.Advance(PendingClose.Pause);
         Assert.True(await busy.IsClosedAsync());
 
