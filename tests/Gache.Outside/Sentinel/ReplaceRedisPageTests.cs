@@ -52,6 +52,7 @@ public sealed partial class ReplaceRedisPageTests : IAsyncDisposable
         string report = await TypeAsync(blocks.Dequeue());
         Assert.Contains(Localize("old\n6379"), report, StringComparison.Ordinal);
         Assert.Contains("--requirepass", report, StringComparison.Ordinal);
+        await CountAsync("127.0.0.1:26100", 1);
         await trial.KillAsync();
 
         // 2. Start three nodes
