@@ -193,7 +193,7 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
 
     private void MakeSpare()
     {
-        Segment made = folder.Create(Last.Number + 1);
+        Segment made = folder.Create(Last.Number + 1, zeroesAhead: usualBatchBytes < LargeBatchBytes);
         lock (gate) (spare, spareAfter) = (made, 0);
     }
 

@@ -111,13 +111,13 @@ internal sealed class SegmentFolder(IFileSystem files, string folder, ShardId sh
     /// Creates a segment that a batch may be written to at once. The file gets its name only after its content is synced, so a segment with that name
     /// is always whole, even if this method is interrupted.
     /// </summary>
-    public Segment Create(ulong number)
+    public Segment Create(ulong number, bool zeroesAhead = true)
     {
         string path = PathOf(number);
         var head = new SegmentHead(shard, node, number, options.SegmentSize);
         var bytes = new ByteWriter(SegmentHead.Size);
         head.EncodeTo(bytes);
-        long zeroedTo = Math.Min(options.SegmentSize, SegmentHead.Size + (long)options.ZeroAhead);
+        long zeroedTo = Math.Min(options.SegmentSize, SegmentHead.Size + (zeroesAhead ? options.ZeroAhead : 0L));
         using (IFile unfinished = files.Create(path + UnfinishedExtension, options.SegmentSize))
         {
             unfinished.Write(0, bytes.Written);
