@@ -8,7 +8,7 @@ namespace Gache.Store.Memory;
 /// <remarks>The last few freed chunks are kept, so that a value that replaces another needs no new pages.</remarks>
 internal sealed unsafe class ValueChunks
 {
-    private const int MostSpares = 16;
+    private const int MostSpares = 64;
     private const long LeastSpareBytes = 2 << 20;
 
     private readonly List<(nint Address, int Bytes)> spares = []; // the oldest first
@@ -32,7 +32,10 @@ internal sealed unsafe class ValueChunks
         usedBytes -= bytes;
         spareBytes += bytes;
         spares.Add(((nint)address, bytes));
-        while (spares.Count > MostSpares || spareBytes > Math.Min(usedBytes, Math.Max(bytes, LeastSpareBytes + (usedBytes / 64))))
+
+        // A rehearsal frees a whole batch of values, also in a small store. The last value frees all, because nobody disposes this.
+        long mostBytes = usedBytes == 0 ? 0 : Math.Max(Math.Min(bytes, usedBytes), LeastSpareBytes + (usedBytes / 64));
+        while (spares.Count > MostSpares || spareBytes > mostBytes)
         {
             int length = spares[0].Bytes;
             byte* oldest = RemoveSpare(0);

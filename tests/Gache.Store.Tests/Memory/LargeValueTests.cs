@@ -88,6 +88,22 @@ public sealed class LargeValueTests
         Assert.Equal(0, store.NativeBytes);
     }
 
+    [Theory]
+    [InlineData(32, 1_600_000)]
+    [InlineData(200, 2_000_000)]
+    public void A_nearly_empty_store_keeps_up_to_two_mebibytes_for_its_next_batch(int values, long leastKeptBytes)
+    {
+        using var store = new KeyValueStore();
+        store.Set("{a}"u8, new byte[50_000]);
+        for (byte i = 0; i < values; i++) store.Set([.. "{a}"u8, i], new byte[50_000]);
+        for (byte i = 0; i < values; i++) store.Delete([.. "{a}"u8, i]);
+
+        long withSpares = store.NativeBytes;
+        store.Set("{a}"u8, new byte[sizeof(long)]); // the last large value takes the spare memory with it
+
+        Assert.InRange(withSpares - store.NativeBytes, leastKeptBytes, (2 << 20) + 60_000);
+    }
+
     [Fact]
     public void Values_that_readers_hold_stay_in_place_while_their_neighbours_move()
     {
