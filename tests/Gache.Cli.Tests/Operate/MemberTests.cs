@@ -28,7 +28,7 @@ public sealed partial class MemberTests : IDisposable
             shard aaaa0000  slots 0-5000 (5001)  epoch 1  term 4
               11110000  leader     unknown
               11120000  follower   unknown
-              13330000  follower            behind by 12, not reachable
+              13330000  follower            behind by up to 12 entries, not reachable
             shard abbb0000  slots 5001-9998,10000 (4999)  epoch 1  term 2
               44440000  leader     unknown
             shard cccc0000  slots 10001-16383 (6383)  epoch 1  term 9  no leader
@@ -109,9 +109,9 @@ public sealed partial class MemberTests : IDisposable
             "shard aaaa0000  slots 0-16383 (16384)  epoch 1  term 4",
             $"  01110000  leader  {full.At}  0.1.0    99% of 512 MiB  40 GiB",
             $"  11110000  voter   {slow.At}  0.1.0    0% of 16 GiB    931 GiB",
-            "      slow: over a second behind, behind by 600000",
+            "      slow: over a second behind, behind by 600000 entries",
             $"  21110000  voter   {old.At}  unknown",
-            "      behind by 1200000",
+            "      behind by 1200000 entries",
         ];
 
         string[] lines = (await ShowAsync(expected)).TrimEnd('\n').Split('\n');

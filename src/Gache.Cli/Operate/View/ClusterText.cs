@@ -106,7 +106,8 @@ internal static class ClusterText
         List<string> notes = [];
         bool leads = member.Role == "leader"; // a leader's lag is only what it has not synced itself yet
         if (member.Late == true) notes.Add("slow: over a second behind");
-        if (!leads && member.Lag is > 0 and { } entries) notes.Add(Invariant($"behind by {entries}"));
+        string bound = member.Reachable == true ? "" : "up to "; // a new leader counts its whole log until the member answers
+        if (!leads && member.Lag is > 0 and { } lag) notes.Add(Invariant($"behind by {bound}{lag} {(lag == 1 ? "entry" : "entries")}"));
         if (member.Reachable != true) notes.Add(member.Reachable is null ? "not known to be reachable" : "not reachable");
         return string.Join(", ", notes);
     }
