@@ -89,6 +89,8 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
     // The next segment is created when half of the current one is used. That is early enough, and a new node uses no more than one segment.
     private bool WantsSpare => spare is null && written.Offset > Math.Max(chain[^1].Size / 2, spareAfter);
 
+    private bool HasSmallBatches => usualBatchBytes < LargeBatchBytes;
+
     /// <summary>Allows entries below <paramref name="before"/> to be deleted, because a synced snapshot has them. Everything up to the position is synced.</summary>
     public void Release(ulong before, LogPosition syncedUpTo)
     {
@@ -168,7 +170,7 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
 
     private bool WantsZeros(int bytesAhead)
     {
-        lock (gate) return usualBatchBytes < LargeBatchBytes && chain[^1].ZeroedTo < Math.Min(chain[^1].Size, written.Offset + bytesAhead);
+        lock (gate) return HasSmallBatches && chain[^1].ZeroedTo < Math.Min(chain[^1].Size, written.Offset + bytesAhead);
     }
 
     private bool TryZeroStep()
@@ -193,7 +195,7 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
 
     private void MakeSpare()
     {
-        Segment made = folder.Create(Last.Number + 1, zeroesAhead: usualBatchBytes < LargeBatchBytes);
+        Segment made = folder.Create(Last.Number + 1, zeroesAhead: HasSmallBatches);
         lock (gate) (spare, spareAfter) = (made, 0);
     }
 

@@ -40,15 +40,15 @@ internal static class ConfigCommand
         SettingValues values = server.Live.Values;
         session.Login.Identify(out Grant grant);
         yield return ("databases", Text(Store.Databases.Count));
-        string readOnly = session.SeenAs(grant).IsCluster ? "yes" : "no"; // a node that appears as one server forwards each write
-        yield return ("replica-read-only", readOnly);
-        yield return ("slave-read-only", readOnly);
+        string isCluster = session.SeenAs(grant).IsCluster ? "yes" : "no";
+        yield return ("replica-read-only", isCluster); // a node that appears as one server forwards each write
+        yield return ("slave-read-only", isCluster);
         yield return ("timeout", "0");
         yield return ("save", "");
         yield return ("appendonly", "yes");
         yield return ("appendfsync", "always");
         yield return ("port", server.AdvertisedPort);
-        yield return ("cluster-enabled", session.SeenAs(grant).IsCluster ? "yes" : "no");
+        yield return ("cluster-enabled", isCluster);
         yield return ("maxclients", Text(server.MaxClients));
         if (grant.For(Rights.Observe) is not null) yield return ("maxmemory", Text(server.Shard?.Status.MaxStoreBytes ?? 0));
         yield return ("maxmemory-policy", "noeviction");

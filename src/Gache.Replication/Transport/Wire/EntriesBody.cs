@@ -13,9 +13,9 @@ internal static class EntriesBody
     public const int MaxEntries = 16 * 1024;
 
     /// <summary>
-    /// Payloads share arrays of up to this size; one above half has its own. One array per batch would need fewer allocations, but one entry in a
-    /// cache would keep the whole batch alive. One array per entry would cost 24 bytes and an allocation for each. The size is below 85,000 bytes,
-    /// because only a full collection frees larger objects.
+    /// Payloads share arrays of up to this size; one above half has its own. One array per batch would need fewer allocations, but one
+    /// entry in a cache would keep the whole batch alive. One array per entry would cost 24 bytes and an allocation for each. The size is
+    /// below 85,000 bytes, because only a full collection frees larger objects.
     /// </summary>
     private const int SlabLength = 64 * 1024;
 
