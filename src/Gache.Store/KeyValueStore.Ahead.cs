@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
+using Gache.Primitives;
 using Gache.Store.Blocks;
+using Gache.Store.Effects;
 using Gache.Store.Slots;
 
 namespace Gache.Store;
@@ -31,5 +33,29 @@ public sealed partial class KeyValueStore
         }
 
         table.Blocks.ReadAhead(keys, expected[..count], areWritten);
+    }
+
+    /// <summary>Reads the memory that any change in these slots begins with. This is a hint, like <see cref="Expect"/>.</summary>
+    /// <param name="slots">At most <see cref="MaxExpected"/> slots.</param>
+    public void ExpectChanges(ReadOnlySpan<int> slots)
+    {
+        Span<int> runs = stackalloc int[MaxExpected];
+        int count = 0;
+        foreach (int slot in slots)
+            if (count == 0 || slot != runs[count - 1]) runs[count++] = slot;
+
+        if (count > 1) table.ReadRootsAhead(runs[..count]); // a single busy slot is in the cache
+    }
+
+    /// <summary>Reads ahead for the next effects of an entry, as many as <paramref name="slots"/> takes, and returns their slots.</summary>
+    private Span<int> ExpectEffects(scoped EffectsEntry entry, Span<int> slots)
+    {
+        int count = 0;
+        while (count < slots.Length && entry.TryReadEffect(out KeyEffect effect))
+            slots[count++] = effect.IsOfKey ? Slot.Of(effect.Key) : effect.Slot;
+
+        Invariant.Holds(count > 0, $"entry {AppliedIndex} has an effect that cannot be read");
+        ExpectChanges(slots[..count]);
+        return slots[..count];
     }
 }

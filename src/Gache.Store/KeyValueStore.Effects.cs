@@ -30,17 +30,26 @@ public sealed partial class KeyValueStore
         }
 
         isInsideGroup = EffectsEntry.FollowingOf(command) > 0;
-        while (entry.TryReadEffect(out KeyEffect effect))
+        Span<int> slots = stackalloc int[MaxExpected];
+        while (entry.HasEffects)
         {
-            int slot = effect.IsOfKey ? Slot.Of(effect.Key) : effect.Slot;
-            Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} changes slot {slot}, which this shard does not serve");
-            if (effect.IsOfKey) ApplyToKey(slot, effect);
-            else if (effect.Kind == EffectKind.Publish) Publish(slot, effect.Key, effect.Value);
-            else if (effect.Kind == EffectKind.Flush) Flush(DatabaseFlush.Parse(effect.Value)!);
-            else ApplyToItems(slot, effect);
+            foreach (int slot in ExpectEffects(entry, slots))
+            {
+                entry.TryReadEffect(out KeyEffect effect);
+                ApplyEffect(slot, effect);
+            }
         }
 
         return new ApplyResult(ApplyStatus.Done, Revision, false);
+    }
+
+    private void ApplyEffect(int slot, in KeyEffect effect)
+    {
+        Invariant.Holds(ownership.IsServed(slot), $"entry {AppliedIndex} changes slot {slot}, which this shard does not serve");
+        if (effect.IsOfKey) ApplyToKey(slot, effect);
+        else if (effect.Kind == EffectKind.Publish) Publish(slot, effect.Key, effect.Value);
+        else if (effect.Kind == EffectKind.Flush) Flush(DatabaseFlush.Parse(effect.Value)!);
+        else ApplyToItems(slot, effect);
     }
 
     private void Flush(DatabaseFlush flush)

@@ -51,6 +51,7 @@ internal sealed class ShardRequest : StoreRequest
         (this.calls, this.share, ends) = (calls, share, new ShardResult[calls.Count]);
         (IsReadOnly, IsLong, Level, Term, Abandoned) = (!isLong, isLong, level, term, abandoned);
         for (int i = 0; i < calls.Count; i++) (IsReadOnly, Bytes) = (IsReadOnly && calls[i].IsReadOnly, Bytes + calls[i].Bytes);
+        if (calls is [{ Slot: >= 0 and var slot }, ..]) FirstSlot = slot;
     }
 
     /// <summary>The calls.</summary>

@@ -4,6 +4,7 @@ using Gache.Raft.Log;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
 using Gache.Replication.Space;
+using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 
@@ -107,8 +108,9 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     {
         Refusal? noSpace = Begin(isLong: false);
         FollowLog();
-        while (!rehearsal.IsFull && waiting.TryPeek(out RequestOperation? next))
+        for (int taken = 0; !rehearsal.IsFull && waiting.TryPeek(out RequestOperation? next); taken++)
         {
+            if (taken % KeyValueStore.MaxExpected == 0) ExpectWaiting();
             if (RefusalOf(next.Request) is { } refusal)
             {
                 answers.Refuse(waiting.Dequeue(), refusal);
@@ -254,6 +256,20 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         }
 
         (rehearsedTick, awaitsApply) = (state.NowTick, false);
+    }
+
+    /// <summary>Tells the store which slots the next requests change, so that it waits for memory once for all of them.</summary>
+    private void ExpectWaiting()
+    {
+        Span<int> slots = stackalloc int[KeyValueStore.MaxExpected];
+        int count = 0;
+        foreach (RequestOperation operation in waiting)
+        {
+            slots[count++] = operation.Request.FirstSlot;
+            if (count == slots.Length) break;
+        }
+
+        state.Store.ExpectChanges(slots[..count]);
     }
 
     private bool TryRun(RequestOperation operation, Refusal? noSpace)

@@ -32,6 +32,9 @@ public abstract class StoreRequest
     /// <summary>Cancelled when the request must not begin any more, because its client may have gone on.</summary>
     public CancellationToken Abandoned { get; protected set; }
 
+    /// <summary>The slot of the first command, 0 to 16,383. It is only a hint, by which the store reads ahead.</summary>
+    public int FirstSlot { get; protected set; }
+
     /// <summary>The number of commands.</summary>
     public abstract int Count { get; }
 

@@ -12,8 +12,21 @@ internal sealed unsafe partial class BlockForest
     /// <summary>The processor fetches the rest of a longer record by itself, when it is read in order.</summary>
     private const int RecordBytesAhead = 256;
 
+    /// <summary>A change seldom needs much of a larger root.</summary>
+    private const int SmallRootBytes = 1024;
+
     /// <summary>Asks for the address of a tree's root.</summary>
     public void ReadRootAhead(int tree) => Prefetch.Line(ref roots[tree]);
+
+    /// <summary>Asks for the head of a tree's root, some time after <see cref="ReadRootAhead"/>.</summary>
+    public void ReadRootHeadAhead(int tree) => ReadHeadAhead((byte*)roots[tree]);
+
+    /// <summary>Asks for the whole root of a tree if it is small, some time after <see cref="ReadRootHeadAhead"/>.</summary>
+    public void ReadSmallRootAhead(int tree)
+    {
+        var root = new Block((byte*)roots[tree]);
+        if (!root.IsNone && root.Capacity <= SmallRootBytes) Prefetch.Area(root.Address, root.Capacity);
+    }
 
     /// <summary>
     /// Reads the memory that is needed to find these keys, level by level for all keys together. So the processor waits for many reads at the same time.

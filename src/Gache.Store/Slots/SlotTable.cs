@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
 using Gache.Store.Idempotency;
@@ -73,6 +74,34 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         if (!isWritten) return;
         Blocks.ReadRootAhead(Trees.ItemsOf(slot)); // the key may be a collection
         Prefetch.Line(ref checksums[slot]);
+    }
+
+    /// <summary>Asks for the roots of the keys, items and expiry times of slots. Each pass needs the memory of the one before it.</summary>
+    public void ReadRootsAhead(ReadOnlySpan<int> slots)
+    {
+        if (!Sse.IsSupported) return; // ordinary reads would wait for trees that a change may not need
+        foreach (int slot in slots)
+        {
+            ReadAhead(slot, isWritten: true);
+            Prefetch.Line(ref checksums[Trees.ItemsOf(slot)]);
+            Prefetch.Line(ref counts[Trees.ItemsOf(slot)]);
+            Prefetch.Line(ref counts[slot]);
+            Dues.Blocks?.ReadRootAhead(slot);
+        }
+
+        foreach (int slot in slots)
+        {
+            Blocks.ReadRootHeadAhead(slot);
+            Blocks.ReadRootHeadAhead(Trees.ItemsOf(slot));
+            Dues.Blocks?.ReadRootHeadAhead(slot);
+        }
+
+        foreach (int slot in slots)
+        {
+            Blocks.ReadSmallRootAhead(slot);
+            Blocks.ReadSmallRootAhead(Trees.ItemsOf(slot));
+            Dues.Blocks?.ReadSmallRootAhead(slot);
+        }
     }
 
     /// <summary>Returns the number of records of a slot: keys, kept answers and items.</summary>

@@ -24,6 +24,9 @@ internal sealed class DueKeys(NativeLedger ledger)
     /// <summary>The memory that the trees use, in bytes.</summary>
     public long UsedBytes => trees?.UsedBytes ?? 0;
 
+    /// <summary>The trees, for reading ahead; null until a key has an expiry time.</summary>
+    public BlockForest? Blocks => trees;
+
     /// <summary>Returns the number that stands for a slot's hashes, by their first fields that expire. Use it like a slot.</summary>
     public static int HashesOf(int slot) => Slot.Count + slot;
 

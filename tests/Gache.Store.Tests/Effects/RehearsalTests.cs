@@ -50,6 +50,26 @@ public sealed class RehearsalTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(KeyValueStore.MaxExpected - 1)]
+    [InlineData(KeyValueStore.MaxExpected)]
+    [InlineData(KeyValueStore.MaxExpected + 1)]
+    [InlineData(5 * KeyValueStore.MaxExpected)]
+    public void Each_effect_reaches_its_own_slot_however_many_are_read_ahead(int count)
+    {
+        for (int round = 1; round <= 2; round++) // into empty trees, then into filled ones
+        {
+            store.ExpectChanges([0, Slot.Of(Key("k0")), Slot.Count - 1]);
+            Commit(1, Today, () =>
+            {
+                for (int i = 0; i < count; i++) keys.Put(Key($"k{i}"), new byte[round + i], new Expiry(ExpiryKind.AtDate, Today + 1));
+            });
+
+            Assert.Equal(count, store.KeyCount);
+            for (int i = 0; i < count; i++) Assert.Equal(round + i, LengthOf($"k{i}"));
+        }
+    }
+
     [Fact]
     public void A_command_logs_each_key_once_and_each_command_takes_a_revision()
     {
