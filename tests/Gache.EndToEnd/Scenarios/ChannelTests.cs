@@ -48,7 +48,7 @@ public sealed class ChannelTests
     }
 
     [Theory]
-    [InlineData(false)]
+    [ThoroughData(false)]
     [InlineData(true)]
     public Task Subscribers_at_living_nodes_miss_no_message_and_are_counted_while_leaders_are_killed(bool hasClusterPorts) =>
         StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>

@@ -1,11 +1,13 @@
 using System.Globalization;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>
 /// Checks writes that are repeated unchanged while their outcome is unknown. Each takes effect once, whichever node leads.
 /// </summary>
+[StartsFirst]
 public sealed class KeyedWritesTests
 {
     /// <summary>The number of additions, at least 1,000. <c>GACHE_KEYED_ADDITIONS</c> sets it for long runs.</summary>

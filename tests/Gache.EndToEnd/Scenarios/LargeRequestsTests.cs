@@ -14,7 +14,8 @@ public sealed class LargeRequestsTests
     private const string Heap = "DOTNET_GCHeapHardLimit=6000000"; // 96 MiB in hexadecimal: what the runtime takes of 128 MiB
 
     private static readonly int Rounds =
-        int.TryParse(Environment.GetEnvironmentVariable("GACHE_LARGE_ROUNDS"), CultureInfo.InvariantCulture, out int rounds) ? rounds : 4;
+        int.TryParse(Environment.GetEnvironmentVariable("GACHE_LARGE_ROUNDS"), CultureInfo.InvariantCulture, out int rounds) ? rounds
+        : Thorough.IsOn ? 4 : 1;
 
     private static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(1.5);
 
@@ -57,7 +58,7 @@ public sealed class LargeRequestsTests
         await shard.First.ReadyAsync();
         using RespClient client = await RespClient.OpenAsync(shard.First.Port);
         var random = new Random(1);
-        for (int round = 0; round < 100; round++)
+        for (int round = 0; round < (Thorough.IsOn ? 100 : 25); round++)
         {
             for (int key = random.Next(12); key > 0; key--) await client.AskAsync("SET", $"k{key}", new string('x', random.Next(1 << 20)));
             Assert.Equal(":20000000", await client.AskAsync("EVAL", "return #string.rep('x', 20000000)", "0"));

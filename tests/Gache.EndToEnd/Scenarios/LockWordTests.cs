@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -7,6 +8,7 @@ namespace Gache.EndToEnd.Scenarios;
 /// Checks <c>./gache lock</c>, which runs a command while it holds a lock. A store that verifies the tokens never takes writes of two
 /// holders at the same time.
 /// </summary>
+[StartsFirst]
 public sealed class LockWordTests
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(60);

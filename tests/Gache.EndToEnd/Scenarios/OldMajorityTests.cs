@@ -1,4 +1,5 @@
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -6,12 +7,13 @@ namespace Gache.EndToEnd.Scenarios;
 /// Two of three members are started from older copies of their folders. They are a majority. The third member has the writes that were
 /// acknowledged since, and must keep them.
 /// </summary>
+[StartsFirst]
 public sealed class OldMajorityTests
 {
     /// <param name="isStopped">Whether the third member is stopped as well, and restarted after the others.</param>
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]
+    [ThoroughData(true)]
     public async Task The_only_member_with_the_latest_writes_keeps_them_and_both_sides_report_it(bool isStopped)
     {
         await using Shard shard = await Shard.StartAsync();

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.EndToEnd.Harness;
 using Gache.Store.Slots;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -34,7 +35,7 @@ public sealed class WaitingTests
     }
 
     [Theory]
-    [InlineData("redirect")]
+    [ThoroughData("redirect")]
     [InlineData("proxy")]
     public async Task A_wait_at_any_node_is_forwarded_to_the_owner_and_ends_with_its_client(string routing)
     {

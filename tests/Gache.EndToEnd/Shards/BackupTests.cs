@@ -1,12 +1,14 @@
 using System.Globalization;
 using System.Text;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
 /// <summary>
 /// Checks that a backup of a running cluster has every write that was acknowledged before it, and that it becomes a separate cluster.
 /// </summary>
+[StartsFirst]
 public sealed class BackupTests
 {
     private const ulong RevisionsRaised = 1ul << 32;

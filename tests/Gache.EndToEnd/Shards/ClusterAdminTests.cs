@@ -2,10 +2,12 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
 /// <summary>Checks an operator's requests to a running cluster, at any of its nodes.</summary>
+[StartsFirst]
 public sealed class ClusterAdminTests
 {
     private const int Removed = 77;

@@ -10,6 +10,7 @@ namespace Gache.EndToEnd.Shards;
 /// <summary>
 /// Checks a shard that is lost for good while slots move to it. Other shards take over its slots when an operator says so.
 /// </summary>
+[StartsFirst]
 public sealed class LostShardTests : IDisposable
 {
     private const int Keys = 400;

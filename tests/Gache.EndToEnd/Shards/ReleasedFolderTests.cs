@@ -6,6 +6,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
@@ -31,8 +32,8 @@ public sealed class ReleasedFolderTests : IDisposable
     public Task A_node_by_itself(string version) => OpensWholeAsync(version, "one", [Node(1)]);
 
     [Theory]
-    [InlineData(ReleasedProgram.First)]
-    [InlineData(ReleasedProgram.Second)]
+    [ThoroughData(ReleasedProgram.First)]
+    [ThoroughData(ReleasedProgram.Second)]
     [InlineData(ReleasedProgram.Third)]
     public async Task Three_nodes_of_one_shard(string version)
     {
