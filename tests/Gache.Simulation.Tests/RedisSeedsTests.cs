@@ -81,6 +81,10 @@ public class RedisSeedsTests
         Play((hasShards ? OfShards : Options) with { Replica = CacheWrites.SmallReplica() }, RedisPlot.FullCache, count: 1);
 
     [Fact]
+    public void No_seed_evicts_a_key_without_an_expiry() =>
+        Play(Options with { Replica = CacheWrites.SmallReplica("volatile-lru") }, RedisPlot.FullCache, count: 1);
+
+    [Fact]
     public void No_seed_breaks_a_Redis_command_in_one_shard()
     {
         if (Play(Options) is not { } counts) return;

@@ -5,6 +5,7 @@ using Gache.Node.Batches;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Store;
+using Gache.Store.Eviction;
 using Gache.Store.Settings;
 
 namespace Gache.Node.Clients;
@@ -112,8 +113,11 @@ internal sealed record ApiSettings
     /// <summary>A node that cannot serve for this long closes its Redis connections; zero for never.</summary>
     public TimeSpan CloseClientsAfter { get; init; }
 
-    /// <summary>True if <c>--evict</c> is given.</summary>
-    public bool Evicts { get; init; }
+    /// <summary>The keys of <c>--evict</c>; null for none.</summary>
+    public CacheKeys? Evict { get; init; }
+
+    /// <summary>The <c>maxmemory-policy</c> that clients see.</summary>
+    public string EvictionPolicy => Evict?.Policy ?? CacheKeys.NoPolicy;
 
     /// <summary>True if other nodes can join this one, or if it belongs to a cluster.</summary>
     public bool IsJoinable { get; init; }

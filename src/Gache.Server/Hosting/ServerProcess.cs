@@ -272,7 +272,7 @@ internal sealed partial class ServerProcess(
         Defaults = options.Defaults,
         Sentinel = options.Sentinel,
         CloseClientsAfter = options.CloseClientsAfter,
-        Evicts = options.Evict is not null,
+        Evict = options.Evict,
         IsJoinable = options.RaftListen is not null || options.ClusterListen is not null,
         ForwardTimeout = options.RequestTimeout + TimeSpan.FromSeconds(1),
         LeaderTimeout = Router.LeaderTimeoutFor(options.RequestTimeout),

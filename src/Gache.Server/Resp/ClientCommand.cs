@@ -80,7 +80,8 @@ internal static class ClientCommand
     private static string? ErrorOfSwitch(RedisSession session, in RespArgs args) =>
         args.Is(2, "OFF"u8) ? null
         : !args.Is(2, "ON"u8) ? CommandErrors.Syntax
-        : args.Is(1, "NO-TOUCH"u8) && session.Server.Settings.Evicts ? "ERR NO-TOUCH is not supported: with --evict each read is a use"
+        : args.Is(1, "NO-TOUCH"u8) && session.Server.Settings.Evict is not null
+            ? "ERR NO-TOUCH is not supported: with --evict each read is a use"
         : null;
 
     private static string? SetName(RedisSession session, in RespArgs args)

@@ -51,7 +51,7 @@ internal static class ConfigCommand
         yield return ("cluster-enabled", isCluster);
         yield return ("maxclients", Text(server.MaxClients));
         if (grant.For(Rights.Observe) is not null) yield return ("maxmemory", Text(server.Shard?.Status.MaxStoreBytes ?? 0));
-        yield return ("maxmemory-policy", "noeviction");
+        yield return ("maxmemory-policy", server.Settings.EvictionPolicy);
         yield return ("notify-keyspace-events", KeyspaceEvents.LettersOf(values.Events));
         yield return ("busy-reply-threshold", Text((long)values.MaxCommandTime.TotalMilliseconds));
         yield return ("lua-time-limit", Text((long)values.MaxCommandTime.TotalMilliseconds));

@@ -114,7 +114,7 @@ internal sealed class InfoText
         Size("maxmemory", status?.MaxStoreBytes ?? 0);
         Size("used_memory_scripts", server.Scripts.Bytes);
         Line("number_of_cached_scripts", server.Scripts.Count);
-        Line("maxmemory_policy", "noeviction");
+        Line("maxmemory_policy", server.Settings.EvictionPolicy);
     }
 
     private void WritePersistence()

@@ -3,41 +3,56 @@ using System.Text;
 
 namespace Gache.Store.Eviction;
 
-/// <summary>The keys that may be evicted: prefixes, and whole databases.</summary>
+/// <summary>The keys that may be evicted: prefixes and whole databases, or those of their keys that have an expiry.</summary>
 public sealed class CacheKeys
 {
     /// <summary>The most prefixes. Each read and write is compared with all of them.</summary>
     public const int MaxPrefixes = 32;
 
+    /// <summary>The <see cref="Policy"/> of a node that evicts no keys, or only those that the operator has named.</summary>
+    public const string NoPolicy = "noeviction";
+
+    private const string VolatileLru = "volatile-lru";
+
     private readonly string text;
 
-    private CacheKeys(IEnumerable<(int Database, string Prefix)> parts)
+    private CacheKeys((int Database, string Prefix)[] parts, bool needExpiry)
     {
-        Prefixes =
+        NeedExpiry = needExpiry;
+        Policy = needExpiry && (parts.Length == 0 || parts.Contains((0, ""))) ? VolatileLru : NoPolicy;
+        Prefixes = parts.Length == 0 ? [[], [.. ReservedKeys.Prefix]] :
             [.. parts.Select(static part => (byte[])[.. Databases.PrefixOf(part.Database), .. Encoding.UTF8.GetBytes(part.Prefix)])];
-        text = string.Join(',', parts.Select(static part => $"db{part.Database}/{part.Prefix}*").Order(StringComparer.Ordinal));
+        IEnumerable<string> items = parts.Select(static part => $"db{part.Database}/{part.Prefix}*").Order(StringComparer.Ordinal);
+        text = string.Join(',', needExpiry ? items.Prepend(VolatileLru) : items);
     }
+
+    /// <summary>The <c>maxmemory-policy</c> that clients see. Job queues check it, so it tells whether their locks may go.</summary>
+    public string Policy { get; }
+
+    /// <summary>True if only keys with an expiry may go.</summary>
+    internal bool NeedExpiry { get; }
 
     /// <summary>The prefixes of the stored keys. That of database 0 is empty.</summary>
     internal byte[][] Prefixes { get; }
 
     /// <summary>Reads a list of the forms <c>cache:</c>, <c>db2</c> and <c>db2/cache:</c>. A prefix may end with a star.</summary>
-    /// <param name="texts">The items of the list.</param>
+    /// <param name="texts">The items. <c>volatile-lru</c> narrows the others to keys with an expiry; alone it names all such keys.</param>
     /// <param name="error">Says what to write instead; null if the list is valid.</param>
     /// <returns>Null if the list is not valid.</returns>
     public static CacheKeys? Parse(IReadOnlyList<string> texts, out string? error)
     {
-        (int Database, string Prefix)[] parts = [.. texts.Select(Split).Distinct()];
-        error = parts.Length is 0 or > MaxPrefixes ? $"give 1 to {MaxPrefixes} prefixes or databases, as in cache:,db2"
-            : texts.Select(ErrorOf).FirstOrDefault(static one => one is not null);
-        return error is null ? new CacheKeys(parts) : null;
+        string[] items = [.. texts.Where(static item => !item.Equals(VolatileLru, StringComparison.OrdinalIgnoreCase))];
+        (int Database, string Prefix)[] parts = [.. items.Select(Split).Distinct()];
+        error = texts.Count == 0 || parts.Length > MaxPrefixes ? $"give 1 to {MaxPrefixes} prefixes or databases, as in cache:,db2"
+            : items.Select(ErrorOf).FirstOrDefault(static one => one is not null);
+        return error is null ? new CacheKeys(parts, needExpiry: items.Length < texts.Count) : null;
     }
 
-    /// <summary>Returns true if a stored key may be evicted.</summary>
+    /// <summary>Returns true if a stored key may be evicted, as far as its name tells.</summary>
     public bool Contains(ReadOnlySpan<byte> key)
     {
         foreach (byte[] prefix in Prefixes)
-            if (prefix.Length == 0 ? !ReservedKeys.IsReserved(key) : key.StartsWith(prefix)) return true;
+            if (prefix.Length == 0 ? !ReservedKeys.IsReserved(key) : key.StartsWith(prefix)) return Databases.Of(key) != Databases.None;
 
         return false;
     }
@@ -58,11 +73,13 @@ public sealed class CacheKeys
     {
         (int database, string prefix) = Split(item);
         string word = item.ToLowerInvariant();
+        bool isVolatile = word.Split('-', '_') is ["volatile"] or ["volatile", "lru" or "lfu" or "random" or "ttl"];
         bool isSetting = word is "on" or "off" or "yes" or "no" or "true" or "false" or "none" or "noeviction" or "db"
-            || word.Split('-') is ["allkeys" or "volatile", "lru" or "lfu" or "random" or "ttl"];
+            || word.Split('-', '_') is ["allkeys", "lru" or "lfu" or "random" or "ttl"];
         return database >= Databases.Count ? $"the databases are db0 to db{Databases.Count - 1}"
             : item.TrimEnd('*').Length == 0 ? "write db0 for all keys of database 0, with its locks and jobs"
             : item.All(char.IsAsciiDigit) ? $"write db{item} for the database, or {item}* for the prefix"
+            : isVolatile ? $"write {VolatileLru} for the keys that have an expiry; the least recently used go first"
             : isSetting ? "name the keys that may go, as in cache:,db2. Without the option no key is evicted"
             : prefix.AsSpan().ContainsAny('*', '?', '\0') ? "give the beginning of the keys, as in cache:; patterns are not supported"
             : Encoding.UTF8.GetByteCount(prefix) > Databases.MaxNameBytes(database) ? "a prefix is longer than any key"

@@ -21,6 +21,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
 
     private readonly List<ulong> samples = []; // last uses of the keys that this lap has spared
     private long spared;
+    private long sparedInRow; // since the last cold key of this lap
     private long sampleEvery = 1;
     private ulong coldUpTo;
     private int lapsWithoutFind;
@@ -37,13 +38,14 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
         var cursor = default(BlockCursor);
         for (int work = 0; work < MaxWork && hand.Slot < Slot.Count; work++, MoveHand())
         {
-            if (store.Table.Blocks.IsEmpty(hand.Slot) || !store.IsServed(hand.Slot)) continue;
+            bool hasKeys = keys.NeedExpiry ? store.Table.Dues.AreThereIn(hand.Slot) : !store.Table.Blocks.IsEmpty(hand.Slot);
+            if (!hasKeys || !store.IsServed(hand.Slot)) continue;
             work += WorkOfSeek;
             byte[] prefix = keys.Prefixes[hand.Prefix];
             for (store.SeekNext(ref cursor, hand.Slot, prefix, hand.After); store.FindMatch(ref cursor, hand.Slot, prefix);)
             {
                 BlockRecord record = cursor.Record;
-                if (IsCold(record))
+                if (MayGo(record) && IsCold(record))
                 {
                     found.Add(record.Key.ToArray());
                     wantedBytes -= BytesOf(record);
@@ -63,10 +65,22 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
         return found;
     }
 
+    /// <summary>Lets the samples so far say which keys are cold, if many were spared in a row. A whole lap may take seconds.</summary>
+    public void Hurry()
+    {
+        if (sparedInRow >= MaxSamples) (coldUpTo, sparedInRow) = (Math.Max(coldUpTo, OldestQuarter()), 0);
+    }
+
     /// <inheritdoc/>
     public void KeyChanged(in KeyChange change)
     {
-        if (!hasLapMetKeys && change.Kind == KeyChangeKind.Put && keys.Contains(change.Key)) MayExist = hasLapMetKeys = true;
+        if (change.Kind == KeyChangeKind.Put) KeyTouched(change.Slot, change.Key);
+    }
+
+    /// <inheritdoc/>
+    public void KeyTouched(int slot, ReadOnlySpan<byte> key)
+    {
+        if (!hasLapMetKeys && keys.Contains(key)) MayExist = hasLapMetKeys = true;
     }
 
     /// <inheritdoc/>
@@ -80,12 +94,15 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
 
     private void MoveHand() => hand = hand.Prefix + 1 < keys.Prefixes.Length ? (hand.Slot, hand.Prefix + 1, []) : (hand.Slot + 1, 0, []);
 
+    private bool MayGo(BlockRecord record) => !keys.NeedExpiry || (record.Expires && keys.Contains(record.Key));
+
     private bool IsCold(BlockRecord record)
     {
         hasLapMetKeys = true;
         ulong lastUse = Math.Max(Math.Min(record.Revision, store.Revision), reads.LastReadOf(record.Key, store.Revision));
         if (lastUse <= coldUpTo) lapsWithoutFind = 0;
         else if (spared++ % sampleEvery == 0) AddSample(lastUse);
+        sparedInRow = lastUse <= coldUpTo ? 0 : sparedInRow + 1;
         return lastUse <= coldUpTo;
     }
 
@@ -98,14 +115,18 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
         sampleEvery *= 2;
     }
 
-    private void EndLap()
+    private ulong OldestQuarter()
     {
         samples.Sort();
+        return samples[samples.Count / 4];
+    }
 
+    private void EndLap()
+    {
         // Clients may use all keys in each lap. Some must go nevertheless.
         lapsWithoutFind = samples.Count == 0 ? 0 : lapsWithoutFind + 1;
-        coldUpTo = samples.Count == 0 ? 0 : lapsWithoutFind > 2 ? ulong.MaxValue : samples[samples.Count / 4];
+        coldUpTo = samples.Count == 0 ? 0 : lapsWithoutFind > 2 ? ulong.MaxValue : OldestQuarter();
         samples.Clear();
-        (MayExist, hasLapMetKeys, hand, spared, sampleEvery) = (hasLapMetKeys, false, (0, 0, []), 0, 1);
+        (MayExist, hasLapMetKeys, hand, spared, sparedInRow, sampleEvery) = (hasLapMetKeys, false, (0, 0, []), 0, 0, 1);
     }
 }

@@ -35,6 +35,7 @@ public sealed class EvictionTests
         Assert.InRange(room.Leader.Store.KeyCount, 50, 300);
         Assert.Equal(1_020 - room.Leader.Store.KeyCount, room.Leader.Replica.Counters.EvictedKeys);
         Assert.All(Enumerable.Range(0, 20), i => Assert.True(Has(room, $"{other}{i}")));
+        room.Until("all have applied the log", () => room.Seats.TrueForAll(seat => seat.Store.AppliedIndex == room.Leader.Core.LastIndex));
         Assert.Single(room.Seats.Select(static seat => seat.Store.Checksum).Distinct());
     }
 
@@ -80,6 +81,46 @@ public sealed class EvictionTests
         Assert.Equal(50, room.Leader.Replica.Counters.EvictedKeys);
     }
 
+    [Theory]
+    [InlineData("volatile-lru", "c", "\0gache/2/c", true)]
+    [InlineData("Volatile-LRU", "\0gache/12/c", "lock", true)]
+    [InlineData("c,volatile-lru", "c", "lock", false)]
+    [InlineData("volatile-lru,db2", "\0gache/2/c", "c", false)]
+    public void With_volatile_lru_only_keys_with_an_expiry_go(string option, string cache, string other, bool takesOther)
+    {
+        using Room room = Start(option);
+        for (int i = 0; i < 20; i++) room.Write($"{cache}-tag{i}");
+        foreach (string key in (string[])[other, "\0gache/own"]) Assert.Null(room.Answered(new Expiring(key).RunAtAsync(room.Leader)));
+
+        for (int i = 0; i < 500; i++) Assert.Null(room.Answered(new Expiring($"{cache}{i}").RunAtAsync(room.Leader)));
+        WriteAnswer[] lasting = WriteInBursts(room, $"{cache}-lasting");
+
+        Assert.Equal(RefusalCode.MemoryFull, lasting[^1].Refusal?.Code);
+        Assert.Equal(takesOther ? 501 : 500, room.Leader.Replica.Counters.EvictedKeys);
+        Assert.All(Enumerable.Range(0, 20), i => Assert.True(Has(room, $"{cache}-tag{i}")));
+        Assert.Equal((!takesOther, true), (Has(room, other), Has(room, "\0gache/own")));
+    }
+
+    [Fact]
+    public void A_key_that_gets_its_expiry_at_a_full_node_may_go()
+    {
+        using Room room = Start("volatile-lru");
+        int stored = 0;
+        while (room.Answered(WriteAsync(room, $"c{stored}")).Refusal is null) stored++;
+
+        Assert.Null(room.Answered(new Expiring("c0") { KeepsValue = true }.RunAtAsync(room.Leader)));
+
+        room.Until("it is evicted", () => !Has(room, "c0"));
+    }
+
+    [Theory]
+    [InlineData("volatile-lru", "volatile-lru")]
+    [InlineData("db0,volatile-lru", "volatile-lru")]
+    [InlineData("cache:,volatile-lru", "noeviction")]
+    [InlineData("cache:", "noeviction")]
+    public void Job_queues_are_told_a_policy_only_if_their_locks_may_go(string option, string policy) =>
+        Assert.Equal(policy, CacheKeys.Parse(option.Split(','), out _)?.Policy);
+
     [Fact]
     public void No_further_keys_go_because_a_snapshot_still_holds_the_evicted_ones()
     {
@@ -119,6 +160,8 @@ public sealed class EvictionTests
     [InlineData("*", "write db0")]
     [InlineData("2", "write db2")]
     [InlineData("allkeys-LRU", "name the keys")]
+    [InlineData("volatile-ttl", "write volatile-lru")]
+    [InlineData("volatile_lru", "write volatile-lru")]
     [InlineData("*:cache:*", "patterns")]
     public void A_list_that_may_mean_something_else_is_refused(string option, string advice)
     {
@@ -150,18 +193,33 @@ public sealed class EvictionTests
         });
     }
 
+    /// <summary>Stores a key for an hour.</summary>
+    private sealed class Expiring(string key) : StoreRequest
+    {
+        public bool KeepsValue { get; init; }
+
+        public override int Count => 1;
+
+        public override int Bytes => ValueBytes;
+
+        public override bool Run(AppliedKeys keys, Refusal? noSpace)
+        {
+            var expiry = new Expiry(ExpiryKind.After, 3_600_000);
+            keys.BeginCommand(0, null);
+            if (KeepsValue) keys.SetExpiry(Encoding.UTF8.GetBytes(key), expiry);
+            else keys.Put(Encoding.UTF8.GetBytes(key), new byte[ValueBytes], expiry);
+            CommandEnd end = keys.EndCommand(out _);
+            if (end == CommandEnd.NoSpace) Refusal = noSpace;
+            return end != CommandEnd.EntryFull;
+        }
+    }
+
     /// <summary>Adds small items to a list.</summary>
     private sealed class Push(string key) : StoreRequest
     {
         public override int Count => 1;
 
         public override int Bytes => 1;
-
-        public async Task<Refusal?> RunAtAsync(Seat seat)
-        {
-            await seat.Replica.RunAsync(this).ConfigureAwait(false);
-            return Refusal;
-        }
 
         public override bool Run(AppliedKeys keys, Refusal? noSpace)
         {

@@ -404,12 +404,6 @@ public sealed class RehearserTests
 
         public override int Bytes => 1;
 
-        public async Task<Refusal?> RunAtAsync(Seat seat)
-        {
-            await seat.Replica.RunAsync(this).ConfigureAwait(false);
-            return Refusal;
-        }
-
         public override bool Run(AppliedKeys keys, Refusal? noSpace)
         {
             keys.BeginCommand(0, null);

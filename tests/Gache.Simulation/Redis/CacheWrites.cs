@@ -15,11 +15,16 @@ internal sealed class CacheWrites(RedisWorld redis) : IRedisWorkload
 
     private readonly Queue<string> written = new();
 
+    /// <summary>True if only keys with an expiry may go.</summary>
+    private bool NeedExpiry => redis.World.ReplicaOptions.Evict!.Policy != CacheKeys.NoPolicy;
+
     /// <summary>Returns the options of replicas whose cache has about 100 KiB.</summary>
-    public static ReplicaOptions SmallReplica()
+    /// <param name="evict">The list of <c>--evict</c>.</param>
+    public static ReplicaOptions SmallReplica(string evict = "cache:")
     {
         using var empty = new KeyValueStore();
-        return NodeSizes.Replica with { MaxStoreBytes = (empty.Bytes + (200 << 10)) / 4 * 5, Evict = CacheKeys.Parse(["cache:"], out _) };
+        CacheKeys? keys = CacheKeys.Parse(evict.Split(','), out _);
+        return NodeSizes.Replica with { MaxStoreBytes = (empty.Bytes + (200 << 10)) / 4 * 5, Evict = keys };
     }
 
     /// <inheritdoc/>
@@ -27,7 +32,9 @@ internal sealed class CacheWrites(RedisWorld redis) : IRedisWorkload
     {
         if (!redis.IsUpgraded) return;
         string key = $"cache:{redis.NewKey()}";
-        RedisReply stored = (await connection.SendAsync($"SADD {key} {Items}").ConfigureAwait(false))[0];
+        string add = $"SADD {key} {Items}";
+        Task<RedisReply[]> sent = NeedExpiry ? connection.ExecAsync(add, $"EXPIRE {key} 100000") : connection.SendAsync(add);
+        RedisReply stored = (await sent.ConfigureAwait(false))[0];
         if ($"{stored}".Contains("--max-memory", StringComparison.Ordinal)) redis.World.Fail(new("a cache has filled the memory", key));
         if (stored.IsExecuted) written.Enqueue(key);
         if (written.Count <= KnownKeys) return;
