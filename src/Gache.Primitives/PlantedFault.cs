@@ -162,6 +162,9 @@ public enum PlantedFault
 
     /// <summary>A key is tracked after its read, although its change has already passed. The client's cache stays old.</summary>
     ChangeDuringReadMissed,
+
+    /// <summary>Plain writes lose their turn if the batch has a rehearsal.</summary>
+    RehearsalTakesWholeBatch,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -69,6 +69,7 @@ public sealed class Replica : ITransportEvents
     private readonly StoppedRequests stoppedRequests;
     private readonly Receipts receipts;
     private readonly TimeEntries expiry;
+    private readonly ProposalTurns turns;
     private readonly ReadQueue reads;
     private readonly FollowerReads followerReads;
     private readonly ConditionWaits waits;
@@ -154,6 +155,7 @@ public sealed class Replica : ITransportEvents
         overdueLoan = new OverdueLoan(state, loan);
         rehearser = new Rehearser(state, answers, reads, space, levels, loan);
         if (parts.Options.Evict is { } cache) evictor = new Evictor(state, space, rehearser, cache);
+        turns = new ProposalTurns(state, evictor, rehearser, writes, proposer, expiry, parts.Pacer);
         stoppedRequests = new StoppedRequests(state, incoming, writes, rehearser, reads, answers);
         receipts = new Receipts(parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, answers.AfterStep);
         applier = new Applier(
@@ -947,34 +949,7 @@ public sealed class Replica : ITransportEvents
         if (snapshots.WantsFixedIndex) snapshots.LeadToFixedIndex();
         if (!expiry.TryBeginTerm()) return NextProposal.AfterApply;
         settings.ProposeIfDue();
-        if (evictor is not null && Evict(evictor) is { } held) return held;
-        if (rehearser.IsLongDue) return rehearser.IsLogApplied ? NextProposal.LongRequest : NextProposal.AfterApply;
-        (int Commands, long Bytes) rehearsed = default;
-        if (rehearser.IsWaiting)
-        {
-            if (parts.Pacer.IsPacing || !core.TakesProposals) return NextProposal.AfterInput;
-            if (!rehearser.CanFollowLog()) return NextProposal.AfterApply;
-            rehearsed = rehearser.Rehearse();
-        }
-
-        if (rehearsed.Commands == 0 && writes.Count > 0 && !parts.Pacer.IsPacing) expiry.PassDates();
-        proposer.ProposeBatch(rehearsed.Commands, rehearsed.Bytes);
-        expiry.ProposeIfDue();
-        return NextProposal.AfterInput;
-    }
-
-    /// <summary>Frees memory if that is due. Returns null if other proposals may follow.</summary>
-    private NextProposal? Evict(Evictor cache)
-    {
-        if (cache.IsDue)
-        {
-            if (!rehearser.CanFollowLog()) return NextProposal.AfterApply;
-            cache.Evict();
-        }
-
-        if (!cache.HoldsWrites) return null;
-        expiry.ProposeIfDue();
-        return cache.IsDue ? NextProposal.AtOnce : NextProposal.AfterApply;
+        return turns.Propose();
     }
 
     private void DrainCore()
@@ -1173,16 +1148,5 @@ public sealed class Replica : ITransportEvents
         events.Clear();
         arrivals.Clear();
         outgoing.Clear();
-    }
-
-    /// <summary>Says when the step can propose again.</summary>
-    private enum NextProposal
-    {
-        AfterInput,
-        AfterApply,
-        AtOnce,
-
-        /// <summary>A long request may begin at the end of this step.</summary>
-        LongRequest,
     }
 }

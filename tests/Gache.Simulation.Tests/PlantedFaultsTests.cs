@@ -50,6 +50,7 @@ public class PlantedFaultsTests
             : fault is >= PlantedFault.IncompleteGroupApplied and <= PlantedFault.SnapshotInsideGroup
             ? RedisSeedsTests.OfLargeCommands with { Planted = fault }
             : fault == PlantedFault.ChangeDuringReadMissed ? RedisSeedsTests.OfCaches with { Planted = fault }
+            : fault == PlantedFault.RehearsalTakesWholeBatch ? FairnessSeedsTests.Options with { Planted = fault }
             : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
             : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
         if (SeedVariables.One is ulong one)

@@ -213,6 +213,7 @@ public sealed class World
     internal void SeeProposal(SimulatedShard shard, in Entry entry)
     {
         echoes?.See(shard, entry);
+        ServerPart?.SeeProposal(entry);
         if (disasters is null && shard.Leader?.Run?.Store is { } store && SlotLedger.SeeProposal(store, entry) is { } seen) Fail(seen);
     }
 

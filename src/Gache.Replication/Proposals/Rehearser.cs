@@ -44,9 +44,12 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     /// <summary>True if requests wait for a rehearsal.</summary>
     public bool IsWaiting => waiting.Count > 0;
 
-    /// <summary>True if a long request comes next. Nothing else may be proposed then.</summary>
+    /// <summary>True if a long request may take its turn.</summary>
     public bool IsLongDue =>
         waitingLong.Count > 0 && state.NowTick >= restsUntilTick && waitingLong.Peek().Request.MayStopShard(state.Store);
+
+    /// <summary>The size of the long request that <see cref="IsLongDue"/>, in bytes.</summary>
+    public int NextLongBytes => waitingLong.Peek().Request.Bytes;
 
     /// <summary>True while the entries of this leader's long request are not applied. A write behind them could time out.</summary>
     public bool IsLongPending => pendingLong is not null && pendingLong.Value.Term == core.Term && state.IsLeader;
@@ -154,7 +157,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         }
 
         space.Look();
-        (rehearsal.MaxGroupBytes, rehearsal.MaxGrowthBytes) = (space.MaxGroupBytes, space.FreeMemoryBytes);
+        (rehearsal.MaxGroupBytes, rehearsal.MaxGrowthBytes) = (space.MaxGroupBytes, space.WritableBytes);
         next.DeadlineTick = state.NowTick + state.LongRequestTicks;
         Refusal? noSpace = Begin(isLong: true);
         var run = lent = new LongRun(next, core.LastIndex, core.Term, state.NowTick);

@@ -27,6 +27,12 @@ internal sealed class TimeEntries(StepState state, OverdueReads overdue)
     public bool HoldsReads => state.IsLeader && store.HasDates
         && (datedTerm == core.Term ? state.AppliedIndex < datedIndex : store.NextDate <= state.Clock.Date);
 
+    /// <summary>True if a read needs an entry, or if something in the store has expired.</summary>
+    public bool IsDue => overdue.NeedEntry || (HasExpiries && MayFollowLast && MillisecondsToNext() == 0);
+
+    /// <summary>If more had expired at once than one entry deletes, the next entry follows as soon as the last one is applied.</summary>
+    private bool MayFollowLast => state.AppliedIndex >= lastIndex && (store.IsBehind || state.Since(lastTick) >= EveryTicks);
+
     private bool HasExpiries => store.NextDueMilliseconds != ulong.MaxValue || store.HasDates;
 
     /// <summary>Ends the keys whose date has passed while there was no leader. This comes before any write of a new leader.</summary>
@@ -46,15 +52,14 @@ internal sealed class TimeEntries(StepState state, OverdueReads overdue)
         if (store.HasDates && state.Clock.Date is var date && store.NextDate <= date && date != lastDate && core.TakesProposals) Propose();
     }
 
-    /// <summary>Proposes an entry if something in the store has expired.</summary>
-    public void ProposeIfDue()
+    /// <summary>Proposes an entry, and returns its index. Call this only if the core takes proposals.</summary>
+    public ulong Propose()
     {
-        if (overdue.NeedEntry && core.TakesProposals) Propose();
-        if (!HasExpiries || state.AppliedIndex < lastIndex) return;
-
-        // More had expired at once than one entry deletes. The next entry follows as soon as the last one is applied.
-        if ((!store.IsBehind && state.Since(lastTick) < EveryTicks) || !core.TakesProposals) return;
-        if (MillisecondsToNext() == 0) Propose();
+        Moment now = state.Now;
+        (lastTick, lastDate) = (state.NowTick, store.HasDates ? now.Date : 0);
+        lastIndex = core.Propose(store.HasDates ? EffectsEntry.EncodeEmpty(now) : Command.EncodeTime(now.StoreTime));
+        overdue.Proposed(lastIndex);
+        return lastIndex;
     }
 
     /// <summary>Returns the number of ticks until something in the store expires.</summary>
@@ -69,14 +74,5 @@ internal sealed class TimeEntries(StepState state, OverdueReads overdue)
     {
         ulong next = store.NextDueMilliseconds - Math.Min(store.NextDueMilliseconds, state.Clock.Now());
         return store.HasDates ? Math.Min(next, store.NextDate - Math.Min(store.NextDate, state.Clock.Date)) : next;
-    }
-
-    private ulong Propose()
-    {
-        Moment now = state.Now;
-        (lastTick, lastDate) = (state.NowTick, store.HasDates ? now.Date : 0);
-        lastIndex = core.Propose(store.HasDates ? EffectsEntry.EncodeEmpty(now) : Command.EncodeTime(now.StoreTime));
-        overdue.Proposed(lastIndex);
-        return lastIndex;
     }
 }

@@ -21,17 +21,14 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     /// <summary>True if writes of an earlier leadership wait for their outcome.</summary>
     public bool HasInherited => inherited.Count > 0;
 
-    /// <summary>Proposes all waiting writes as one batch: one log write, one sync, one message to each follower. The next batch waits for that sync.</summary>
-    /// <param name="rehearsed">The number of commands whose effects were just proposed. They belong to the batch.</param>
-    /// <param name="rehearsedBytes">The size of those effects.</param>
-    public void ProposeBatch(int rehearsed = 0, long rehearsedBytes = 0)
+    /// <summary>Proposes the waiting writes, as many as a batch may have.</summary>
+    /// <returns>Their number and size.</returns>
+    public (int Commands, long Bytes) ProposeWrites()
     {
-        if (rehearsed == 0 && (writes.Count == 0 || pacer.IsPacing)) return;
-        long arrivedAt = writes.Count > 0 ? writes.OldestSince : 0;
         ulong time = state.Clock.Now();
         bool isShort = space.IsShort;
-        long bytes = rehearsedBytes;
-        int count = rehearsed;
+        long bytes = 0;
+        int count = 0;
         List<WriteOperation>? inDoubt = null;
         for (int i = 0; i < options.MaxBatchEntries && bytes < options.MaxBatchBytes && core.TakesProposals; i++)
         {
@@ -58,8 +55,18 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         }
 
         foreach (WriteOperation later in inDoubt ?? []) writes.Add(later);
-        if (count > 0) writes.NoteBatch(core.LastIndex, arrivedAt, count, bytes);
         writes.NoteLength(oldest: 0);
+        if (count == 0) pacer.Taken(writes.Count, batch: 0);
+        return (count, bytes);
+    }
+
+    /// <summary>Ends a batch: one log write, one sync, one message to each follower. The next batch waits for that sync.</summary>
+    /// <param name="count">The number of its plain writes and rehearsed commands.</param>
+    /// <param name="bytes">The size of their entries.</param>
+    /// <param name="arrivedAt">When its oldest write arrived; 0 if that is unknown.</param>
+    public void EndBatch(int count, long bytes, long arrivedAt)
+    {
+        writes.NoteBatch(core.LastIndex, arrivedAt, count, bytes);
         pacer.Taken(writes.Count, count);
         state.Counters.Proposals += count;
     }

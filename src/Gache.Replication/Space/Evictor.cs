@@ -22,6 +22,8 @@ internal sealed class Evictor
     private (ulong Term, ulong Index) lastEntry;
     private long emptySearchTick = -1;
     private long sweptGoal; // the store's SweptBytes when the items of all evicted collections are deleted
+    private (ulong Term, long BoundBytes) excessOf; // the leadership and the limit under which the tolerated excess was found
+    private long lastExcessBytes; // above the limit, at the last look
     private bool hasLogged;
 
     /// <summary>Begins to follow the reads and writes of the store.</summary>
@@ -32,12 +34,13 @@ internal sealed class Evictor
         store.Observe(cold = new ColdKeys(store, keys, reads));
     }
 
-    /// <summary>True if writes must wait for memory that will be freed. They would be refused otherwise.</summary>
-    public bool HoldsWrites => space.FreeMemoryBytes <= 0 && CanEvict && (cold.MayExist || IsPending || store.IsBehind);
-
     /// <summary>True if <see cref="Evict"/> has work.</summary>
-    public bool IsDue => ExcessBytes > 0 && CanEvict && cold.MayExist && !IsPending && state.Core.TakesProposals
-        && (emptySearchTick != state.NowTick || HoldsWrites);
+    public bool HasWork => ExcessBytes > 0 && CanEvict && cold.MayExist && !IsPending;
+
+    /// <summary>True if that work is due although no write waits for it. A search that finds nothing is repeated once a tick.</summary>
+    public bool IsDue => emptySearchTick != state.NowTick && HasWork;
+
+    private bool WillFreeMemory => CanEvict && (cold.MayExist || IsPending || store.IsBehind);
 
     /// <summary>An import would apply later changes to an evicted key, and leave a part of it.</summary>
     private bool CanEvict => store.FeatureLevel >= FeatureLevels.Third && state.NoWrites is null && !store.HasImportMark;
@@ -54,12 +57,30 @@ internal sealed class Evictor
 
     private long UnsweptBytes => store.HasDroppedItems ? Math.Max(0, sweptGoal - store.SweptBytes) : 0;
 
+    /// <summary>Returns true if writes must wait for memory that will be freed. They would be refused otherwise.</summary>
+    /// <param name="commandBytes">The size of a large command, which needs its memory beforehand; 0 for other writes.</param>
+    public bool Holds(long commandBytes) =>
+        space.WritableBytes <= 0 ? WillFreeMemory : space.WritableBytes < 2 * commandBytes && (HasWork || IsPending);
+
+    /// <summary>Tolerates an excess that this leader found, as after a start with a lower limit. Writes get half of what is freed.</summary>
+    public void Look()
+    {
+        long excessBytes = Math.Max(0, -space.FreeMemoryBytes);
+        (ulong, long) present = WillFreeMemory ? (state.Core.Term, space.MemoryBoundBytes) : default;
+        space.ToleratedBytes = excessBytes == 0 || present == default ? 0
+            : present != excessOf ? excessBytes
+            : Math.Max(0, space.ToleratedBytes - (Math.Max(0, lastExcessBytes - excessBytes) / 2));
+        (excessOf, lastExcessBytes) = (present, excessBytes);
+    }
+
     /// <summary>Searches for cold keys, and proposes their removal. Call this only if a rehearsal can follow the log.</summary>
-    public void Evict()
+    /// <param name="isUrgent">True if writes wait for it.</param>
+    public void Evict(bool isUrgent)
     {
         // A little more than the excess goes, or each batch of writes would need an entry of removals.
         long wantedBytes = ExcessBytes + (space.MemoryBoundBytes / 256); // a rehearsal would hide the old records
         sweptGoal = store.SweptBytes + UnsweptBytes;
+        if (isUrgent) cold.Hurry();
         if (rehearser.ProposeOwn(rehearsal => RemoveColdKeys(rehearsal, wantedBytes))) lastEntry = (state.Core.Term, state.Core.LastIndex);
         else emptySearchTick = state.NowTick;
     }

@@ -63,6 +63,12 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The memory that is left below the store's limit, in bytes.</summary>
     public long FreeMemoryBytes => MemoryBoundBytes - store.Bytes - LeastHistoryBytes;
 
+    /// <summary>The bytes by which the store may be above its limit, while <see cref="Evictor"/> works an old excess off.</summary>
+    public long ToleratedBytes { get; set; }
+
+    /// <summary>The memory that writes may take before they are refused, in bytes.</summary>
+    public long WritableBytes => FreeMemoryBytes + ToleratedBytes;
+
     /// <summary>The largest group of entries that this node can take, in bytes; 0 before the first look.</summary>
     public long OwnMaxGroupBytes { get; private set; }
 
@@ -74,7 +80,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         .Append(OwnMaxGroupBytes)
         .Min();
 
-    private bool IsFull => store.Bytes + LeastHistoryBytes >= MemoryBoundBytes;
+    private bool IsFull => WritableBytes <= 0;
 
     private long LeastHistoryBytes => Math.Min(history.Bytes, history.LeastBytes); // the history can shrink by the rest (ChangeHistory.Fit)
 
@@ -89,7 +95,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
 
     /// <summary>Returns true if the answer to a keyed write can be kept, beside those of the keyed writes that are proposed.</summary>
     public bool AdmitsAnswer(byte[] command, int proposed) =>
-        Answers.Admits(command, proposed, store.Bytes + LeastHistoryBytes, MemoryBoundBytes);
+        Answers.Admits(command, proposed, store.Bytes + LeastHistoryBytes, MemoryBoundBytes + ToleratedBytes);
 
     /// <summary>Records a member's report.</summary>
     public void Take(NodeId from, MemberReport report) => reports[from] = report;

@@ -1,4 +1,5 @@
 using Gache.Cluster.Calls;
+using Gache.Raft.Log;
 using Gache.Store;
 
 namespace Gache.Simulation.Nodes;
@@ -29,6 +30,11 @@ internal interface IServerPart
 
     /// <summary>Called when a member has loaded its store. A node that rejoins loads another one.</summary>
     void Open(SimulatedNode node, KeyValueStore store);
+
+    /// <summary>Called when a leader has appended an entry to its log.</summary>
+    void SeeProposal(in Entry entry)
+    {
+    }
 
     /// <summary>Starts the part's clients.</summary>
     void Begin();

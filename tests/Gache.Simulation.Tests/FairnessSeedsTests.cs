@@ -1,0 +1,30 @@
+using Gache.Simulation.Redis;
+using Gache.Simulation.Workload;
+using Xunit;
+
+namespace Gache.Simulation.Tests;
+
+/// <summary>Plain writes, rehearsals, long requests, evictions, expiry and moves compete at a leader. None starves another.</summary>
+public class FairnessSeedsTests
+{
+    /// <summary>One shard with a full cache, whose batches are so small that one rehearsal can fill them.</summary>
+    internal static WorldOptions Options { get; } = new()
+    {
+        Duration = TimeSpan.FromSeconds(20),
+        OwnKeysClients = 0,
+        TraceLines = SeedVariables.TraceLines,
+        Replica = CacheWrites.SmallReplica() with { MaxBatchBytes = 2 << 10 },
+        Workload = new WorkloadOptions { Clients = 1 },
+        ServerPart = static (world, random) => new Contenders(world, random),
+    };
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void No_seed_starves_a_request(bool hasShards)
+    {
+        WorldOptions options = hasShards ? Options with { Shards = 2, Workload = RedisSeedsTests.OfShards.Workload } : Options;
+        IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(options, defaultCount: hasShards ? 1ul : 2ul);
+        Assert.True(reports.Sum(static report => report.Judged) >= 200 * reports.Count, "few requests have competed");
+    }
+}
