@@ -195,9 +195,6 @@ public sealed class Replica : ITransportEvents
     /// <summary>The latest status. It is replaced within 100 ms of a change (200 ms while the leader rests), and at once when leadership changes.</summary>
     public ReplicaStatus Status { get; private set; }
 
-    /// <summary>True if a write would be refused now because too much is queued. Any thread may check this before it reads a request body.</summary>
-    public bool IsFull => limits.AreFull;
-
     /// <summary>A counter that rises whenever a slot's state changes here. Any thread may read it.</summary>
     public long SlotsVersion => store.SlotsVersion;
 
@@ -233,6 +230,9 @@ public sealed class Replica : ITransportEvents
 
     private bool HasRequests =>
         writes.Count > 0 || writes.Proposed.Count > 0 || reads.Count > 0 || !rehearser.IsIdle || proposer.HasInherited;
+
+    /// <inheritdoc cref="IShard.IsFullFor"/>
+    public bool IsFullFor(long writeBytes) => limits.AreFullFor(writeBytes);
 
     /// <summary>Handles the requests that the caller makes until it disposes of the result in one step, if no step is running. Await none of them before.</summary>
     /// <param name="onlyWrites">True if all of them are writes. While a sync runs they only wait for its end, so they need no step.</param>

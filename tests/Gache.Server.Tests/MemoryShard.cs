@@ -56,6 +56,8 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     public bool IsFull { get; set; }
 
+    public bool IsFullFor(long writeBytes) => IsFull;
+
     /// <summary>If set, a read waits for the task that this returns for its key. The key is empty for an inspection.</summary>
     public Func<string, Task?>? GateOf { get; set; }
 

@@ -159,7 +159,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public bool IsFull => Replica is { IsFull: true };
+    public bool IsFullFor(long writeBytes) => Replica?.IsFullFor(writeBytes) is true;
 
     /// <inheritdoc/>
     public Together Gather(bool onlyWrites) => Replica?.Gather(onlyWrites) ?? default;

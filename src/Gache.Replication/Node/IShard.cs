@@ -38,8 +38,8 @@ public interface IShard
     /// <summary>The latest changes that the replica has applied; null while there is no replica.</summary>
     ChangeHistory? History { get; }
 
-    /// <summary>True if a write would be refused now because too many are waiting. It is cheap, and is read before a request's body.</summary>
-    bool IsFull { get; }
+    /// <summary>Returns true if the queue would refuse a write of this size now. Any thread may ask before it reads a body.</summary>
+    bool IsFullFor(long writeBytes);
 
     /// <summary>Call this before several requests, and dispose of the result before awaiting them; see <see cref="Replica.Gather"/>.</summary>
     /// <param name="onlyWrites">True if all of them are writes.</param>

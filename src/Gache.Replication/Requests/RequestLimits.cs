@@ -5,6 +5,9 @@ namespace Gache.Replication.Requests;
 /// <summary>Counts the requests on their way through a replica, and refuses more than the limit (P10). Any thread may call it.</summary>
 internal sealed class RequestLimits(ReplicaOptions options)
 {
+    /// <summary>Large requests must not keep out those up to this size, such as the renewal of a lock. Their number limits them.</summary>
+    private readonly long smallBytes = 2 * options.MaxBatchBytes / options.LeastQueuedRequests;
+
     private int requests;
     private int writes; // a part of the requests
     private long bytes;
@@ -19,19 +22,23 @@ internal sealed class RequestLimits(ReplicaOptions options)
     /// <summary>The number of reads. For a moment it may be too high, but never too low.</summary>
     public int Reads => Volatile.Read(ref requests) - Volatile.Read(ref writes);
 
-    /// <summary>True if one more write would be refused.</summary>
-    public bool AreFull => Volatile.Read(ref writes) >= OfWrites.Requests || Volatile.Read(ref bytes) >= OfWrites.Bytes || Volatile.Read(ref requests) >= options.MaxQueuedRequests;
+    /// <summary>Returns true if one more write of this size would be refused.</summary>
+    public bool AreFullFor(long writeBytes) => Volatile.Read(ref writes) >= OfWrites.Requests
+        || Volatile.Read(ref requests) >= options.MaxQueuedRequests
+        || (writeBytes > smallBytes && Volatile.Read(ref bytes) >= OfWrites.Bytes);
 
     /// <summary>Counts a new request. Returns false if it is one too many, and does not count it then.</summary>
     public bool TryEnter(Operation operation)
     {
         int count = Interlocked.Add(ref requests, operation.Count);
         long total = Interlocked.Add(ref bytes, operation.QueuedBytes);
-        bool fits = count - operation.Count < options.MaxQueuedRequests && total <= options.MaxQueuedBytes;
+        bool isSmall = operation.QueuedBytes <= smallBytes;
+        long maxBytes = isSmall ? options.MaxQueuedBytes : options.MaxQueuedBytes / 16 * 15;
+        bool fits = count - operation.Count < options.MaxQueuedRequests && total <= maxBytes;
         if (operation.IsWrite) // reads do not wait for the disk, so they have wider limits
         {
             int before = Interlocked.Add(ref writes, operation.Count) - operation.Count;
-            fits &= before < OfWrites.Requests && total - operation.QueuedBytes < OfWrites.Bytes;
+            fits &= before < OfWrites.Requests && (isSmall || total - operation.QueuedBytes < OfWrites.Bytes);
         }
 
         if (!fits) Leave(operation);

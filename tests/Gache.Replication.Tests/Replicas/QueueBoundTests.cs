@@ -125,6 +125,20 @@ public sealed class QueueBoundTests
     }
 
     [Fact]
+    public void A_queue_that_is_full_of_large_values_takes_a_small_write()
+    {
+        using Room room = Room.With(1, Room.ReplicaSizes with { MaxQueuedBytes = 64 << 10, MaxBatchBytes = 64 << 10 });
+        room.Leader.HoldsLog = true;
+        for (int bytes = 4_000; bytes > 100;)
+            if (TryWrite(room.Leader, new byte[bytes]) is null) bytes /= 2;
+
+        Task<WriteAnswer>?[] small = [.. Enumerable.Range(0, 20).Select(_ => TryWrite(room.Leader))];
+        room.Leader.HoldsLog = false;
+
+        Assert.All(small, answer => Assert.Null(room.Answered(answer!).Refusal));
+    }
+
+    [Fact]
     public void On_a_slow_disk_every_accepted_write_succeeds_and_on_a_fast_disk_all_are_accepted_again()
     {
         using Room room = Room.OfVoters(1);
@@ -141,7 +155,7 @@ public sealed class QueueBoundTests
         for (int round = 0; round < 60; round++)
         {
             while (TryWrite(only) is { } answer) letIn.Add((round, WithOneSync(answer)));
-            Assert.True(only.Replica.IsFull);
+            Assert.True(only.Replica.IsFullFor(1));
             refused++;
             room.Tick(TicksOfSync);
             only.HoldsLog = false; // until the first write of a batch is answered

@@ -26,7 +26,7 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
     public Task AnswerAsync(HttpContext context, IShard shard, KeyWrite write, KeyPath key)
     {
         // A full queue is checked before the body. Under overload most requests end here, and their cost is taken from the requests that succeed.
-        if (shard.IsFull) return RefusalAnswer.SendAsync(context, Refusal.QueueIsFull);
+        if (shard.IsFullFor(context.Request.ContentLength ?? 0)) return RefusalAnswer.SendAsync(context, Refusal.QueueIsFull);
 
         if (write.Kind == CommandKind.Delete) return Propose(context, shard, write, Begin(write, key, 0));
 
