@@ -120,7 +120,7 @@ public sealed class CommandCall
     public bool Execute(CommandContext context)
     {
         (context.MaxValueBytes, context.Reply.IsVersion3) = (Options.MaxValueBytes, Options.IsVersion3);
-        (context.MaxReplyBytes, context.Rights) = (Options.MaxReplyBytes, Options.Rights ?? KeyRights.None);
+        (context.MaxReplyBytes, context.Rights, context.Kinds) = (Options.MaxReplyBytes, Options.Rights ?? KeyRights.None, null);
         bool hasWatchedChanged = HasWatchedChanged(context.Stored);
         if (IsTransaction && hasWatchedChanged)
         {
@@ -133,7 +133,10 @@ public sealed class CommandCall
         {
             Invocation command = Commands[i];
             (context.Keys, context.Script) = (context.Keys.In(command.Database), command.Script);
+            (int errors, int from) = (context.Reply.Errors, context.Replies.Length);
             command.Row.Run!(context, command.Args);
+            if (context.Reply.Errors > errors && context.IsErrorAt(from))
+                context.Kinds = ReplyKinds.Add(context.Kinds, IsTransaction ? i : ReplyKinds.WholeReply, context.Reply.LastError!);
         }
 
         CommandContext.EndCall();

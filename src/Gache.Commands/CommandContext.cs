@@ -55,7 +55,7 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     public Random Random { get; init; } = Random.Shared;
 
     /// <summary>Gets each error of a command that a script has caught, and that its client therefore does not see.</summary>
-    public Action<string>? OnCaughtError { get; init; }
+    public Action<RespError>? OnCaughtError { get; init; }
 
     /// <summary>Gets each command that a script calls, with its database; null while nobody monitors them.</summary>
     public Action<int, RespArgs>? OnScriptCall { get; init; }
@@ -67,7 +67,10 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     public KeyList? ReadByScripts { get; set; }
 
     /// <summary>The error with which a function has refused the present call; null if none has.</summary>
-    public string? Refusal { get; set; }
+    public RespError? Refusal { get; set; }
+
+    /// <summary>The kinds of the errors in the reply of the present call; null if all are ordinary.</summary>
+    public ReplyKinds? Kinds { get; internal set; }
 
     /// <summary>Tells whether a client has killed the present call; null if the call cannot be killed.</summary>
     public ScriptKill? Kill { get; set; }
@@ -83,7 +86,7 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
 
     /// <summary>Refuses the call with an error of gache. All its changes are taken back, and a script cannot catch that.</summary>
     /// <returns>False, for functions that tell whether the command goes on.</returns>
-    internal bool Refuse(string error)
+    internal bool Refuse(RespError error)
     {
         if (!stored.IsRefused) Refusal = error;
         stored.Refuse(CommandEnd.Failed);
@@ -99,14 +102,17 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
 
     /// <summary>Writes an error as the reply.</summary>
     /// <returns>False, for functions that tell whether the command goes on.</returns>
-    internal bool Fail(string error)
+    internal bool Fail(RespError error)
     {
         reply.Error(error);
         return false;
     }
 
+    /// <summary>Returns true if the reply that begins at a position in <see cref="Replies"/> is an error.</summary>
+    internal bool IsErrorAt(int position) => position < replies.Length && replies.Written.Span[position] == '-';
+
     /// <summary>Returns true if there is no error. Otherwise writes it.</summary>
-    internal bool Passes(string? error) => error is null || Fail(error);
+    internal bool Passes(RespError? error) => error is null || Fail(error);
 
     /// <summary>Returns true if a hash or a list is small enough to stay one packed value.</summary>
     /// <param name="elements">The number of its fields or elements.</param>
@@ -122,7 +128,7 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     {
         if (length <= MaxValueBytes) return true;
         bool mayRise = AllowsLongStrings && !stored.TakesLargeCommands && MaxValueBytes < StoreLimits.MaxValueBytes;
-        return Fail(CommandErrors.ValueTooLarge(MaxValueBytes) + (mayRise ? CommandErrors.LargerAfterUpgrade : ""));
+        return Fail(CommandErrors.ValueTooLarge(MaxValueBytes).FollowedBy(mayRise ? CommandErrors.LargerAfterUpgrade : ""));
     }
 
     /// <summary>Returns true if a command may compute a string of this length. If not, writes the error.</summary>
@@ -133,12 +139,14 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
         const string TooLong = "ERR string exceeds maximum allowed size";
         if (length <= MaxValueBytes) return true;
         if (AllowsLongStrings && stored.TakesLargeCommands)
-            return length <= StoreLimits.MaxStringBytes || Fail($"{TooLong} (proto-max-bulk-len)");
+            return length <= StoreLimits.MaxStringBytes || Fail(new(ErrorKind.ValueTooLarge, $"{TooLong} (proto-max-bulk-len)"));
 
-        string error = isAppended
+        RespError error = isAppended
             ? CommandErrors.ValueTooLarge(MaxValueBytes)
-            : $"{TooLong}: at most {MaxValueBytes} bytes here (--max-value)";
-        return Fail(stored.TakesLargeCommands ? error : $"{error}; without that option it may have 512 MiB after 'gache cluster upgrade'");
+            : new(ErrorKind.ValueTooLarge, $"{TooLong}: at most {MaxValueBytes} bytes here (--max-value)");
+        return Fail(stored.TakesLargeCommands
+            ? error
+            : error.FollowedBy("; without that option it may have 512 MiB after 'gache cluster upgrade'"));
     }
 
     /// <summary>Finds a key for a command on strings. If it holds another type, writes the error and returns false.</summary>
@@ -195,6 +203,6 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
         bool fits = isSmaller || value.Length <= MaxValueBytes;
         if (fits) Keys.Put(key, value.Written, Expiry.Keep);
         else Keys.Spend(2L * value.Length); // the value was copied all the same
-        return fits || Fail($"{CommandErrors.ValueTooLarge(MaxValueBytes)}; a hash or a list is one value");
+        return fits || Fail(CommandErrors.ValueTooLarge(MaxValueBytes).FollowedBy("; a hash or a list is one value"));
     }
 }

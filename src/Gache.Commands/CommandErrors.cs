@@ -27,22 +27,21 @@ public static class CommandErrors
     /// <summary>Follows the error for a large value if the default of <c>--max-value</c> waits for feature level 4.</summary>
     public const string LargerAfterUpgrade = "; the default rises with 'gache cluster upgrade', where memory allows";
 
-    /// <summary>A field of a hash gets an expiry below feature level 4.</summary>
-    public const string FieldExpiryAfterUpgrade =
-        "ERR fields of a hash cannot expire yet. When all nodes run this version, run gache cluster upgrade";
-
     /// <summary>Stands before an error after which clients would repeat a whole pipeline, if that could do harm.</summary>
     public const string BeforeUnrepeatable = "NOTAPPLIED ";
 
-    /// <summary>Returns true if an error says that the command was not executed, and may succeed later.</summary>
-    public static bool IsTemporary(string error) => error.Split(' ', 2)[0] is "TRYAGAIN" or "CLUSTERDOWN" or "LOADING";
+    /// <summary>A field of a hash gets an expiry below feature level 4.</summary>
+    public static RespError FieldExpiryAfterUpgrade { get; } =
+        new(ErrorKind.FeatureLevel, "ERR fields of a hash cannot expire yet. When all nodes run this version, run gache cluster upgrade");
 
     /// <summary>Returns the error for a command with too few or too many arguments.</summary>
-    public static string WrongCount(string command) => $"ERR wrong number of arguments for '{command.ToLowerInvariant()}' command";
+    public static RespError WrongCount(string command) =>
+        new(ErrorKind.WrongCount, $"ERR wrong number of arguments for '{command.ToLowerInvariant()}' command");
 
     /// <summary>Returns the error for a key that no database can hold; null if its length is right.</summary>
-    public static string? OfKey(int database, int length) =>
-        length > Databases.MaxNameBytes(database) ? $"ERR a key has at most {Databases.MaxNameBytes(database)} bytes" : null;
+    public static RespError? OfKey(int database, int length) => length > Databases.MaxNameBytes(database)
+        ? new(ErrorKind.NameLength, $"ERR a key has at most {Databases.MaxNameBytes(database)} bytes")
+        : null;
 
     /// <summary>Returns the error for a caller without a right.</summary>
     /// <param name="what">"key" or "channel".</param>
@@ -62,5 +61,6 @@ public static class CommandErrors
     }
 
     /// <summary>Returns the error for a value that is larger than allowed.</summary>
-    public static string ValueTooLarge(int maxBytes) => $"ERR a value has at most {maxBytes} bytes here (--max-value)";
+    public static RespError ValueTooLarge(int maxBytes) =>
+        new(ErrorKind.ValueTooLarge, $"ERR a value has at most {maxBytes} bytes here (--max-value)");
 }

@@ -77,8 +77,8 @@ public record CommandRow(string Name, CommandGroup Group, string Syntax, int Ari
     public bool UsesLeadersState => Script != ScriptArgument.None || Group == CommandGroup.Channels;
 
     /// <summary>The error for too few or too many arguments. If a subcommand precedes the key, it names the forms that gache has.</summary>
-    public string WrongCount =>
-        CommandErrors.WrongCount(Name) + (Keys is { First: > 1, AreFixed: true } ? $": {Name} has {PlainSyntax}" : "");
+    public RespError WrongCount =>
+        CommandErrors.WrongCount(Name).FollowedBy(Keys is { First: > 1, AreFixed: true } ? $": {Name} has {PlainSyntax}" : "");
 
     /// <summary>Returns what the command does with its keys, given its arguments.</summary>
     public KeyAccess AccessWith(in RespArgs args) => AccessOf?.Invoke(args) ?? Access;

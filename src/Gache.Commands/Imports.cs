@@ -10,18 +10,18 @@ namespace Gache.Commands;
 /// <summary>The command with which <c>gache import --follow</c> changes one shard. See Gache.Cli/Transfer/Follow/DESIGN.md.</summary>
 public static class Imports
 {
-    /// <summary>The error if another tool owns the import.</summary>
-    public const string TakenOver = "ERR another command has taken the import over";
-
-    /// <summary>The error if the shard has no import.</summary>
-    public const string Ended = "ERR no import is unfinished";
-
     private const int FirstCommandAt = 6;
     private const int MaxTextBytes = 256 * 1024;
     private const int ShownKeyBytes = 200;
 
     /// <summary>For each slot, the two bytes that put the key of a mark there.</summary>
     private static readonly Lazy<ushort[]> Suffixes = new(FindSuffixes);
+
+    /// <summary>The error if another tool owns the import.</summary>
+    public static RespError TakenOver { get; } = new(ErrorKind.ImportTakenOver, "ERR another command has taken the import over");
+
+    /// <summary>The error if the shard has no import.</summary>
+    public static RespError Ended { get; } = new(ErrorKind.ImportEnded, "ERR no import is unfinished");
 
     /// <summary>The row. Scripts cannot call it.</summary>
     public static CommandRow Row { get; } = new(
@@ -53,7 +53,7 @@ public static class Imports
     {
         if (!context.Rights.Allows(KeyAccess.ReadWrite, [])) context.Fail("NOPERM IMPORT needs the rights --read '' and --write ''");
         else if (context.Stored is not AppliedKeys { TakesLargeCommands: true } keys)
-            context.Fail("ERR IMPORT needs feature level 4: type 'gache cluster upgrade'");
+            context.Fail(new(ErrorKind.FeatureLevel, "ERR IMPORT needs feature level 4: type 'gache cluster upgrade'"));
         else if (SlotOf(args) is not { } slot) context.Fail("ERR invalid slot");
         else if (args.Count > 3 && (args[3].Length is 0 or > MaxTextBytes || args.Span(3).Contains((byte)'\n')))
             context.Fail("ERR invalid owner");
@@ -64,7 +64,7 @@ public static class Imports
     {
         var mark = ImportMark.Parse(keys.Find(key).Value);
         ImportMark next = mark;
-        string? error = null;
+        RespError? error = null;
         if (args.Is(1, "BEGIN"u8) && args.Count == 5) // the new owner, and the owner that it has seen
         {
             if (mark.Owner != args.Text(3)) (error, next) = (CheckOwner(args.Text(4)), mark with { Owner = args.Text(3), Batch = 0 });
@@ -101,7 +101,7 @@ public static class Imports
         context.Reply.Bulk(next.Encode());
         context.Reply.Bulk(args.Is(1, "STATE"u8) ? keys.ServedSlots().ToString() : "");
 
-        string? CheckOwner(string expected) => mark.Owner == expected ? null : mark.Exists ? TakenOver : Ended;
+        RespError? CheckOwner(string expected) => mark.Owner == expected ? null : mark.Exists ? TakenOver : Ended;
     }
 
     /// <summary>Runs the commands of a batch. Each is its database, its length, and its arguments. Returns the first error.</summary>
@@ -128,10 +128,10 @@ public static class Imports
     private static string? Call(CommandContext context, in RespArgs args, AppliedKeys keys)
     {
         if (CallableCommands.Find(args.Span(0)) is not { IsWrite: true } row) return "it is no write that gache has";
-        if (!row.Takes(args.Count)) return row.WrongCount;
+        if (!row.Takes(args.Count)) return row.WrongCount.Text;
         foreach (int i in row.Keys.In(args))
         {
-            if (CommandErrors.OfKey(context.Keys.Database, args[i].Length) is { } wrong) return wrong;
+            if (CommandErrors.OfKey(context.Keys.Database, args[i].Length) is { } wrong) return wrong.Text;
             if (!context.Allows(KeyAccess.ReadWrite, args.Span(i))) return "gache keeps its own data under this prefix";
         }
 

@@ -38,14 +38,16 @@ public static class MissingCommands
     public static IEnumerable<string> Names => ByName.Keys;
 
     /// <summary>Returns the error for a command that gache does not have. Clients look for its first words.</summary>
-    public static string ErrorOf(in RespArgs args) => HintFor(args, out string name) is { } instead
-        ? $"ERR unknown command '{name}': {instead}"
-        : $"ERR unknown command '{name}'; COMMAND lists those that gache has";
+    public static RespError ErrorOf(in RespArgs args) => HintFor(args, out string name) is { } instead
+        ? Unknown(name, $"ERR unknown command '{name}': {instead}")
+        : Unknown(name, $"ERR unknown command '{name}'; COMMAND lists those that gache has");
 
     /// <summary>Returns the error for a command that a script cannot call. Clients look for the phrases of Redis.</summary>
-    internal static string ErrorInScript(in RespArgs args) => HintFor(args, out string name) is { } instead
-        ? $"ERR Unknown Redis command called from script: '{name}': {instead}."
-        : $"ERR Unknown Redis command called from script, or this command is not allowed from script: '{name}'";
+    internal static RespError ErrorInScript(in RespArgs args) => HintFor(args, out string name) is { } instead
+        ? Unknown(name, $"ERR Unknown Redis command called from script: '{name}': {instead}.")
+        : Unknown(name, $"ERR Unknown Redis command called from script, or this command is not allowed from script: '{name}'");
+
+    private static RespError Unknown(string name, string text) => new(ErrorKind.UnknownCommand, text) { Command = name };
 
     private static string? HintFor(in RespArgs args, out string name)
     {

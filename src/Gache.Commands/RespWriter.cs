@@ -46,7 +46,7 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     public int Errors { get; private set; }
 
     /// <summary>The last error; null if there was none.</summary>
-    public string? LastError { get; private set; }
+    public RespError? LastError { get; internal set; }
 
     /// <summary>True if the last error says that its command may have had an effect.</summary>
     public bool IsOutcomeUnknown { get; private set; }
@@ -90,14 +90,15 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     public void Status(ReadOnlySpan<byte> text) => Line((byte)'+', text);
 
     /// <summary>Writes an error. Its first word is the code that clients look at.</summary>
-    public void Error(string text, bool isOutcomeUnknown = false)
+    public void Error(RespError error, bool isOutcomeUnknown = false)
     {
         Errors++;
-        if (text.Length > MostErrorChars) text = text[..MostErrorChars]; // it may quote an argument of any length
-        (LastError, IsOutcomeUnknown) = (text, isOutcomeUnknown);
+        if (error.Text.Length > MostErrorChars) error = error with { Text = error.Text[..MostErrorChars] }; // it may quote any argument
+        (LastError, IsOutcomeUnknown) = (error, isOutcomeUnknown);
+        string text = error.Text;
 
-        // Some clients send a whole pipeline again if its first reply tells them to repeat.
-        if (isBeforeFirst && Unflushed == 0 && CommandErrors.IsTemporary(text) && MayLaterCommandsChange?.Invoke() is true)
+        // Some clients send a whole pipeline again if its first reply tells them to repeat. They do so after a script's error, too.
+        if (isBeforeFirst && Unflushed == 0 && RespError.AsksToRepeat(RespError.CodeOf(text)) && MayLaterCommandsChange?.Invoke() is true)
             text = CommandErrors.BeforeUnrepeatable + text;
 
         Line((byte)'-', Encoding.UTF8.GetBytes(text));

@@ -10,6 +10,9 @@ public sealed class LuaErrorException(LuaValue value) : Exception
     /// <summary>Gets the line at which the script failed, from 1. It is set when the error leaves the run or the compiler.</summary>
     public int Line { get; internal set; }
 
+    /// <summary>Gets the name of the missing global variable, if the script has failed by reading one; else null.</summary>
+    public string? MissingGlobal { get; internal set; }
+
     /// <inheritdoc/>
     public override string Message => Value.ToString();
 }

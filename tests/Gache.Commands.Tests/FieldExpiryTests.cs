@@ -93,8 +93,8 @@ public sealed class FieldExpiryTests : IDisposable
     public void Below_level_4_no_field_gets_an_expiry()
     {
         using var old = new TestKeys();
-        const string Error = $"-{CommandErrors.FieldExpiryAfterUpgrade}";
-        old.Play($"HSETEX h FIELDS 1 a 1 => :1 | HEXPIRE h 5 FIELDS 1 a => {Error} | HSETEX h EX 5 FIELDS 1 a 2 => {Error}");
+        string error = $"-{CommandErrors.FieldExpiryAfterUpgrade}";
+        old.Play($"HSETEX h FIELDS 1 a 1 => :1 | HEXPIRE h 5 FIELDS 1 a => {error} | HSETEX h EX 5 FIELDS 1 a 2 => {error}");
         old.Play("HTTL h FIELDS 1 a => *1 :-1 | HGETDEL h FIELDS 1 a => *1 1");
     }
 

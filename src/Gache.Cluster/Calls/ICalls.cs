@@ -52,17 +52,17 @@ public readonly record struct CallResult(CallOutcome Outcome, ReadOnlyMemory<byt
     /// <summary>The cluster of a node that refused the caller, or that must not be called. None if that node has no cluster, or if it is not known.</summary>
     public ClusterId Cluster { get; init; }
 
+    /// <summary>The code of the receiver's refusal.</summary>
+    public CallRefusal Refusal { get; init; }
+
     /// <summary>True if the receiver runs an earlier version, which does not know calls of this kind.</summary>
-    public bool IsOfUnknownKind => Outcome == CallOutcome.Refused && Detail.StartsWith(UnknownKind, StringComparison.Ordinal);
+    public bool IsOfUnknownKind => IsRefusedAs(CallRefusal.UnknownKind);
 
     /// <summary>True if the request would not fit into the receiver's memory even without any other.</summary>
-    public bool IsTooLarge => Outcome == CallOutcome.Refused && Detail.StartsWith(TooLarge, StringComparison.Ordinal);
+    public bool IsTooLarge => IsRefusedAs(CallRefusal.TooLarge);
 
-    /// <summary>The beginning of that refusal.</summary>
-    internal static string TooLarge => "its memory allows calls of at most";
-
-    /// <summary>The beginning of the refusal of an unknown kind. Released versions send it, and the frame has no code for it.</summary>
-    internal static string UnknownKind => "this node does not know calls of kind";
+    private bool IsRefusedAs(CallRefusal reason) =>
+        Outcome == CallOutcome.Refused && reason == (Refusal == CallRefusal.Unstated ? ReleasedRefusals.Read(Detail) : Refusal);
 }
 
 /// <summary>The node that calls.</summary>
@@ -76,6 +76,9 @@ public readonly record struct Caller(NodeId Node, ClusterId Cluster, ulong Proce
 
     /// <summary>The node that it expected when it dialled. None if any node will do.</summary>
     public NodeId Expected { get; init; }
+
+    /// <summary>True for a release up to 0.2.0. It cannot read the codes of refusals, nor the kinds of errors in answers.</summary>
+    public bool ReadsErrorsAsText { get; init; }
 }
 
 /// <summary>Handles the calls that arrive at this node's cluster port.</summary>

@@ -49,7 +49,10 @@ internal static class ChannelCommands
         else if (args.Is(1, "NUMSUB"u8)) Count(context, args, TopicKind.Channel);
         else if (args.Is(1, "SHARDNUMSUB"u8)) Count(context, args, TopicKind.Shard);
         else if (args.Is(1, "NUMPAT"u8) && args.Count == 2) context.Reply.Number(context.Subscribers.Patterns);
-        else context.Fail($"ERR unknown subcommand '{args.Text(1)}': PUBSUB has CHANNELS, NUMSUB, NUMPAT, SHARDCHANNELS and SHARDNUMSUB");
+        else context.Fail(Unknown(args.Text(1)));
+
+        static RespError Unknown(string name) => new(
+            ErrorKind.Unsupported, $"ERR unknown subcommand '{name}': PUBSUB has CHANNELS, NUMSUB, NUMPAT, SHARDCHANNELS and SHARDNUMSUB");
     }
 
     private static void List(CommandContext context, in RespArgs args, TopicKind kind)

@@ -25,7 +25,7 @@ public static class Topics
     public const int MaxNameBytes = StoreLimits.MaxTopicBytes - 1;
 
     /// <summary>The error for a longer name.</summary>
-    public static readonly string TooLong = $"ERR a channel has at most {MaxNameBytes} bytes";
+    public static readonly RespError TooLong = new(ErrorKind.NameLength, $"ERR a channel has at most {MaxNameBytes} bytes");
 
     /// <summary>Returns the topic of a name.</summary>
     public static byte[] Of(TopicKind kind, ReadOnlySpan<byte> name) => [(byte)kind, .. name];

@@ -33,7 +33,7 @@ public sealed class Script
     public byte[] Text { get; }
 
     /// <summary>The reply to a command with this script, if it cannot run; else null.</summary>
-    public string? Error { get; private init; }
+    public RespError? Error { get; private init; }
 
     /// <summary>The memory that the script holds, in bytes.</summary>
     public long Bytes => 256 + Text.Length + (Chunk?.SizeInBytes ?? 0);
@@ -48,7 +48,7 @@ public sealed class Script
     internal LuaChunk? Chunk { get; private init; }
 
     /// <summary>Returns a script that cannot run.</summary>
-    public static Script Failed(string error) => new([], []) { Error = error };
+    public static Script Failed(RespError error) => new([], []) { Error = error };
 
     /// <summary>Returns the SHA-1 of bytes, in lower-case hexadecimal digits.</summary>
     public static byte[] HashOf(ReadOnlySpan<byte> text)

@@ -12,15 +12,16 @@ public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
     /// <summary>A text of up to this many bytes is compiled in no time, and needs no budget for that.</summary>
     public const int SmallBytes = 4 * 1024;
 
-    /// <summary>The error if other scripts hold the memory for compiling.</summary>
-    public const string Busy = "TRYAGAIN too many large scripts are being compiled; nothing was done";
-
     /// <summary>The most memory that compiling takes for a byte of text.</summary>
     private const int BytesOfCompiling = 100;
 
     private readonly Lock gate = new();
     private readonly ConcurrentDictionary<byte[], Entry> entries = new(ByteKeys.Instance);
     private readonly Queue<Entry> oldestFirst = new();
+
+    /// <summary>The error if other scripts hold the memory for compiling.</summary>
+    public static RespError Busy { get; } =
+        new(ErrorKind.Overloaded, "TRYAGAIN too many large scripts are being compiled; nothing was done");
 
     /// <summary>The number of scripts.</summary>
     public int Count => entries.Count;
@@ -66,7 +67,9 @@ public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
     private Script Compile(ReadOnlySpan<byte> text, bool isLibrary)
     {
         long maxBytes = Math.Clamp(compiling.LimitBytes / BytesOfCompiling, SmallBytes, Script.MaxBytes);
-        if (text.Length > maxBytes) return Script.Failed($"ERR a script has at most {maxBytes} bytes at this node");
+        if (text.Length > maxBytes)
+            return Script.Failed(new(ErrorKind.ScriptTooLarge, $"ERR a script has at most {maxBytes} bytes at this node"));
+
         using var share = new BudgetShare(compiling);
         bool hasMemory = text.Length <= SmallBytes || share.TryGrow((long)text.Length * BytesOfCompiling);
         return !hasMemory ? Script.Failed(Busy) : isLibrary ? Script.CompileLibrary(text) : Script.Compile(text);

@@ -16,14 +16,14 @@ internal static class ScriptErrors
     public static LuaString Field { get; } = new("err");
 
     /// <summary>Returns the error for a script that has used up its work or its time.</summary>
-    public static string TooMuchWork(Keyspace keys) => keys.TakesLargeCommands
+    public static RespError TooMuchWork(Keyspace keys) => new(ErrorKind.TooMuchWork, keys.TakesLargeCommands
         ? $"ERR the script takes too long, {Stopped} Do less in one call, or raise --max-command-time."
-        : $"ERR the script takes too long, {Stopped} Do less in one call. {Upgrade}";
+        : $"ERR the script takes too long, {Stopped} Do less in one call. {Upgrade}");
 
     /// <summary>Returns the error for a script that has passed the interpreter's own limit of memory.</summary>
-    public static string TooMuchMemory(Keyspace keys, long maxBytes) => keys.TakesLargeCommands
+    public static RespError TooMuchMemory(Keyspace keys, long maxBytes) => new(ErrorKind.ScriptTooLarge, keys.TakesLargeCommands
         ? $"ERR the script needs more than {LuaBudget.MaxPieceBytes} bytes for one value, {Stopped}"
-        : $"ERR the script needs more than {maxBytes} bytes of memory, {Stopped} {Upgrade}";
+        : $"ERR the script needs more than {maxBytes} bytes of memory, {Stopped} {Upgrade}");
 
     /// <summary>Returns an error as a script sees it.</summary>
     public static LuaTable TableOf(LuaRun run, string error) =>

@@ -30,7 +30,7 @@ internal sealed class ScriptRun
     private readonly LuaRun lua = new(RedisLibrary.Globals);
     private CommandContext context = null!;
     private bool mayWrite;
-    private string? lastError; // of the script's commands; the script may still pass it on to its client
+    private RespError? lastError; // of the script's commands; the script may still pass it on to its client
     private long reportedWork; // the part of the interpreter's work that the keyspace has counted
 
     private ScriptRun() => (lua.Budget.Checkpoint, lua.Budget.BeforeLargeAllocation) = (Check, CheckAllocation);
@@ -56,7 +56,7 @@ internal sealed class ScriptRun
         (DatabaseKeys database, bool isVersion3) = (context.Keys, context.Reply.IsVersion3);
         (run.context, run.mayWrite, run.reportedWork, run.IsVersion3) = (context, mayWrite && !script.IsReadOnly, 0, false);
         context.ScriptTime = null;
-        (LuaValue result, string? error) = (default, null);
+        (LuaValue result, string? error, ErrorKind kind) = (default, null, ErrorKind.OfScript);
         try
         {
             result = run.Execute(script, args, firstKey, keys);
@@ -64,18 +64,20 @@ internal sealed class ScriptRun
         catch (LuaErrorException failure)
         {
             error = $"{ScriptErrors.TextOf(failure.Value)} {PlaceOf(script, args, failure.Line)}";
+            if (failure.MissingGlobal == "coroutine") kind = ErrorKind.Unsupported; // Redis has this library
         }
         catch (LuaLimitException limit)
         {
             bool isWork = limit.Limit == LuaLimit.Work;
-            string why = isWork ? ScriptErrors.TooMuchWork(context.Stored) : ScriptErrors.TooMuchMemory(context.Stored, MemoryOf(context));
-            context.Refusal = $"{why} {PlaceOf(script, args, limit.Line)}";
+            RespError why =
+                isWork ? ScriptErrors.TooMuchWork(context.Stored) : ScriptErrors.TooMuchMemory(context.Stored, MemoryOf(context));
+            context.Refusal = why.FollowedBy($" {PlaceOf(script, args, limit.Line)}");
             context.Stored.Refuse(isWork ? CommandEnd.TooMuchWork : CommandEnd.Failed);
         }
         catch (RefusedException refused)
         {
-            string? why = context.Stored.Verdict == CommandEnd.TooMuchWork ? ScriptErrors.TooMuchWork(context.Stored) : context.Refusal;
-            if (why is not null) context.Refusal = $"{why} {PlaceOf(script, args, refused.Line)}";
+            RespError? why = context.Stored.Verdict == CommandEnd.TooMuchWork ? ScriptErrors.TooMuchWork(context.Stored) : context.Refusal;
+            context.Refusal = why?.FollowedBy($" {PlaceOf(script, args, refused.Line)}");
         }
         finally
         {
@@ -83,13 +85,21 @@ internal sealed class ScriptRun
             (run.context, context.Keys, context.Reply.IsVersion3) = (null!, database, isVersion3);
         }
 
-        int errors = context.Reply.Errors;
+        int from = context.Replies.Length;
         if (error is null) ScriptReplies.Write(context, result, run.IsVersion3);
         else context.Reply.Error(error);
-        if (run.lastError is not { } last) return;
-        run.lastError = null;
-        bool isPassedOn = context.Reply.Errors > errors && context.Reply.LastError!.StartsWith(last, StringComparison.Ordinal);
-        if (!isPassedOn && !context.Stored.IsRefused) context.OnCaughtError?.Invoke(last);
+        (RespError? last, run.lastError) = (run.lastError, null);
+        if (context.Stored.IsRefused) return;
+        if (context.IsErrorAt(from))
+        {
+            // Lua has only texts. The reply is the error of the last command if it repeats what that command has just said.
+            string text = context.Reply.LastError!.Text;
+            bool isPassedOn = last is not null && text.StartsWith(last.Text, StringComparison.Ordinal);
+            context.Reply.LastError = isPassedOn ? last! with { Text = text } : new RespError(kind, text);
+            if (isPassedOn) return;
+        }
+
+        if (last is not null) context.OnCaughtError?.Invoke(last);
     }
 
     /// <summary>Executes a command for the script.</summary>
@@ -99,7 +109,7 @@ internal sealed class ScriptRun
     public LuaValue Call(ReadOnlySpan<LuaValue> arguments, out bool isError)
     {
         isError = true;
-        if (Read(arguments, out RespArgs args, out CommandRow? row) is { } error) return ScriptErrors.TableOf(lua, NoteError(error));
+        if (Read(arguments, out RespArgs args, out CommandRow? row) is { } error) return ScriptErrors.TableOf(lua, NoteError(error).Text);
         context.OnScriptCall?.Invoke(context.Keys.Database, args);
         int from = context.Replies.Length;
         ReportWork();
@@ -117,7 +127,7 @@ internal sealed class ScriptRun
 
         ReadOnlySpan<byte> reply = context.Replies.Written.Span[from..];
         isError = reply[0] == '-';
-        if (isError) NoteError(Replies.ErrorOf(reply)!);
+        if (isError) NoteError(context.Reply.LastError! with { Text = Replies.ErrorOf(reply)! });
         LuaValue value = ScriptReplies.Read(lua, ref reply);
         context.Replies.Truncate(from);
         return value;
@@ -126,7 +136,7 @@ internal sealed class ScriptRun
     /// <summary>Tells whether the caller's rights allow a command, without running it.</summary>
     /// <exception cref="LuaErrorException">The arguments are no command.</exception>
     public bool MayCall(ReadOnlySpan<LuaValue> arguments) => Read(arguments, out RespArgs args, out CommandRow? row) is { } error
-        ? throw new LuaErrorException(ScriptErrors.TableOf(lua, error))
+        ? throw new LuaErrorException(ScriptErrors.TableOf(lua, error.Text))
         : FindForbidden(row!, args) is null
             && (row is not { Group: CommandGroup.Channels, IsWrite: true } || context.Allows(row.Access, args.Span(1)));
 
@@ -169,7 +179,7 @@ internal sealed class ScriptRun
         return table;
     }
 
-    private string NoteError(string error)
+    private RespError NoteError(RespError error)
     {
         if (lastError is not null) context.OnCaughtError?.Invoke(lastError);
         return lastError = error;
@@ -196,7 +206,7 @@ internal sealed class ScriptRun
 
     /// <summary>Makes a command from a script's values.</summary>
     /// <returns>The error, or null.</returns>
-    private string? Read(ReadOnlySpan<LuaValue> arguments, out RespArgs args, out CommandRow? row)
+    private RespError? Read(ReadOnlySpan<LuaValue> arguments, out RespArgs args, out CommandRow? row)
     {
         (args, row) = (default, null);
         if (arguments.IsEmpty) return "ERR Please specify at least one argument for this redis lib call";

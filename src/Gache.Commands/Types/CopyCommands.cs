@@ -65,7 +65,7 @@ internal static class CopyCommands
 
     private static void Move(CommandContext context, in RespArgs args)
     {
-        string? error = ChooseDatabase(context, args.Span(2), args.Span(1), out DatabaseKeys targets);
+        RespError? error = ChooseDatabase(context, args.Span(2), args.Span(1), out DatabaseKeys targets);
         if (targets == context.Keys) error ??= SameKey;
         bool isMoved = error is null && TryCopy(args, context.Keys, targets, targetAt: 1, replaces: false);
         if (error is not null) context.Reply.Error(error);
@@ -73,7 +73,8 @@ internal static class CopyCommands
     }
 
     /// <summary>Reads the database of a target. Returns the error, or null.</summary>
-    private static string? ChooseDatabase(CommandContext context, ReadOnlySpan<byte> number, ReadOnlySpan<byte> name, out DatabaseKeys keys)
+    private static RespError? ChooseDatabase(
+        CommandContext context, ReadOnlySpan<byte> number, ReadOnlySpan<byte> name, out DatabaseKeys keys)
     {
         string? error = CommandErrors.OfDatabase(number, out int database);
         keys = context.Keys.In(database);
@@ -84,7 +85,7 @@ internal static class CopyCommands
     {
         DatabaseKeys targets = context.Keys;
         bool replaces = false;
-        string? error = null;
+        RespError? error = null;
         for (int i = 3; i < args.Count && error is null; i++)
         {
             if (args.Is(i, "REPLACE"u8)) replaces = true;

@@ -25,9 +25,11 @@ internal static class LcsCommand
         areStrings &= StoredString.TryFind(context, args[2], out StoredString b);
         long tableBytes = (a.Length + 256L) * WordsOf(b.Length) * sizeof(ulong);
         Options options = default;
-        string? error = areStrings ? Parse(args, out options) : "ERR The specified keys must contain string values";
+        RespError? error = areStrings ? Parse(args, out options) : "ERR The specified keys must contain string values";
         (int maxBytes, string side) = context.Stored.TakesLargeCommands ? (MaxLargeTableBytes, "65,000") : (MaxTableBytes, "8,000");
-        if (tableBytes > maxBytes) error ??= $"ERR these strings are too long for LCS, which compares up to {side} by {side} bytes";
+        if (tableBytes > maxBytes)
+            error ??= new(ErrorKind.TooMuchWork, $"ERR these strings are too long for LCS, which compares up to {side} by {side} bytes");
+
         if (error is not null)
         {
             context.Reply.Error(error);

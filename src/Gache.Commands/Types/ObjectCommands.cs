@@ -23,8 +23,9 @@ internal static class ObjectCommands
 
     private static KeyPositions AfterSubcommand => new(2, 2, 1);
 
-    private static string Unknown(in RespArgs args, string name, string syntax) =>
-        $"ERR unknown subcommand '{args.Text(1)}': {name} has {syntax.Replace("\\|", "|", StringComparison.Ordinal)}";
+    private static RespError Unknown(in RespArgs args, string name, string syntax) => new(
+        ErrorKind.Unsupported,
+        $"ERR unknown subcommand '{args.Text(1)}': {name} has {syntax.Replace("\\|", "|", StringComparison.Ordinal)}");
 
     private static void Describe(CommandContext context, in RespArgs args)
     {
@@ -33,7 +34,7 @@ internal static class ObjectCommands
         StoredKey key = context.Keys.Find(args[2]);
         if (!isKnown) context.Reply.Error(Unknown(args, "OBJECT", ObjectSyntax));
         else if (!key.Exists) context.Reply.Null();
-        else if (isOfAccess) context.Reply.Error("ERR access time and frequency are not tracked for each key");
+        else if (isOfAccess) context.Reply.Error(new(ErrorKind.Unsupported, "ERR access time and frequency are not tracked for each key"));
         else if (args.Is(1, "REFCOUNT"u8)) context.Reply.Number(1);
         else context.Reply.Bulk(EncodingOf(context.KindOf(key), isPacked: key.Head is null));
     }
@@ -51,7 +52,7 @@ internal static class ObjectCommands
 
     private static void Measure(CommandContext context, in RespArgs args)
     {
-        string? error = args.Is(1, "USAGE"u8) ? null : Unknown(args, "MEMORY", MemorySyntax);
+        RespError? error = args.Is(1, "USAGE"u8) ? null : Unknown(args, "MEMORY", MemorySyntax);
         for (int i = 3; i < args.Count && error is null; i += 2) // the size is known, so no samples are taken
         {
             error = !args.Is(i, "SAMPLES"u8) || i + 1 == args.Count ? CommandErrors.Syntax

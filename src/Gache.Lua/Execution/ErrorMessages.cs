@@ -33,8 +33,13 @@ internal sealed class ErrorMessages(LuaRun run, ValueStack stack)
 
     public LuaErrorException ReadOnly() => InOperation("Attempt to modify a readonly table");
 
-    public LuaErrorException MissingGlobal(LuaString name, int level) =>
-        Make($"{Place(level)}Script attempted to access nonexistent global variable '{name.Abridged()}'");
+    public LuaErrorException MissingGlobal(LuaString name, int level)
+    {
+        string shown = name.Abridged();
+        LuaErrorException error = Make($"{Place(level)}Script attempted to access nonexistent global variable '{shown}'");
+        error.MissingGlobal = shown;
+        return error;
+    }
 
     public LuaErrorException BadArgument(int index, string reason)
     {

@@ -1,5 +1,6 @@
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Commands.Compat;
 using Gache.Node.Problems;
 using Gache.Node.Tracking;
 using Gache.Replication;
@@ -176,6 +177,12 @@ internal readonly record struct ShardResult(
     /// <summary>The keys that the call of a tracking client has used; null if they are not known.</summary>
     public KeyReport? Report { get; init; }
 
+    /// <summary>The kinds of the errors in the reply; null if all are ordinary, or if a released leader has sent it.</summary>
+    public ReplyKinds? Kinds { get; init; }
+
+    /// <summary>True if a released leader has sent the reply, so that its errors have only texts.</summary>
+    public bool LacksKinds { get; init; }
+
     /// <summary>True if a call has changed keys.</summary>
     public bool HasChanged { get; init; }
 
@@ -191,8 +198,19 @@ internal readonly record struct ShardResult(
     /// <summary>True if the shard's level or its leader's version is too old to execute a call.</summary>
     public bool NeedsCompat => Kind == ShardResultKind.MustCompute || Answer.Refusal is { Code: RefusalCode.MemberTooOld };
 
+    /// <summary>The error that is the whole reply of a call; null for any other result.</summary>
+    public RespError? ReplyError => Kind == ShardResultKind.Replied ? ErrorAt(ReplyKinds.WholeReply, Value.Span) : null;
+
+    /// <summary>Returns the error in a place of the reply, with its kind; null if no error is there.</summary>
+    /// <param name="place">See <see cref="ReplyKinds"/>.</param>
+    /// <param name="part">The part of the reply in that place.</param>
+    public RespError? ErrorAt(int place, ReadOnlySpan<byte> part) => Replies.ErrorOf(part) is not { } text ? null
+        : LacksKinds ? ReleasedErrors.Read(text)
+        : Kinds?.ErrorAt(place, text) ?? new RespError(ErrorKind.Ordinary, text);
+
     /// <summary>Returns the result of a call that is refused for good.</summary>
-    public static ShardResult Error(string text) => new(ShardResultKind.Replied, Value: Replies.Error(text));
+    public static ShardResult Error(RespError error) =>
+        new(ShardResultKind.Replied, Value: Replies.Error(error.Text)) { Kinds = ReplyKinds.Add(null, ReplyKinds.WholeReply, error) };
 
     /// <summary>Returns the result of a call that may have had an effect.</summary>
     public static ShardResult Unknown(string detail) => Refused(new Refusal(RefusalCode.Timeout, detail));

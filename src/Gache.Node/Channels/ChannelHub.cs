@@ -1,4 +1,5 @@
 using Gache.Cluster.Watches;
+using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Requests;
 using Gache.Primitives;
@@ -13,9 +14,13 @@ namespace Gache.Node.Channels;
 internal sealed partial class ChannelHub
 {
     private const string NoShard = "CLUSTERDOWN a shard does not answer, so messages could be missed; nothing was subscribed";
-    private const string NoMemory = "OOM this node has too many subscriptions; nothing was subscribed";
-    private const string TooManyPatterns = "ERR this node has too many patterns: use channels, or patterns with * only at the end";
     private const long MaxBytes = 128 << 20; // of all subscriptions, and again of all waiting messages
+
+    private static readonly RespError NoMemory =
+        new(ErrorKind.TooManySubscriptions, "OOM this node has too many subscriptions; nothing was subscribed");
+
+    private static readonly RespError TooManyPatterns =
+        new(ErrorKind.TooManySubscriptions, "ERR this node has too many patterns: use channels, or patterns with * only at the end");
 
     private static readonly SlotPlace[] FromStart = [default];
 
@@ -69,7 +74,7 @@ internal sealed partial class ChannelHub
     /// <param name="topics">The topics. Those that the client has already stay as they are.</param>
     /// <param name="gone">Cancelled when the client must get its reply.</param>
     /// <returns>The error, or null.</returns>
-    public async Task<string?> SubscribeAsync(Subscriber subscriber, byte[][] topics, CancellationToken gone)
+    public async Task<RespError?> SubscribeAsync(Subscriber subscriber, byte[][] topics, CancellationToken gone)
     {
         if (reports is null) return Add(subscriber, topics, FromStart, feeds: null);
         int ofChanges = topics.Any(KeyspaceEvents.MayReach) ? 1 : 0;
@@ -178,7 +183,7 @@ internal sealed partial class ChannelHub
         }, gone).ConfigureAwait(false);
     }
 
-    private string? Add(Subscriber subscriber, byte[][] topics, SlotPlace[] since, ChangeFeed?[]? feeds)
+    private RespError? Add(Subscriber subscriber, byte[][] topics, SlotPlace[] since, ChangeFeed?[]? feeds)
     {
         lock (gate)
         {

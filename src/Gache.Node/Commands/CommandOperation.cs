@@ -33,9 +33,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     public override bool KeepsOrderInShard => true;
 
     /// <summary>The error with which the operation ended; null if it has another reply, or if a shortcut has yet to write it.</summary>
-    public string? Error => Failure is { } failure ? RedisErrors.Of(failure)
-        : Result.Kind == ShardResultKind.Replied ? Replies.ErrorOf(Result.Value.Span)
-        : null;
+    public RespError? Error => Failure is { } failure ? RedisErrors.Of(failure) : Result.ReplyError;
 
     /// <summary>True if the operation surely had no effect, and may succeed in a moment.</summary>
     public bool IsRefusedForNow => Failure is { } failure ? failure.Problem.Status is 429 or 503 && !HasLostRight : Result.IsTemporary;

@@ -1,3 +1,4 @@
+using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Commands.Scripts;
 using Gache.Node.Top;
@@ -25,14 +26,14 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>The subscribers at all nodes.</summary>
     public SubscriberCounts Subscribers { get; } = new();
 
-    /// <inheritdoc cref="Gache.Commands.CommandContext.AllowsLongStrings"/>
+    /// <inheritdoc cref="CommandContext.AllowsLongStrings"/>
     public bool AllowsLongStrings { get; init; }
 
     /// <summary>Chooses members for commands such as <c>SPOP</c>.</summary>
     public Random Random { get; init; } = Random.Shared;
 
-    /// <inheritdoc cref="Gache.Commands.CommandContext.OnCaughtError"/>
-    public Action<string>? OnCaughtError { get; set; }
+    /// <inheritdoc cref="CommandContext.OnCaughtError"/>
+    public Action<RespError>? OnCaughtError { get; set; }
 
     /// <summary>The measured limits of commands; null if only their work is counted.</summary>
     public CommandLimits? Limits { get; set; }
@@ -43,8 +44,8 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>The last commands, for MONITOR.</summary>
     public MonitorFeed Monitor { get; } = new(memory);
 
-    /// <inheritdoc cref="Gache.Commands.CommandContext.DescribeNode"/>
-    public Func<Gache.Commands.RespArgs, string>? DescribeNode { get; set; }
+    /// <inheritdoc cref="CommandContext.DescribeNode"/>
+    public Func<RespArgs, string>? DescribeNode { get; set; }
 
     /// <summary>The stops of the shard while this node leads it.</summary>
     public ShardStops Stops { get; } = new(log);

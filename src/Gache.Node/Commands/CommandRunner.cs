@@ -17,7 +17,7 @@ namespace Gache.Node.Commands;
 internal sealed class CommandRunner
 {
     private static readonly ShardResult TooOld = ShardResult.Refused(new(RefusalCode.MemberTooOld, "the shard is below feature level 3"));
-    private static readonly ShardResult NoMemory = ShardResult.Refused(new Refusal(RefusalCode.Overloaded, RedisErrors.NoMemoryDetail));
+    private static readonly ShardResult NoMemory = ShardResult.Refused(RedisErrors.NoReplyMemory);
 
     private readonly Router router;
     private readonly TimeSpan timeout;

@@ -9,80 +9,111 @@ namespace Gache.Node.Commands;
 /// <summary>The errors that a node gives to Redis clients, beside those of the commands themselves (<see cref="CommandErrors"/>).</summary>
 internal static class RedisErrors
 {
-    public const string CrossSlot = "CROSSSLOT Keys in request don't hash to the same slot, and their slots are in different shards: "
-        + "give them the same {tag}, or use them in separate commands outside a transaction";
-
-    public const string TooMuchWork = "ERR these commands take too long together; nothing was done. "
-        + "Send fewer, or allow large commands with gache cluster upgrade";
-
-    public const string TooMuchTime = "ERR these commands take too long; nothing was done. Raise --max-command-time, or do less at once";
-
-    public const string NoFreeMemory = "ERR this call needs more memory than the shard's leader has free; nothing was done. "
-        + "Give the nodes more memory, or lower --max-memory";
-
-    public const string NoMemoryDetail = "this node holds too many large values at once; nothing was changed";
-    public const string TooManyValues = $"TRYAGAIN {NoMemoryDetail}";
     public const string LateDetail = "the node did not get to this command in time; nothing was changed";
-    public const string Late = $"TRYAGAIN {LateDetail}";
     public const string NoLogin = "NOAUTH Authentication required. Log in with AUTH PASSWORD or AUTH NAME TOKEN";
+    public const string Loading = "LOADING this node cannot serve commands yet; its /readyz says why";
 
     /// <summary>
     /// The beginning of the error for a command with an unknown outcome. No client repeats a command automatically after this error.
     /// </summary>
     public const string Unknown = "ERR outcome unknown: read the key before you repeat";
 
-    public const string EndedLeader = "ERR the shard's leader failed while it ran this command, so the command was not repeated. "
-        + "It has changed nothing";
-
-    public const string TooManyRunning = "TRYAGAIN this node is running too many large commands at once";
-    public const string Starting = "LOADING the node is starting";
-    public const string Loading = "LOADING this node cannot serve commands yet; its /readyz says why";
-    public const string OnlyForwards = "ERR this node has no shard, it only forwards commands on keys: ask another node";
-
     /// <summary>Ends the error of a limit that follows from the memory for requests.</summary>
     public const string ByMemory = "with this node's memory: send less at once, or give the nodes more memory";
 
-    public const string LeaderTooOld = "ERR the shard's leader runs an earlier version, which takes 15 MiB, 65,534 commands and as many "
-        + "watched keys at once; nothing was done. Upgrade all nodes, then run gache cluster upgrade";
+    /// <summary>The refusal of a call whose reply finds no memory at the client's own node.</summary>
+    public static readonly Refusal NoReplyMemory =
+        new(RefusalCode.Overloaded, "this node holds too many large values at once; nothing was changed");
 
-    /// <remarks>A node that reads a page of items for HTTP compares the whole text, and it may run a released version.</remarks>
-    public static string ReplyTooLarge(int mostBytes, string remedy = "give the nodes more memory") =>
-        $"ERR a reply has at most {mostBytes} bytes: ask for less at once{(mostBytes > ScanQuery.MaxBytesOfPage ? $", or {remedy}" : "")}";
+    public static readonly RespError TooManyValues = new(ErrorKind.NoReplyMemory, $"TRYAGAIN {NoReplyMemory.Detail}");
+    public static readonly RespError Late = new(ErrorKind.Overloaded, $"TRYAGAIN {LateDetail}");
+    public static readonly RespError Starting = new(ErrorKind.Ordinary, "LOADING the node is starting");
 
-    public static string TooLargeForLeader(string detail) =>
-        $"ERR the command is too large for the shard's leader: {detail}. Send less at once, or give that node more memory";
+    public static readonly RespError CrossSlot = new(
+        ErrorKind.CrossShard,
+        "CROSSSLOT Keys in request don't hash to the same slot, and their slots are in different shards: "
+        + "give them the same {tag}, or use them in separate commands outside a transaction");
 
-    public static string TooMuchMemory(long maxBytes) => $"ERR a command, a script or a transaction may allocate {maxBytes} bytes here; "
-        + "nothing was done. Work in smaller parts, or allow large commands with gache cluster upgrade";
+    public static readonly RespError TooMuchWork = new(
+        ErrorKind.TooMuchWork,
+        "ERR these commands take too long together; nothing was done. Send fewer, or allow large commands with gache cluster upgrade");
 
-    public static readonly string JoinedTooLarge = "ERR the keys of a command are read together, so they and their values have at most "
-        + $"{ManyLimits.MaxJoinedBytes} bytes: ask for fewer";
+    public static readonly RespError TooMuchTime = new(
+        ErrorKind.TooMuchWork, "ERR these commands take too long; nothing was done. Raise --max-command-time, or do less at once");
 
-    public static string TooManyChanges(int maxBytes) =>
-        $"ERR a command or a transaction stores at most {maxBytes >> 20} MiB; nothing was done. gache cluster upgrade ends this limit";
+    public static readonly RespError NoFreeMemory = new(
+        ErrorKind.TooMuchMemory,
+        "ERR this call needs more memory than the shard's leader has free; nothing was done. "
+        + "Give the nodes more memory, or lower --max-memory");
 
-    public static string ItemTooLarge(int maxBytes) =>
-        $"ERR a value has at most {maxBytes >> 20} MiB, also as one item of a collection; nothing was done";
+    public static readonly RespError EndedLeader = new(
+        ErrorKind.EndedLeader,
+        "ERR the shard's leader failed while it ran this command, so the command was not repeated. It has changed nothing");
 
-    public static string GroupTooLarge(long maxBytes) =>
+    public static readonly RespError TooManyRunning =
+        new(ErrorKind.Overloaded, "TRYAGAIN this node is running too many large commands at once");
+
+    public static readonly RespError OnlyForwards =
+        new(ErrorKind.Unsupported, "ERR this node has no shard, it only forwards commands on keys: ask another node");
+
+    public static readonly RespError LeaderTooOld = new(
+        ErrorKind.FeatureLevel,
+        "ERR the shard's leader runs an earlier version, which takes 15 MiB, 65,534 commands and as many "
+        + "watched keys at once; nothing was done. Upgrade all nodes, then run gache cluster upgrade");
+
+    public static readonly RespError JoinedTooLarge = new(
+        ErrorKind.ReplyTooLarge,
+        "ERR the keys of a command are read together, so they and their values have at most "
+        + $"{ManyLimits.MaxJoinedBytes} bytes: ask for fewer");
+
+    /// <remarks>A released node that reads a page of items for HTTP compares the whole text.</remarks>
+    public static RespError ReplyTooLarge(int mostBytes, string remedy = "give the nodes more memory") => new(
+        ErrorKind.ReplyTooLarge,
+        $"ERR a reply has at most {mostBytes} bytes: ask for less at once{(mostBytes > ScanQuery.MaxBytesOfPage ? $", or {remedy}" : "")}");
+
+    public static RespError TooLargeForLeader(string detail) => new(
+        ErrorKind.CommandTooLarge,
+        $"ERR the command is too large for the shard's leader: {detail}. Send less at once, or give that node more memory");
+
+    public static RespError TooMuchMemory(long maxBytes) => new(
+        ErrorKind.TooMuchMemory,
+        $"ERR a command, a script or a transaction may allocate {maxBytes} bytes here; "
+        + "nothing was done. Work in smaller parts, or allow large commands with gache cluster upgrade");
+
+    public static RespError TooManyChanges(int maxBytes) => new(
+        ErrorKind.TransactionTooLarge,
+        $"ERR a command or a transaction stores at most {maxBytes >> 20} MiB; nothing was done. gache cluster upgrade ends this limit");
+
+    public static RespError ItemTooLarge(int maxBytes) =>
+        new(ErrorKind.ValueTooLarge, $"ERR a value has at most {maxBytes >> 20} MiB, also as one item of a collection; nothing was done");
+
+    public static RespError GroupTooLarge(long maxBytes) => new(
+        ErrorKind.TooMuchMemory,
         $"ERR this call needs more memory or disk space than a member has free, which takes {maxBytes >> 20} MiB of changes; "
-        + "nothing was done. Free disk space, give the nodes more memory, or lower --max-memory";
+        + "nothing was done. Free disk space, give the nodes more memory, or lower --max-memory");
+
+    /// <summary>Returns the error for a command that may have had an effect.</summary>
+    public static RespError UnknownBecause(string why) => new(ErrorKind.OutcomeUnknown, $"{Unknown} ({why})");
 
     /// <summary>Returns the error of an unknown outcome as the client of this command gets it.</summary>
     /// <remarks>phpredis returns false both for <c>ERR</c> and for a condition that does not hold. It throws for other codes.</remarks>
-    public static string OfUnknown(CommandRow command, in RespArgs args, string error) =>
-        command.HasCondition?.Invoke(args) is true ? $"UNKNOWN {error}" : error;
+    public static RespError OfUnknown(CommandRow command, in RespArgs args, RespError error) =>
+        command.HasCondition?.Invoke(args) is true ? error with { Text = $"UNKNOWN {error.Text}" } : error;
 
     /// <summary>Returns the error for a command that was refused.</summary>
-    public static string Of(Declined refused) => Of(refused.Problem, refused.Detail);
+    public static RespError Of(Declined refused) =>
+        ReferenceEquals(refused.Cause, NoReplyMemory) ? TooManyValues
+        : refused.Cause is { Code: RefusalCode.Busy } ? new(ErrorKind.Unavailable, $"TRYAGAIN {refused.Detail}") // not this node's fault
+        : Of(refused.Problem, refused.Detail);
 
     /// <summary>Returns the error for a command that was not carried out, or whose outcome is unknown.</summary>
     /// <param name="problem">The kind of error, as HTTP clients get it.</param>
     /// <param name="detail">What happened.</param>
-    public static string Of(Problem problem, string detail) => problem.Code switch
+    public static RespError Of(Problem problem, string detail) => problem.Code switch
     {
         _ when problem.Outcome == Outcomes.Unknown =>
-            $"{Unknown} ({detail.Replace($". {Refusal.AdviceIfUnknown}", "", StringComparison.Ordinal)})",
+            UnknownBecause(detail.Replace($". {Refusal.AdviceIfUnknown}", "", StringComparison.Ordinal)),
+        "overloaded" or "queue-timeout" => new RespError(ErrorKind.Overloaded, $"TRYAGAIN {detail}"),
         "memory-full" => "OOM command not allowed when used memory > 'maxmemory'.",
         "disk-full" => $"MISCONF {detail}",
         "login-required" or "login-unknown" => $"NOAUTH {detail}",

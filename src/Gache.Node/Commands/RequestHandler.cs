@@ -28,7 +28,9 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
 
     private const int BytesOfCommand = 72; // after it was read, beside the request's bytes
     private const int BytesOfArgument = 8;
-    private const string ScriptsTooLarge = "ERR a transaction has at most 768 MiB together with its scripts";
+
+    private static readonly RespError ScriptsTooLarge =
+        new(ErrorKind.TransactionTooLarge, "ERR a transaction has at most 768 MiB together with its scripts");
 
     private static readonly Refusal Starting = new(RefusalCode.NotServing, "the node is starting");
     private static readonly Refusal Unreadable = new(RefusalCode.MemberTooOld, "the leader runs a version that does not know this command");
@@ -83,7 +85,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     /// <inheritdoc/>
     public void Handle(
         Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
-        _ = AnswerAsync(kind, body, answer, abandoned);
+        _ = AnswerAsync(kind, body, tellsKinds: !from.ReadsErrorsAsText, answer, abandoned);
 
     /// <summary>Returns the first calls that fit into a request together with their scripts, and adds these scripts.</summary>
     private static List<CommandCall> TakeWithTexts(List<CommandCall> calls, HashSet<Script> texts, long maxBytes)
@@ -102,7 +104,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         ((long)(call.Commands.Count + call.Watched.Count) * BytesOfCommand) + ((long)call.Arguments * BytesOfArgument);
 
     private async Task AnswerAsync(
-        CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
+        CallKind kind, ReadOnlyMemory<byte> body, bool tellsKinds, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
         if (body.Length > SmallBytes) await router.Yield();
         IShard? own = shard();
@@ -134,10 +136,11 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         var request = new ShardRequest(forwarded.Calls, share, ReadLevel.Linearizable, forwarded.Term, forwarded.IsLong, abandoned)
         {
             Outdated = router.Cluster?.Outdated, Receipt = forwarded.Receipt, NoMemory = ShardWork.NoRoom, Parts = parts,
+            TellsKinds = tellsKinds,
         };
         await request.RunAsync(own, Grant.Forwarded).ConfigureAwait(false);
         ShardResult[] ends = request.End();
         if (share.Bytes > 0) await router.Yield();
-        answer(RequestWire.Encode(ends));
+        answer(RequestWire.Encode(ends, tellsKinds));
     }
 }

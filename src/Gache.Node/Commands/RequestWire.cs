@@ -33,7 +33,7 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
 /// of its arguments (4), and a blob for each. A script is named by its hash. In <see cref="CallKind.LongCommands"/> a call's
 /// number 65,535 is followed by the real one (4). The hash of a function's library follows the arguments, as a blob.
 /// Answers and receipts have for each call the kind of its result (1). A reply follows with flags (1) and a blob, and a refusal with its
-/// code (1) and a blob.
+/// code (1) and a blob. A reply may end with <see cref="ReplyKinds"/>, unless a released node sends or reads it.
 /// </remarks>
 internal static class RequestWire
 {
@@ -48,6 +48,8 @@ internal static class RequestWire
     private const byte RightsFlag = 4; // of a call: it has the caller's prefixes
     private const byte ArrivalFlag = 8; // of a call: it has waited
     private const byte ReportFlag = 16; // of a call: it wants a KeyReport. Of a reply: one follows. Only from feature level 4 on
+    private const byte TellsKindsFlag = 32; // of a reply: an error without a kind is an ordinary one. Released leaders never set it
+    private const byte KindsFlag = 64; // of a reply: its ReplyKinds follow
     private const int BytesOfEnd = 2 + sizeof(uint);
 
     /// <summary>The result of a call that surely had no effect, although a leader may have seen it.</summary>
@@ -153,15 +155,20 @@ internal static class RequestWire
     public static int LeastBytesOfEnds(int count) => count * BytesOfEnd;
 
     /// <summary>Encodes the results of calls as an answer.</summary>
-    public static ReadOnlyMemory<byte> Encode(ShardResult[] ends) => Encode(ends, int.MaxValue, int.MaxValue);
+    /// <param name="ends">The results.</param>
+    /// <param name="tellsKinds">False if a released node reads the answer.</param>
+    public static ReadOnlyMemory<byte> Encode(ShardResult[] ends, bool tellsKinds = true) =>
+        Encode(ends, int.MaxValue, int.MaxValue, tellsKinds);
 
     /// <summary>Encodes the results of calls for the log. Replies that do not fit are left out, and so are long ones of reads.</summary>
     /// <remarks>A call that runs again must not pass a later one (P14). So the reads behind a missing one are left out, too.</remarks>
     /// <param name="ends">The results.</param>
     /// <param name="capacity">The most bytes; at least <see cref="LeastBytesOfEnds"/>.</param>
-    public static ReadOnlyMemory<byte> EncodeReceipt(ShardResult[] ends, int capacity) => Encode(ends, capacity, MaxReceiptBytesOfReads);
+    /// <param name="tellsKinds">False if a released node has sent the calls. No other node reads their receipt.</param>
+    public static ReadOnlyMemory<byte> EncodeReceipt(ShardResult[] ends, int capacity, bool tellsKinds = true) =>
+        Encode(ends, capacity, MaxReceiptBytesOfReads, tellsKinds);
 
-    private static ReadOnlyMemory<byte> Encode(ShardResult[] ends, int capacity, int capacityOfReads)
+    private static ReadOnlyMemory<byte> Encode(ShardResult[] ends, int capacity, int capacityOfReads, bool tellsKinds)
     {
         var writer = new ByteWriter(Math.Min(ends.Sum(SizeOf), capacityOfReads));
         int free = capacity - LeastBytesOfEnds(ends.Length);
@@ -183,16 +190,19 @@ internal static class RequestWire
             else if (end.Kind == ShardResultKind.Replied)
             {
                 KeyReport? report = capacity == int.MaxValue ? end.Report : null; // a receipt has none
-                writer.WriteByte((byte)(Flags(end.HasChanged, end.HasWatchedChanged) | (report is null ? 0 : ReportFlag)));
+                ReplyKinds? kinds = tellsKinds ? end.Kinds : null;
+                int parts = (report is null ? 0 : ReportFlag) | (tellsKinds ? TellsKindsFlag : 0) | (kinds is null ? 0 : KindsFlag);
+                writer.WriteByte((byte)(Flags(end.HasChanged, end.HasWatchedChanged) | parts));
                 writer.WriteBlob(end.Value.Span);
                 report?.WriteTo(writer);
+                kinds?.WriteTo(writer);
             }
         }
 
         return writer.WrittenMemory;
 
-        static int SizeOf(ShardResult end) =>
-            BytesOfEnd + end.Value.Length + System.Text.Encoding.UTF8.GetByteCount(end.Answer.Refusal?.Detail ?? "");
+        static int SizeOf(ShardResult end) => BytesOfEnd + end.Value.Length + (end.Kinds?.Bytes ?? 0)
+            + System.Text.Encoding.UTF8.GetByteCount(end.Answer.Refusal?.Detail ?? "");
     }
 
     /// <summary>Encodes the refusal of a whole request, whose calls are not known.</summary>
@@ -222,6 +232,8 @@ internal static class RequestWire
             {
                 HasChanged = (second & FirstFlag) != 0, HasWatchedChanged = (second & SecondFlag) != 0,
                 Report = (second & ReportFlag) != 0 ? KeyReport.Read(ref reader) : null,
+                Kinds = (second & KindsFlag) != 0 ? ReplyKinds.Read(ref reader) : null,
+                LacksKinds = kind == ShardResultKind.Replied && (second & TellsKindsFlag) == 0,
             };
             if (ends[i].Value.Span.SequenceEqual(Queued.Value.Span) && calls[i].Commands is [{ Row.Blocking: not null }])
                 ends[i] = new ShardResult(ShardResultKind.MustQueue); // a script may give any reply, but a blocking command cannot

@@ -27,8 +27,6 @@ internal sealed class ShardRequest : StoreRequest
     private static readonly Refusal NotServed = new(
         RefusalCode.NotServed, "this shard does not serve the slot of a key, or the slot is moving", RetryAfter: TimeSpan.FromSeconds(1));
 
-    private static readonly Refusal TooManyValues = new(RefusalCode.Overloaded, RedisErrors.NoMemoryDetail);
-
     private static readonly Refusal WouldFillMemory = new(
         RefusalCode.MemoryFull, "the command would take the store beyond its limit. Delete keys, or raise --max-memory");
 
@@ -64,7 +62,10 @@ internal sealed class ShardRequest : StoreRequest
     public ReceiptId? Receipt { get; init; }
 
     /// <summary>The refusal of a call whose reply finds no memory.</summary>
-    public Refusal NoMemory { get; init; } = TooManyValues;
+    public Refusal NoMemory { get; init; } = RedisErrors.NoReplyMemory;
+
+    /// <summary>False if a released member has forwarded the request. It could not read the kinds of errors in its receipt.</summary>
+    public bool TellsKinds { get; init; } = true;
 
     /// <summary>Has the subscribers, and logs faults.</summary>
     public required CommandParts Parts { get; init; }
@@ -132,7 +133,9 @@ internal sealed class ShardRequest : StoreRequest
                 ends[count] = ends[count] with { Report = report };
             }
 
-            if (!ends[count].HasChanged) bytesOfReads += ends[count].Value.Length;
+            int bytesOfKinds = ends[count].Kinds?.Bytes ?? 0;
+            bytesOfReports += bytesOfKinds;
+            if (!ends[count].HasChanged) bytesOfReads += ends[count].Value.Length + bytesOfKinds;
             goesOn = !ends[count].IsHandedBack && !ends[count].MayGoElsewhere; // later calls must not overtake this one
             count++;
         }
@@ -146,7 +149,7 @@ internal sealed class ShardRequest : StoreRequest
 
         receipts?.ReserveReceipt(0);
         if (receipts is not null && Array.Exists(ends, static end => end.HasChanged))
-            receipts.AddReceipt(Receipt!.Value, RequestWire.EncodeReceipt(ends, receipts.ReceiptCapacity).Span);
+            receipts.AddReceipt(Receipt!.Value, RequestWire.EncodeReceipt(ends, receipts.ReceiptCapacity, TellsKinds).Span);
 
         return ends[0].Kind != ShardResultKind.Deferred;
     }
@@ -181,20 +184,21 @@ internal sealed class ShardRequest : StoreRequest
         CommandEnd end = keys.EndCommand(out bool hasChanged);
         trace?.EndCall(isUndone: end != CommandEnd.Done);
         if (end == CommandEnd.Done && mustQueue) return new ShardResult(ShardResultKind.MustQueue);
+        ReplyKinds? kinds = context.Kinds;
         if (end != CommandEnd.Done)
         {
-            (ShardResult refused, string? error) = RefusalOf(call, keys, context.Refusal, replies.State, from, noSpace);
+            (ShardResult refused, RespError? error) = RefusalOf(call, keys, context.Refusal, replies.State, from, noSpace);
             replies.BeginReply(from, maxBytes);
             if (error is null) return refused;
             context.Reply.Error(error);
             if (replies.State != ReplyState.Complete) return WithoutMemory(from);
-            hasWatchedChanged = false;
+            (hasWatchedChanged, kinds) = (false, ReplyKinds.Add(null, ReplyKinds.WholeReply, error));
         }
 
         keys.CountReply(replies.Length - from);
         return new ShardResult(ShardResultKind.Replied, new(null, Number: from), replies.Written[from..])
         {
-            HasChanged = hasChanged, HasWatchedChanged = hasWatchedChanged,
+            HasChanged = hasChanged, HasWatchedChanged = hasWatchedChanged, Kinds = kinds,
         };
     }
 
@@ -212,8 +216,8 @@ internal sealed class ShardRequest : StoreRequest
     /// <summary>Ends a call whose reply finds no memory. If earlier replies hold some, the call waits until they are sent.</summary>
     private ShardResult WithoutMemory(int earlierBytes) => earlierBytes > 0 ? default : ShardResult.Refused(NoMemory);
 
-    private (ShardResult End, string? Error) RefusalOf(
-        CommandCall call, AppliedKeys keys, string? own, ReplyState reply, int from, Refusal? noSpace) =>
+    private (ShardResult End, RespError? Error) RefusalOf(
+        CommandCall call, AppliedKeys keys, RespError? own, ReplyState reply, int from, Refusal? noSpace) =>
         keys.Verdict switch
         {
             CommandEnd.Moving or CommandEnd.OtherShard when call.CanBeSplit => (new ShardResult(ShardResultKind.MustSplit), null),

@@ -45,13 +45,14 @@ internal static class SplitCall
         CommandOperation[] operations = [.. parts.Select(part =>
             new CommandOperation { IsPart = true, Deadline = deadline }.Begin(whole.Permit, PartOf(call, part, watched)))];
         using var share = new BudgetShare(runner.Replies);
-        string? stopped = null;
+        RespError? stopped = null;
         await runner.RunAsync(own, operations, () => (stopped = Reserve(operations, share, call.Options, gone)) is null, gone)
             .ConfigureAwait(false);
         await runner.Router.Yield(); // the last answer may have gone to a socket loop, and the others may be large
 
         // If there are several errors, the client must get the one that says that the command may have had an effect.
-        string? error = operations.Select(one => one.IsDone ? one.Error : stopped ?? RedisErrors.Late).OfType<string>().FirstOrDefault()
+        RespError? error =
+            operations.Select(one => one.IsDone ? one.Error : stopped ?? RedisErrors.Late).OfType<RespError>().FirstOrDefault()
             ?? (call.IsReadOnly ? stopped : null);
         bool hasChanged = Array.Exists(operations, static one => one.Result.HasChanged);
         ShardResult end = error is null ? new ShardResult(ShardResultKind.Replied, Value: Merge(call, parts, operations))
@@ -66,7 +67,7 @@ internal static class SplitCall
     }
 
     /// <summary>Reserves memory for the replies so far (P10). Returns the error, or null.</summary>
-    private static string? Reserve(CommandOperation[] operations, BudgetShare share, CallOptions options, CancellationToken gone)
+    private static RespError? Reserve(CommandOperation[] operations, BudgetShare share, CallOptions options, CancellationToken gone)
     {
         long bytes = operations.Sum(static operation => (long)operation.Result.Value.Length);
         return bytes > options.MaxReplyBytes ? RedisErrors.ReplyTooLarge(options.MaxReplyBytes)

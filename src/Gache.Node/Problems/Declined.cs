@@ -10,11 +10,15 @@ namespace Gache.Node.Problems;
 /// <param name="RetryAfter">When the client may try again, or null if that is not known.</param>
 internal sealed record Declined(Problem Problem, string Detail, TimeSpan? RetryAfter = null)
 {
+    /// <summary>The refusal of a replica from which it was made; null if there is none.</summary>
+    public Refusal? Cause { get; private init; }
+
     /// <summary>True if the request may have had an effect.</summary>
     public bool IsUnknown => Problem.Outcome == Outcomes.Unknown;
 
     /// <summary>Returns the reason of a replica's refusal.</summary>
-    public static Declined Of(Refusal refusal) => new(ProblemTable.Of(refusal.Code), refusal.Detail, refusal.RetryAfter);
+    public static Declined Of(Refusal refusal) =>
+        new(ProblemTable.Of(refusal.Code), refusal.Detail, refusal.RetryAfter) { Cause = refusal };
 
     /// <summary>Returns the reason why a leader did not change members or leadership; null if it did.</summary>
     public static Declined? Of(MemberAnswer answer) => answer.Refusal is { } refusal ? Of(refusal) : answer.Verdict switch

@@ -62,7 +62,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
             if (operation.Failure is { } failure) return (null, failure);
             if (operation.Error is { } error)
             {
-                if (count == 1 || error != RedisErrors.ReplyTooLarge(maxBytes)) return (null, DeclinedOf(error));
+                if (count == 1 || error.Kind != ErrorKind.ReplyTooLarge) return (null, DeclinedOf(error));
                 count = Math.Max(1, count / FewerItems);
                 continue;
             }
@@ -95,7 +95,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         return null;
     }
 
-    private static Declined DeclinedOf(string error) => error.Split(' ', 2) switch
+    private static Declined DeclinedOf(RespError error) => error.Text.Split(' ', 2) switch
     {
         ["CLUSTERDOWN", var detail] => new(ProblemTable.NoLeader, detail),
         ["LOADING", var detail] => new(ProblemTable.NotServing, detail),

@@ -55,7 +55,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     public ValueTask RunAsync() => isPlain ? RunPlainAsync() : RunRoundsAsync(firstRoundBegan: null);
 
     /// <summary>Returns the error of an arrived command of this run that was refused when it was planned; else null.</summary>
-    public string? RefusalOf(int index) => isPlain ? null : commands[index - first].Error;
+    public RespError? RefusalOf(int index) => isPlain ? null : commands[index - first].Error;
 
     /// <summary>Returns true if an arrived command belongs to this run, got an error, and has surely changed nothing.</summary>
     public bool HasFailed(int index) => commands.ElementAtOrDefault(index - first)
@@ -97,7 +97,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         {
             RespArgs args = arrived[at];
             if (at == first || !args.Span(0).SequenceEqual(arrived[at - 1].Span(0))) command = session.RowAt(at);
-            string? error = command is null ? MissingCommands.ErrorOf(args)
+            RespError? error = command is null ? MissingCommands.ErrorOf(args)
                 : !command.Takes(args.Count) ? command.WrongCount
                 : session.OnlyReceives ? command.ErrorWhileReceiving
                 : null;
@@ -281,7 +281,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     /// <summary>Writes the next reply. Returns false if it is so large that <see cref="ReplyInPiecesAsync"/> must write it.</summary>
     private bool TryReply(long began)
     {
-        (RedisCommand? command, CommandOperation? operation, string? error) = NextCommand;
+        (RedisCommand? command, CommandOperation? operation, RespError? error) = NextCommand;
         RespWriter reply = session.Reply;
         int errors = reply.Errors;
         bool isUnknown = (error ??= operation!.Error) is not null && operation is { IsUnknown: true };
@@ -364,5 +364,5 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     }
 
     /// <summary>A command with its operation, or with the error that refuses it. An unknown command has no row.</summary>
-    private readonly record struct PlannedCommand(RedisCommand? Row, CommandOperation? Operation, string? Error);
+    private readonly record struct PlannedCommand(RedisCommand? Row, CommandOperation? Operation, RespError? Error);
 }

@@ -2,7 +2,6 @@ using Gache.Commands;
 using Gache.Commands.Types;
 using Gache.Node.Batches;
 using Gache.Node.Commands;
-using Gache.Node.Commands.Compat;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
@@ -17,7 +16,7 @@ namespace Gache.Node.Sessions;
 /// <summary>Empties databases, shard by shard: with one entry, or in slices where a shard cannot do that.</summary>
 internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork work, IShard own)
 {
-    private static readonly RequestFailure TooLate = new(new Declined(ProblemTable.QueueTimeout, "the shard did not answer in time"));
+    private static readonly RequestFailure TooLate = new(new Declined(ProblemTable.NodeSilent, "the shard did not answer in time"));
 
     private bool hasDeleted;
 
@@ -35,8 +34,8 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
         {
             var call = new CommandCall([ShardFlushCommand.Of(flush with { Slots = left })]) { Options = session.Options };
             CommandOperation ofShard = await session.CallAsync(permit, call).ConfigureAwait(false);
-            if (ofShard.Error is { } error and not ComputedRun.NeedsUpgrade)
-                return Failed(error, ofShard.Failure?.Detail ?? error, ofShard.IsUnknown);
+            if (ofShard.Error is { Kind: not ErrorKind.NeedsNewerLeader } error)
+                return Failed(error, ofShard.Failure?.Detail ?? error.Text, ofShard.IsUnknown);
 
             (SlotSet slots, long? removed) = ofShard.Error is null ? ShardFlushCommand.ReadReply(ofShard.Result.Value) : (left, null);
             if (removed is null) sliced.Add(slots);
@@ -50,7 +49,7 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
             {
                 if (await DeleteInSlicesAsync(database, first, last).ConfigureAwait(false) is not { Declined: var why } stop) continue;
                 bool isFinal = stop.Refusal is { Code: RefusalCode.MemberTooOld }; // a repeat would not help
-                return Failed(isFinal ? $"ERR {why.Detail}" : RedisErrors.Of(why), why.Detail, why.IsUnknown);
+                return Failed(isFinal ? new(ErrorKind.FeatureLevel, $"ERR {why.Detail}") : RedisErrors.Of(why), why.Detail, why.IsUnknown);
             }
         }
 
@@ -79,7 +78,7 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
     }
 
     /// <summary>Returns the outcome of a flush that stopped. Other errors than "outcome unknown" promise that nothing changed.</summary>
-    private CommandOutcome Failed(string error, string detail, bool isUnknown) => hasDeleted
-        ? CommandOutcome.OfError($"{RedisErrors.Unknown} (only some keys are removed, because {detail})", isUnknown: true)
+    private CommandOutcome Failed(RespError error, string detail, bool isUnknown) => hasDeleted
+        ? CommandOutcome.OfError(RedisErrors.UnknownBecause($"only some keys are removed, because {detail}"), isUnknown: true)
         : CommandOutcome.OfError(error, isUnknown);
 }

@@ -27,7 +27,7 @@ internal static class NodeAnswer
         RespWriter reply = session.Reply;
         (long began, int errors) = (session.Host.Timer.Now, reply.Errors);
         Invocation invocation = session.InvocationOf(command, args);
-        string? error = session.Login.Identify(out Grant grant);
+        RespError? error = session.Login.Identify(out Grant grant);
         Permit? permit = error is null || command.IsForAll ? RedisLogin.Authorize(grant, invocation, out error) : null;
         bool isMoved = error is null && (error = session.MovedTo(invocation)) is not null; // the client then watches elsewhere
         if (error is null && session.Queue is null && command.LoginOf?.Invoke(args) is { } login)
@@ -58,10 +58,11 @@ internal static class NodeAnswer
     }
 
     /// <summary>Reserves memory for a subscription with very many channels (P10). Returns the error, or null.</summary>
-    private static string? ReserveChannels(RedisSession session, int count)
+    private static RespError? ReserveChannels(RedisSession session, int count)
     {
         int most = session.Host.Settings.MaxReplyBytes / BytesOfChannel;
-        return count > most ? $"ERR a command has at most {most} channels {RedisErrors.ByMemory}"
+        return count > most
+            ? new(ErrorKind.CommandTooLarge, $"ERR a command has at most {most} channels {RedisErrors.ByMemory}")
             : session.ReserveReply((long)count * BytesOfChannel);
     }
 
@@ -102,7 +103,7 @@ internal static class NodeAnswer
         {
             return (needs & Rights.Write) == 0
                 ? Fail(RedisErrors.Of(Refused.OfEnded(permit)), isUnknown: false)
-                : Fail($"{RedisErrors.Unknown} (your rights changed before the reply was sent)", isUnknown: true);
+                : Fail(RedisErrors.UnknownBecause("your rights changed before the reply was sent"), isUnknown: true);
         }
 
         // A transaction that has changed keys cannot be refused any more.
@@ -111,7 +112,7 @@ internal static class NodeAnswer
         await session.SendAsync(written.WrittenMemory).ConfigureAwait(false);
         return false;
 
-        bool Fail(string error, bool isUnknown)
+        bool Fail(RespError error, bool isUnknown)
         {
             reply.Error(isUnknown ? RedisErrors.OfUnknown(command, args, error) : error);
             return isUnknown;

@@ -29,7 +29,8 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
     public bool HasFailedTooOften => failures >= ConnectionTrust.MaxFailedLogins;
 
     /// <summary>Completes when a starting node can tell what this client may do; null if it can already.</summary>
-    public Task? PendingRights => logins?.Keeper is { Rules: null } keeper && Identify(out _) == RightsUnknown ? keeper.FirstRules : null;
+    public Task? PendingRights =>
+        logins?.Keeper is { Rules: null } keeper && RespError.CodeOf(Identify(out _) ?? "") is "LOADING" ? keeper.FirstRules : null;
 
     /// <summary>The user's name, as CLIENT LIST shows it.</summary>
     public string User
@@ -43,7 +44,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
 
     /// <summary>Returns the error if the client lacks a role that a subcommand needs; else null.</summary>
     public string? ErrorOfRole(Rights role) =>
-        Identify(out Grant grant) ?? (grant.For(role) is null ? RedisErrors.Of(Refused.OfRole(grant, role)) : null);
+        Identify(out Grant grant) ?? (grant.For(role) is null ? RedisErrors.Of(Refused.OfRole(grant, role)).Text : null);
 
     /// <summary>Finds the present rights of the client.</summary>
     /// <returns>The error if they are not known.</returns>
@@ -68,7 +69,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
     /// <param name="name">The user's name; null if the client gave none.</param>
     /// <param name="secret">The token or the password.</param>
     /// <returns>The error, or null.</returns>
-    public async ValueTask<string?> LogInAsync(string? name, string secret)
+    public async ValueTask<RespError?> LogInAsync(string? name, string secret)
     {
         if (logins is null)
         {
@@ -86,7 +87,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
         {
             LoginOutcome.Accepted => null,
             LoginOutcome.UsersUnknown => RightsUnknown,
-            LoginOutcome.Busy => $"TRYAGAIN {Refused.Busy.Detail}",
+            LoginOutcome.Busy => RedisErrors.Of(Refused.Busy),
             _ => $"WRONGPASS {(logins.Keeper is null ? Refused.WrongPassword : Refused.Ended).Detail}",
         };
     }
@@ -95,12 +96,14 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
     public void LogOut() => login = null;
 
     /// <summary>Returns the permit for a command, or the error.</summary>
-    public static Permit? Authorize(Grant grant, in Invocation invocation, out string? error)
+    public static Permit? Authorize(Grant grant, in Invocation invocation, out RespError? error)
     {
         (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
         bool isTooLong = args.Count > MaxUnmeteredArguments
             && (command.Run is null ? !command.IsSubscription : command.Blocking?.TimeoutOf(args) is not null);
-        error = isTooLong ? $"ERR a command has at most {MaxUnmeteredArguments} arguments if it waits, or is not on keys" : null;
+        error = isTooLong
+            ? new(ErrorKind.CommandTooLarge, $"ERR a command has at most {MaxUnmeteredArguments} arguments if it waits, or is not on keys")
+            : null;
         if (isTooLong) return null;
         Rights needs = command.NeedsWith(args);
         Permit? permit = null;

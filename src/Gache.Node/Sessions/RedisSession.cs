@@ -140,7 +140,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     {
         Next++;
         IsStalled = outcome.Kind is CommandOutcomeKind.Refused or CommandOutcomeKind.Unknown;
-        if (outcome.Error == RedisErrors.TooManyValues) host.FreeReplyMemory(); // so that the client's next try succeeds
+        if (outcome.Error?.Kind == ErrorKind.NoReplyMemory) host.FreeReplyMemory(); // so that the client's next try succeeds
         host.Ended(this, command, args, outcome, microseconds);
     }
 
@@ -174,8 +174,9 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     {
         const string Late = "the node did not answer in time";
         return run?.RefusalOf(index) is { } refusal ? CommandOutcome.OfError(refusal)
-            : RowAt(index) is not { MayChange: true } command ? new(CommandOutcomeKind.Refused, $"TRYAGAIN {Late}; nothing was changed")
-            : new(CommandOutcomeKind.Unknown, RedisErrors.OfUnknown(command, Arrived[index], $"{RedisErrors.Unknown} ({Late})"));
+            : RowAt(index) is not { MayChange: true } command
+                ? CommandOutcome.OfError(new(ErrorKind.Overloaded, $"TRYAGAIN {Late}; nothing was changed"))
+            : new(CommandOutcomeKind.Unknown, RedisErrors.OfUnknown(command, Arrived[index], RedisErrors.UnknownBecause(Late)));
     }
 
     /// <summary>Returns the error that sends the client to the node of a command's first key; null if this node takes it.</summary>
@@ -209,9 +210,9 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     }
 
     /// <summary>Reserves memory for a reply that is in memory as a whole. Returns the error if the budget is full; else null.</summary>
-    public string? ReserveReply(long bytes) => bytes <= host.FlushAt || TryReserve(bytes)
+    public RespError? ReserveReply(long bytes) => bytes <= host.FlushAt || TryReserve(bytes)
         ? null
-        : "TRYAGAIN this node is sending too many large replies at once; nothing was changed";
+        : new(ErrorKind.Overloaded, "TRYAGAIN this node is sending too many large replies at once; nothing was changed");
 
     /// <summary>Sends a reply, or a part of one, in pieces. So a slow reader is not taken for one that reads nothing.</summary>
     public async ValueTask SendAsync(ReadOnlyMemory<byte> written)
@@ -281,11 +282,11 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
 /// <param name="Kind">The kind of the outcome.</param>
 /// <param name="Error">The error that was the reply; null if it was none.</param>
 /// <param name="Reply">The reply, if a shard has encoded it.</param>
-internal readonly record struct CommandOutcome(CommandOutcomeKind Kind, string? Error = null, ReadOnlyMemory<byte> Reply = default)
+internal readonly record struct CommandOutcome(CommandOutcomeKind Kind, RespError? Error = null, ReadOnlyMemory<byte> Reply = default)
 {
     /// <summary>Returns the outcome of a command that got an error.</summary>
-    public static CommandOutcome OfError(string error, bool isUnknown = false) => new(
-        isUnknown ? CommandOutcomeKind.Unknown : CommandErrors.IsTemporary(error) ? CommandOutcomeKind.Refused : CommandOutcomeKind.Failed,
+    public static CommandOutcome OfError(RespError error, bool isUnknown = false) => new(
+        isUnknown ? CommandOutcomeKind.Unknown : error.IsTemporary ? CommandOutcomeKind.Refused : CommandOutcomeKind.Failed,
         error);
 
     /// <summary>Returns the outcome of a plain read.</summary>

@@ -29,13 +29,13 @@ internal static class ScriptLookup
         if (command.Row.Script == ScriptArgument.Function) return await FindLibraryAsync(session, command.Args[1]).ConfigureAwait(false);
         byte[] hash = Lower(command.Args.Span(1));
         CommandOperation read = await RunAsync(session, StoredScripts.Reading(hash)).ConfigureAwait(false);
-        if (read.Error is { } error) return CommandErrors.IsTemporary(error) ? Script.Failed(error) : Script.Missing;
+        if (read.Error is { } error) return error.IsTemporary ? Script.Failed(error) : Script.Missing;
         ReadOnlySpan<byte> rest = read.Result.Value.Span;
         if (Replies.TakeHead(ref rest) < 0) return Script.Missing;
 
         // Clients of a node without the cluster's key can write any text under that key.
         Script stored = await CompileAsync(session, read.Result.Value[^rest.Length..^2]).ConfigureAwait(false);
-        return stored.Error == ScriptCache.Busy || stored.Hash.AsSpan().SequenceEqual(hash) ? stored : Script.Missing;
+        return stored.Error is { IsTemporary: true } || stored.Hash.AsSpan().SequenceEqual(hash) ? stored : Script.Missing;
     }
 
     /// <summary>Compiles a script, but not on the socket's thread.</summary>

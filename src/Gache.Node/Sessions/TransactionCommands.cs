@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Commands.Types;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Commands;
 using Gache.Primitives;
 using Gache.Replication.Node;
@@ -15,6 +16,8 @@ internal static class TransactionCommands
 {
     /// <summary>A transaction with more commands and watched keys, or more KiB, does not begin on the socket's thread.</summary>
     private const int SmallCount = 1_024;
+
+    private static readonly RespError LeftOut = new(ErrorKind.ReplyTooLarge, "ERR the replies are too long; this command was left out");
 
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
@@ -82,7 +85,7 @@ internal static class TransactionCommands
 
         session.Login.Identify(out Grant grant);
         Invocation watch = session.InvocationOf(session.Host.Rows.Find("WATCH"u8)!, args);
-        if (RedisLogin.Authorize(grant, watch, out string? error) is { } permit)
+        if (RedisLogin.Authorize(grant, watch, out RespError? error) is { } permit)
         {
             // A key that is watched already goes along. So the shard refuses keys that no transaction could compare together.
             var call = new CommandCall([watch], [.. session.Watch.All.Take(1)]) { Options = session.Options };
@@ -107,7 +110,7 @@ internal static class TransactionCommands
     private static async Task ExecuteAsync(RedisSession session, CommandQueue queue, RespWriter reply)
     {
         if (queue.Calls.Count + session.Watch.Count + (queue.Bytes / 1_024) > SmallCount) await session.Host.Router.Yield();
-        string? error = await queue.FindScriptsAsync(session).ConfigureAwait(false);
+        RespError? error = await queue.FindScriptsAsync(session).ConfigureAwait(false);
         if (error is not null || Authorize(session, queue, out Grant grant, out error) is not { } permit)
         {
             reply.Error(error ?? RedisErrors.NoLogin);
@@ -115,7 +118,7 @@ internal static class TransactionCommands
         }
 
         Invocation[] onKeys = [.. queue.Calls.Where(IsForShard)];
-        ReadOnlyMemory<byte> replies = "*0\r\n"u8.ToArray();
+        var result = new ShardResult(ShardResultKind.Replied, Value: "*0\r\n"u8.ToArray());
         CommandOperation? operation = null;
         if (onKeys.Length + session.Watch.Count > 0)
         {
@@ -124,7 +127,7 @@ internal static class TransactionCommands
             if (session.Watch.Count == 0) ShowToMonitors(session, onKeys); // before the commands of their scripts
             var call = new CommandCall(onKeys, [.. session.Watch.All]) { IsTransaction = true, Options = options };
             operation = await session.CallAsync(permit, call).ConfigureAwait(false);
-            replies = operation.Result.Value;
+            result = operation.Result;
             if (operation.Error is not null || operation.Result.HasWatchedChanged)
             {
                 if (operation.Error is { } refused) reply.Error(refused, operation.IsUnknown);
@@ -135,7 +138,7 @@ internal static class TransactionCommands
         }
 
         if (session.Watch.Count > 0) ShowToMonitors(session, onKeys); // only now is it sure that they have run
-        await WriteRepliesAsync(session, queue, replies, reply).ConfigureAwait(false);
+        await WriteRepliesAsync(session, queue, result, reply).ConfigureAwait(false);
         session.Tracking?.Ended(operation); // after a CLIENT CACHING among the commands
     }
 
@@ -145,7 +148,7 @@ internal static class TransactionCommands
     }
 
     /// <summary>Checks the rights again, because they may have ended since the commands were queued.</summary>
-    private static Permit? Authorize(RedisSession session, CommandQueue queue, out Grant grant, out string? error)
+    private static Permit? Authorize(RedisSession session, CommandQueue queue, out Grant grant, out RespError? error)
     {
         error = session.Login.Identify(out grant);
         Permit? permit = null;
@@ -163,8 +166,9 @@ internal static class TransactionCommands
     }
 
     /// <summary>Answers the commands that use no keys, and puts their replies between those of the shard.</summary>
-    private static async Task WriteRepliesAsync(RedisSession session, CommandQueue queue, ReadOnlyMemory<byte> ofShard, RespWriter reply)
+    private static async Task WriteRepliesAsync(RedisSession session, CommandQueue queue, ShardResult result, RespWriter reply)
     {
+        (ReadOnlyMemory<byte> ofShard, int place) = (result.Value, 0);
         long maxBytes = (long)ofShard.Length + session.Host.Settings.MaxHeldBytes;
         if (ofShard.Length > session.Host.FlushAt) reply.EnsureCapacity(ofShard.Length);
         ofShard = ofShard[(ofShard.Span.IndexOf((byte)'\n') + 1)..]; // the head of the array
@@ -177,10 +181,11 @@ internal static class TransactionCommands
             (RedisCommand command, int errors) = ((RedisCommand)call.Row, reply.Errors);
             if (IsForShard(call)) reply.Raw(next.Span);
             else if (call.Script?.Error is { } ofScript) reply.Error(ofScript);
-            else if (reply.Unflushed > maxBytes) reply.Error("ERR the replies are too long; this command was left out");
+            else if (reply.Unflushed > maxBytes) reply.Error(LeftOut);
             else if (command.AnswersAtOnce(call.Args)) command.Answer!(session, call.Args, reply);
             else await command.Later!(session, call.Args, reply).ConfigureAwait(false);
-            string? error = reply.Errors > errors ? reply.LastError : Replies.ErrorOf(next.Span);
+            RespError? error = reply.Errors > errors ? reply.LastError : result.ErrorAt(place, next.Span);
+            if (IsForShard(call)) place++;
             CommandOutcome outcome = error is null ? new(CommandOutcomeKind.Done, Reply: next) : CommandOutcome.OfError(error);
             if (error is null && !IsForShard(call)) ShowToMonitors(session, [call]);
             session.Host.EndedInTransaction(call, outcome);
@@ -222,19 +227,23 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
     public bool IsBroken { get; set; }
 
     /// <summary>Adds a copy of a command, and confirms that. Returns the error if it cannot; else null.</summary>
-    public string? Add(in Invocation invocation, RespWriter reply)
+    public RespError? Add(in Invocation invocation, RespWriter reply)
     {
         (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
         if (command.IsForAll || (command.Run is null && command.Answer is null))
-            return $"ERR {command.Name} can be no part of a transaction here";
+            return new(ErrorKind.Unsupported, $"ERR {command.Name} can be no part of a transaction here");
 
         Bytes += args.Length;
         heldBytes += args.Length + CommandBytes + ((long)args.Count * ArgumentBytes);
         if (Bytes > maxBytes || heldBytes > budget.LimitBytes - (budget.LimitBytes / WatchedKeys.ShareOfBudget))
-            return $"ERR a transaction has at most {maxBytes} bytes, fewer in short commands, {RedisErrors.ByMemory}";
+        {
+            return new(
+                ErrorKind.TransactionTooLarge,
+                $"ERR a transaction has at most {maxBytes} bytes, fewer in short commands, {RedisErrors.ByMemory}");
+        }
 
         if (heldBytes > SmallBytes && !share.TryGrow(heldBytes - share.Bytes))
-            return "TRYAGAIN too many large transactions wait for their EXEC at this node";
+            return new(ErrorKind.Overloaded, "TRYAGAIN too many large transactions wait for their EXEC at this node");
 
         calls.Add(invocation with { Args = args.Keep() });
         if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;
@@ -245,7 +254,7 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
 
     /// <summary>Gives the commands their scripts. A script that is wrong or unknown fails only its own command.</summary>
     /// <returns>The error if the transaction must be tried again; else null.</returns>
-    public async Task<string?> FindScriptsAsync(RedisSession session)
+    public async Task<RespError?> FindScriptsAsync(RedisSession session)
     {
         bool hasLeftSocket = false;
         Dictionary<ReadOnlyMemory<byte>, Script>? libraries = null; // by the names of their functions
@@ -258,7 +267,7 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
             Script script = (isFunction ? libraries?.GetValueOrDefault(calls[i].Args[1]) : null)
                 ?? await ScriptLookup.FindAsync(session, calls[i]).ConfigureAwait(false);
             if (isFunction) (libraries ??= new(ByteKeys.Instance))[calls[i].Args[1]] = script;
-            if (script.Error is { } error && CommandErrors.IsTemporary(error)) return error;
+            if (script.Error is { IsTemporary: true } error) return error;
             calls[i] = calls[i] with { Script = script };
         }
 

@@ -28,9 +28,11 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
     public WatchState State { get; private set; }
 
     /// <summary>Returns the error if the keys of a <c>WATCH</c> are too many for the node's memory; else null.</summary>
-    public string? ErrorOf(in RespArgs watch) => BytesWith(watch) <= budget.LimitBytes / ShareOfBudget ? null
-        : $"ERR watched keys have at most {budget.LimitBytes / ShareOfBudget} bytes, counting {BytesOfKey} more for each, "
-            + RedisErrors.ByMemory;
+    public RespError? ErrorOf(in RespArgs watch) => BytesWith(watch) <= budget.LimitBytes / ShareOfBudget ? null
+        : new(
+            ErrorKind.TooManyWatchedKeys,
+            $"ERR watched keys have at most {budget.LimitBytes / ShareOfBudget} bytes, counting {BytesOfKey} more for each, "
+            + RedisErrors.ByMemory);
 
     /// <summary>Returns the keys of a command that were missing when the client began to watch them; null if there are none.</summary>
     /// <remarks>A missing key has no revision. If a command finds it, and it is deleted again, only that command can tell.</remarks>
@@ -47,12 +49,12 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
 
     /// <summary>Adds the keys of a <c>WATCH</c>. A key that is watched already keeps its version.</summary>
     /// <returns>The error if there is no memory for them; else null.</returns>
-    public string? Add(in Invocation watch, KeyVersion[] present)
+    public RespError? Add(in Invocation watch, KeyVersion[] present)
     {
         RespArgs args = watch.Args;
         long needed = BytesWith(args);
         if (needed > CommandQueue.SmallBytes && needed > share.Bytes && !share.TryGrow(needed - share.Bytes))
-            return "TRYAGAIN too many long keys are watched at this node";
+            return new(ErrorKind.Overloaded, "TRYAGAIN too many long keys are watched at this node");
 
         for (int i = 1; i < args.Count; i++)
         {
@@ -70,7 +72,7 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
     /// <summary>Records that keys could not be watched. Some clients do not look at the answer to <c>WATCH</c>.</summary>
     /// <param name="kept">The number of keys that were watched before.</param>
     /// <param name="error">The reply.</param>
-    public void Lose(int kept, string error)
+    public void Lose(int kept, RespError error)
     {
         for (int last = versions.Count - 1; last >= kept; last--)
         {
@@ -78,7 +80,7 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
             versions.RemoveAt(last);
         }
 
-        Worsen(CommandErrors.IsTemporary(error) ? WatchState.Refused : WatchState.Hopeless);
+        Worsen(error.IsTemporary ? WatchState.Refused : WatchState.Hopeless);
     }
 
     /// <summary>Forgets all keys.</summary>

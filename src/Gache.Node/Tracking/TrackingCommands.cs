@@ -15,13 +15,16 @@ internal static class TrackingCommands
     private const int MaxPrefixes = 1_024;
     private const string OffFirst = "before disabling tracking for this client, and then re-enabling it with a different mode.";
 
+    private static readonly RespError NeedsUpgrade =
+        new(ErrorKind.FeatureLevel, "ERR client tracking needs feature level 4. Upgrade all nodes, then type gache cluster upgrade");
+
     private static readonly TimeSpan LevelInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Answers <c>CLIENT TRACKING</c>.</summary>
     public static async Task SwitchAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         var options = new Options();
-        string? error = options.Read(args);
+        RespError? error = options.Read(args);
         if (error is null && args.Is(2, "OFF"u8)) session.Tracking?.TurnOff();
         else error ??= args.Is(2, "ON"u8) ? await TurnOnAsync(session, options).ConfigureAwait(false) : CommandErrors.Syntax;
         if (error is null) reply.Ok();
@@ -70,11 +73,11 @@ internal static class TrackingCommands
         foreach (byte[] prefix in tracker?.Prefixes ?? []) reply.Bulk(prefix);
     }
 
-    private static async Task<string?> TurnOnAsync(RedisSession session, Options options)
+    private static async Task<RespError?> TurnOnAsync(RedisSession session, Options options)
     {
         if (options.Check(session.Tracking?.Tracker) is { } wrong) return wrong;
         if (await HasEarlierLevelAsync(session.Host, session.Deadline.LeftToStart / 2).ConfigureAwait(false))
-            return "ERR client tracking needs feature level 4. Upgrade all nodes, then type gache cluster upgrade";
+            return NeedsUpgrade;
 
         RedirectTarget? target = null;
         if (options.Redirect is { } id && (target = await session.Host.Redirects.FindAsync(session, id).ConfigureAwait(false)) is null)
@@ -114,7 +117,7 @@ internal static class TrackingCommands
         public TrackingMode Mode =>
             isBroadcast ? TrackingMode.Broadcast : isOptIn ? TrackingMode.OptIn : isOptOut ? TrackingMode.OptOut : TrackingMode.AllReads;
 
-        public string? Read(in RespArgs args)
+        public RespError? Read(in RespArgs args)
         {
             if (args.Count < 3) return CommandErrors.WrongCount("CLIENT|TRACKING");
             for (int i = 3; i < args.Count; i++)

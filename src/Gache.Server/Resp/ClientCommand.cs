@@ -35,8 +35,8 @@ internal static class ClientCommand
     };
 
     /// <summary>Returns the error if a connection cannot have a name, or null. CLIENT LIST shows all names, each in one line.</summary>
-    public static string? ErrorOfName(ReadOnlySpan<byte> name) =>
-        name.Length > LongestName ? $"ERR a connection's name has at most {LongestName} bytes"
+    public static RespError? ErrorOfName(ReadOnlySpan<byte> name) =>
+        name.Length > LongestName ? new RespError(ErrorKind.NameLength, $"ERR a connection's name has at most {LongestName} bytes")
         : !IsPrintable(name) ? $"ERR Client names {NotPrintable}"
         : null;
 
@@ -62,7 +62,7 @@ internal static class ClientCommand
         else reply.Error("ERR a Sentinel has no keys to track");
     }
 
-    private static void OkOr(string? error, RespWriter reply)
+    private static void OkOr(RespError? error, RespWriter reply)
     {
         if (error is null) reply.Ok();
         else reply.Error(error);
@@ -84,7 +84,7 @@ internal static class ClientCommand
             ? "ERR NO-TOUCH is not supported: with --evict each read is a use"
         : null;
 
-    private static string? SetName(RedisSession session, in RespArgs args)
+    private static RespError? SetName(RedisSession session, in RespArgs args)
     {
         if (ErrorOfName(args.Span(2)) is { } wrong) return wrong;
         session.Details.Name = args.Text(2);

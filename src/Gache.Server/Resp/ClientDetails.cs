@@ -1,4 +1,5 @@
 using System.Net;
+using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Access;
 using Gache.Node.Channels;
@@ -133,7 +134,7 @@ internal static class ServerSession
     /// <param name="isOfAllShards">False if they are those of this node's shard, because clients of a cluster ask each shard.</param>
     /// <param name="error">Why there are none.</param>
     /// <returns>This node's part of a shard; null if there are none.</returns>
-    public static IShard? FindKeys(this RedisSession session, Grant grant, out bool isOfAllShards, out string error)
+    public static IShard? FindKeys(this RedisSession session, Grant grant, out bool isOfAllShards, out RespError error)
     {
         (isOfAllShards, error) = (session.Server.Router.Cluster is not null && !session.SeenAs(grant).IsCluster, RedisErrors.Starting);
         return isOfAllShards ? session.Server.Shard : session.Server.FindShard(out error);

@@ -96,17 +96,17 @@ internal static class ClusterCommands
     /// <summary>Counts keys in the state that is applied at this node.</summary>
     public static async Task CountAsync(RedisSession session, Func<KeyValueStore, long> count, RespWriter reply)
     {
-        string? wrong = session.Login.Identify(out Grant grant);
+        RespError? wrong = session.Login.Identify(out Grant grant);
         Permit? permit = wrong is null ? grant.For(Rights.Observe) : null;
         if (wrong is null && permit is null) wrong = RedisErrors.Of(Refused.OfRole(grant, Rights.Observe));
-        if (session.Server.FindShard(out string none) is not { } own || permit is null)
+        if (session.Server.FindShard(out RespError none) is not { } own || permit is null)
         {
             reply.Error(wrong ?? none);
             return;
         }
 
         Gache.Replication.Reads.Inspected<string> seen = await own.InspectOwnAsync(permit, (store, _) => count(store).ToString(CultureInfo.InvariantCulture)).ConfigureAwait(false);
-        if (seen.Refusal is { } refusal) reply.Error(RedisErrors.Of(ProblemTable.Of(refusal.Code), refusal.Detail));
+        if (seen.Refusal is { } refusal) reply.Error(RedisErrors.Of(Declined.Of(refusal)));
         else reply.Number(long.Parse(seen.Seen!, CultureInfo.InvariantCulture));
     }
 

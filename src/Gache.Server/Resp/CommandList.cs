@@ -21,7 +21,7 @@ internal static class CommandList
     /// <summary>Answers the command.</summary>
     public static void Answer(RedisSession session, in RespArgs args, RespWriter reply)
     {
-        string? error = null;
+        RespError? error = null;
         if (args.Is(1, "COUNT"u8) && args.Count == 2) reply.Number(RedisCommands.All.Count);
         else if (args.Count == 1 || args.Is(1, "INFO"u8) || args.Is(1, "DOCS"u8)) error = Describe(session, args, reply);
         else if (args.Is(1, "LIST"u8)) error = List(args, reply);
@@ -30,9 +30,11 @@ internal static class CommandList
         if (error is not null) reply.Error(error);
     }
 
-    private static string? Describe(RedisSession session, RespArgs args, RespWriter reply)
+    private static RespError? Describe(RedisSession session, RespArgs args, RespWriter reply)
     {
-        if (args.Count - 2 > MostNames) return $"ERR COMMAND describes at most {MostNames} commands at once";
+        if (args.Count - 2 > MostNames)
+            return new(ErrorKind.CommandTooLarge, $"ERR COMMAND describes at most {MostNames} commands at once");
+
         RedisCommand?[] named = args.Count <= 2 ? [.. RedisCommands.All] : [.. Enumerable.Range(2, args.Count - 2).Select(Find)];
         RedisCommand[] known = [.. named.OfType<RedisCommand>()];
         long rows = args.Count <= 2 ? 0 : known.Sum(static one => 1 + Subcommands.Of(one).Length); // the whole table is small
@@ -71,7 +73,7 @@ internal static class CommandList
         return null;
     }
 
-    private static string? FindKeys(RedisSession session, in RespArgs args, RespWriter reply)
+    private static RespError? FindKeys(RedisSession session, in RespArgs args, RespWriter reply)
     {
         if (RedisCommands.Find(args.Span(2)) is not { } command) return "ERR Invalid command specified";
         if (command.Keys.First == 0) return "ERR The command has no key arguments";

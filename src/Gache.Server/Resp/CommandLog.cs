@@ -13,7 +13,7 @@ internal sealed partial class CommandLog(NodeParts node)
     private readonly ILogger log = node.Log;
 
     /// <summary>Logs a command that took so many microseconds, if the options say so or if its client lacked a right.</summary>
-    public void Ended(RedisSession session, RedisCommand? command, in RespArgs args, string? error, long took)
+    public void Ended(RedisSession session, RedisCommand? command, in RespArgs args, RespError? error, long took)
     {
         (AccessLog? access, string name) = (node.AccessLog, command?.Name ?? "other");
         session.Login.Identify(out Grant grant);
@@ -21,18 +21,18 @@ internal sealed partial class CommandLog(NodeParts node)
         if (timer.LogsAll || timer.IsSlow(took))
             Write(name, KeyOf(command, args), error, took, user: access is null ? null : AccessLog.NameOf(grant));
 
-        if (error?.Split(' ', 2)[0] is not (("NOAUTH" or "WRONGPASS" or "NOPERM") and var code)) return;
-        int status = code == "NOPERM" ? StatusCodes.Status403Forbidden : StatusCodes.Status401Unauthorized;
+        if (error is not { Code: "NOAUTH" or "WRONGPASS" or "NOPERM" }) return;
+        int status = error.Code is "NOPERM" ? StatusCodes.Status403Forbidden : StatusCodes.Status401Unauthorized;
         access?.Refused(grant, session.Details.Address, name, KeyOf(command, args), status);
     }
 
     private static ReadOnlySpan<byte> KeyOf(RedisCommand? command, in RespArgs args) =>
         command is not null && command.Takes(args.Count) && command.Keys.In(args) is { Count: > 0 } keys ? args.Span(keys.First) : [];
 
-    private void Write(string command, ReadOnlySpan<byte> key, string? error, long took, string? user)
+    private void Write(string command, ReadOnlySpan<byte> key, RespError? error, long took, string? user)
     {
         string name = key.IsEmpty ? "-" : KeyNames.Of(key, timer.Keys);
-        string result = error is null ? "ok" : error.Split(' ', 2)[0];
+        string result = error is null ? "ok" : RespError.CodeOf(error.Text).ToString();
         if (timer.LogsAll && log.IsEnabled(LogLevel.Information))
         {
             if (user is null) LogCommand(log, command, name, result, took / 1_000.0);

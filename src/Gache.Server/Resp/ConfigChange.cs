@@ -31,7 +31,8 @@ internal static class ConfigChange
     {
         SettingsExchange exchange = session.Server.SettingsExchange;
         Dictionary<SettingId, long?> changes = [];
-        string? error = session.Login.ErrorOfRole(Rights.Admin) ?? Read(args, changes) ?? ErrorOfLevel(changes, exchange.HasEarlierLevels);
+        RespError? error =
+            session.Login.ErrorOfRole(Rights.Admin) ?? Read(args, changes) ?? ErrorOfLevel(changes, exchange.HasEarlierLevels);
         if (error is not null)
         {
             reply.Error(error);
@@ -54,7 +55,7 @@ internal static class ConfigChange
     };
 
     /// <summary>Reads the names and values. Returns the error, or null. No error quotes a value, which may be a password.</summary>
-    private static string? Read(in RespArgs args, Dictionary<SettingId, long?> changes)
+    private static RespError? Read(in RespArgs args, Dictionary<SettingId, long?> changes)
     {
         if (args.Count < 4 || args.Count % 2 != 0) return CommandErrors.WrongCount("CONFIG|SET");
         for (int i = 2; i < args.Count; i += 2)
@@ -88,23 +89,25 @@ internal static class ConfigChange
     }
 
     /// <summary>Below feature level 4 the command takes what released versions take: the notifications, with any letter.</summary>
-    private static string? ErrorOfLevel(Dictionary<SettingId, long?> changes, bool hasEarlierLevels)
+    private static RespError? ErrorOfLevel(Dictionary<SettingId, long?> changes, bool hasEarlierLevels)
     {
         if (hasEarlierLevels)
         {
             return changes.Keys.All(static id => id == SettingId.Events) ? null
-                : "ERR a shard cannot store this setting yet. When all nodes run this version, run gache cluster upgrade";
+                : new(
+                    ErrorKind.FeatureLevel,
+                    "ERR a shard cannot store this setting yet. When all nodes run this version, run gache cluster upgrade");
         }
 
         return changes.GetValueOrDefault(SettingId.Events) is { } events && ((KeyEvents)events).HasFlag(KeyEvents.Misses)
-            ? "ERR CONFIG has only notifications about changes here: leave out the letter m"
+            ? new(ErrorKind.UnsupportedSetting, "ERR CONFIG has only notifications about changes here: leave out the letter m")
             : null;
     }
 
-    private static string ErrorOfFixed(string name) => name == "maxmemory-policy"
+    private static RespError ErrorOfFixed(string name) => new(ErrorKind.UnsupportedSetting, name == "maxmemory-policy"
         ? "ERR gache never evicts keys by a policy: name the keys of a cache with --evict, or give keys a time to live"
         : "ERR CONFIG has only these settings to SET here: notify-keyspace-events, slowlog-log-slower-than, slowlog-max-len, "
-            + "tracking-table-max-keys and busy-reply-threshold. For the rest gache has options (gache --help)";
+            + "tracking-table-max-keys and busy-reply-threshold. For the rest gache has options (gache --help)");
 
     private static string Failed(string name, string why) => $"ERR CONFIG SET failed (possibly related to argument '{name}') - {why}";
 }

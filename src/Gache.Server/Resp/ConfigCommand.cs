@@ -11,11 +11,14 @@ namespace Gache.Server.Resp;
 /// <summary>Answers CONFIG with the settings that clients and tools ask for.</summary>
 internal static class ConfigCommand
 {
+    private static readonly RespError OnlyGetAndSet = new(
+        ErrorKind.UnsupportedSetting,
+        "ERR CONFIG has only GET and SET here: a setting is stored at once, and /metrics shares the counters");
+
     /// <summary>Answers all subcommands but SET, which <see cref="ConfigChange"/> has.</summary>
     public static void Answer(RedisSession session, in RespArgs args, RespWriter reply)
     {
-        if (args.Is(1, "REWRITE"u8) || args.Is(1, "RESETSTAT"u8))
-            reply.Error("ERR CONFIG has only GET and SET here: a setting is stored at once, and /metrics shares the counters");
+        if (args.Is(1, "REWRITE"u8) || args.Is(1, "RESETSTAT"u8)) reply.Error(OnlyGetAndSet);
         else if (!args.Is(1, "GET"u8)) reply.Error(RedisCommands.UnknownSubcommand(args));
         else if (args.Count == 2) reply.Error(CommandErrors.WrongCount("CONFIG|GET"));
         else Get(session, args, reply);

@@ -32,7 +32,7 @@ internal static class ConnectionCommands
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
             {
                 if (args.Is(1, "WHOAMI"u8) && args.Count == 2) reply.Bulk(session.Login.User);
-                else reply.Error($"{RedisCommands.UnknownSubcommand(args)}. {NoAclRules}");
+                else reply.Error(RedisCommands.UnknownSubcommand(args).FollowedBy($". {NoAclRules}"));
             },
         },
         ClientCommand.Row,

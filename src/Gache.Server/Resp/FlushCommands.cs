@@ -15,8 +15,10 @@ namespace Gache.Server.Resp;
 /// <remarks>A flush goes on if its client leaves, as in Redis. <see cref="ServerSession.FindKeys"/> says which shards it covers.</remarks>
 internal static class FlushCommands
 {
-    private const string NotAllowed = "ERR refused: database 0 also holds the keys of HTTP clients. Start the node with --redis-flush "
-        + "to allow this, or use FLUSHDB in another database";
+    private static readonly RespError NotAllowed = new(
+        ErrorKind.Flush,
+        "ERR refused: database 0 also holds the keys of HTTP clients. Start the node with --redis-flush "
+        + "to allow this, or use FLUSHDB in another database");
 
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
@@ -52,7 +54,7 @@ internal static class FlushCommands
         session.Login.Identify(out Grant grant);
         if (grant.For(Rights.Write, []) is not { } permit) return OfError(RedisErrors.Of(Refused.OfKeys(grant, Rights.Write)));
         if (first == 0 && !server.Settings.AllowsRedisFlush) return OfError(NotAllowed);
-        if (session.FindKeys(grant, out bool isOfAllShards, out string none) is not { } own) return OfError(none);
+        if (session.FindKeys(grant, out bool isOfAllShards, out RespError none) is not { } own) return OfError(none);
 
         Inspected<SlotSet> slots = isOfAllShards || server.Router.Cluster is null
             ? new Inspected<SlotSet>(SlotSet.All, null)
@@ -60,7 +62,7 @@ internal static class FlushCommands
         if (slots.Refusal is { } refusal) return OfError(RedisErrors.Of(Declined.Of(refusal)));
         if (!session.Deadline.MayStart()) return OfError(RedisErrors.Late); // the client may have written new keys
         if (!await server.Flushes.WaitAsync(session.Deadline.LeftToStart).ConfigureAwait(false))
-            return OfError("TRYAGAIN too many flushes are running at this node; nothing was changed");
+            return OfError(new(ErrorKind.Overloaded, "TRYAGAIN too many flushes are running at this node; nothing was changed"));
 
         try
         {

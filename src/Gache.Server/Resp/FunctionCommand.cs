@@ -90,7 +90,7 @@ internal static class FunctionCommand
     }
 
     /// <summary>Reads the libraries of a payload. Returns the error, or null.</summary>
-    private static string? Unpack(ReadOnlyMemory<byte> payload, out ReadOnlyMemory<byte>[] texts)
+    private static RespError? Unpack(ReadOnlyMemory<byte> payload, out ReadOnlyMemory<byte>[] texts)
     {
         const int MaxBytes = 2 * StoredLibraries.MaxBytes; // the reader also counts its own work
         texts = [];
@@ -122,7 +122,7 @@ internal static class FunctionCommand
         foreach (ReadOnlyMemory<byte> text in texts)
         {
             Script library = await ScriptLookup.CompileAsync(session, text, isLibrary: true).ConfigureAwait(false);
-            string? error = Registration.Describe(library, out LibraryEntry entry);
+            RespError? error = Registration.Describe(library, out LibraryEntry entry);
             entries.Add(entry);
             error ??= (bytes += entry.EncodedBytes) > StoredLibraries.MaxIndexBytes ? StoredLibraries.TooMany
                 : !session.Deadline.MayStart() ? "TRYAGAIN compiling the libraries took too long; nothing was changed"

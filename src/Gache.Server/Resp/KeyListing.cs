@@ -45,9 +45,9 @@ internal sealed class KeyListing
     /// <summary>Reads the next keys, and adds those that match to <see cref="Found"/>.</summary>
     /// <param name="from">Where to continue.</param>
     /// <param name="count">The most keys to read.</param>
-    public async Task<(ScanPosition Next, string? Error)> ReadAsync(ScanPosition from, int count)
+    public async Task<(ScanPosition Next, RespError? Error)> ReadAsync(ScanPosition from, int count)
     {
-        (Page page, string? error) = await PageAsync(from, count, needsTypes: Kind is not null).ConfigureAwait(false);
+        (Page page, RespError? error) = await PageAsync(from, count, needsTypes: Kind is not null).ConfigureAwait(false);
         foreach (ScannedKey one in page.Keys)
         {
             if (Databases.Of(one.Key.Span) != session.Database) continue; // a shard below feature level 3 lists reserved keys, too
@@ -63,11 +63,11 @@ internal sealed class KeyListing
     /// Continues a scan for which another node gave the cursor. Finds the last key by its number, and reads many keys after it at once:
     /// the next call may go to another node again, which then must search, too.
     /// </summary>
-    public async Task<(ScanPosition Next, string? Error)> ResumeAsync(int slot, ulong number)
+    public async Task<(ScanPosition Next, RespError? Error)> ResumeAsync(int slot, ulong number)
     {
         var at = new ScanPosition(slot, default);
         ReadOnlyMemory<byte> last = default; // if the key was deleted, the slot begins again
-        string? error = null;
+        RespError? error = null;
         while (error is null && last.IsEmpty && at.Slot == slot)
         {
             (Page page, error) = await PageAsync(at, ScanQuery.MaxKeysOfPage, needsTypes: false).ConfigureAwait(false);
@@ -83,7 +83,7 @@ internal sealed class KeyListing
     }
 
     /// <summary>Reads the next keys at the leader of their shard. If there is none, waits for one.</summary>
-    private async Task<(Page Page, string? Error)> PageAsync(ScanPosition from, int count, bool needsTypes)
+    private async Task<(Page Page, RespError? Error)> PageAsync(ScanPosition from, int count, bool needsTypes)
     {
         var empty = new Page([], ScanPosition.End, IsOfPeer: false);
         if (session.Login.Identify(out Grant grant) is { } unknown) return (empty, unknown);
@@ -91,7 +91,7 @@ internal sealed class KeyListing
         if (grant.ForAll(Rights.Read, prefix.AsSpan(hiddenBytes)) is not { } permit)
             return (empty, RedisErrors.Of(Refused.OfKeys(grant, Rights.Read)));
 
-        if (session.FindKeys(grant, out bool isOfAllShards, out string none) is not { } own) return (empty, none);
+        if (session.FindKeys(grant, out bool isOfAllShards, out RespError none) is not { } own) return (empty, none);
         SlotSpan span = SlotSpan.Of(prefix);
         ScanPosition begin = span.Begin(from);
         if (begin.Slot > span.Last || (hiddenBytes == 0 && ReservedKeys.IsReserved(prefix))) return (empty, null);
@@ -99,7 +99,7 @@ internal sealed class KeyListing
         {
             NeedsTypes = needsTypes,
         };
-        return await server.Router.Loop.RunAsync<(Page, string?)>(async _ =>
+        return await server.Router.Loop.RunAsync<(Page, RespError?)>(async _ =>
         {
             SlotLeader leader = isOfAllShards ? server.Router.Find(own, begin.Slot) : OwnLeader(own);
             (ScanPage? page, Refusal? refusal) = leader.Nowhere is null

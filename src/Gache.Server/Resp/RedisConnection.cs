@@ -61,7 +61,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private byte[] kept = []; // the beginning of a command that is not complete
     private int keptBytes;
     private bool isSkipping;
-    private string? errorAfterSkip;
+    private RespError? errorAfterSkip;
     private bool mayMoreFollow; // the pipeline may have more commands than those in `calls`
     private MessageSender? messages; // once the client has subscribed
     private volatile bool awaitsInvalidations; // no read of the pipe waits without them any more
@@ -336,8 +336,10 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         calls.Clear();
         if (found == RespFound.TooLarge)
         {
-            string error = $"ERR a command has at most {server.Settings.MaxCommandBytes} bytes and {server.Settings.MaxArguments} "
-                + $"arguments {RedisErrors.ByMemory}";
+            var error = new RespError(
+                ErrorKind.CommandTooLarge,
+                $"ERR a command has at most {server.Settings.MaxCommandBytes} bytes and {server.Settings.MaxArguments} "
+                + $"arguments {RedisErrors.ByMemory}");
             BeginSkip(bytes.Span[at..], error);
             RefuseUnread(error);
         }
@@ -349,7 +351,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     }
 
     /// <summary>Refuses a command that never becomes a call.</summary>
-    private void RefuseUnread(string error)
+    private void RefuseUnread(RespError error)
     {
         if (ReplyMode == ReplyMode.On) reply.Error(error);
         else if (ReplyMode == ReplyMode.Skip) ReplyMode = ReplyMode.On;
@@ -447,7 +449,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         else if (missing > 0 && !share.TryGrow(missing))
         {
             server.Clients.MakeRoom(server.Arriving);
-            errorAfterSkip = "TRYAGAIN this node is receiving too many large values at once"; // its first word depends on what follows
+            errorAfterSkip = // its first word depends on what follows
+                new(ErrorKind.Overloaded, "TRYAGAIN this node is receiving too many large values at once");
             Refuse(errorAfterSkip);
             isLarge = false;
         }
@@ -468,7 +471,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private string? ErrorOfLogin() => session.Login.Identify(out Grant grant) ?? (RedisLogin.IsKnown(grant) ? null : RedisErrors.NoLogin);
 
     /// <summary>Drops the command that is arriving.</summary>
-    private void Refuse(string error)
+    private void Refuse(RespError error)
     {
         reader.Abandon();
         reader.Release();
@@ -479,13 +482,13 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     }
 
     /// <summary>Begins to skip the rest of a refused command. The transaction that it belongs to will do nothing.</summary>
-    private void BeginSkip(ReadOnlySpan<byte> beginning, string error)
+    private void BeginSkip(ReadOnlySpan<byte> beginning, RespError error)
     {
         isSkipping = true;
         BreakTransaction(beginning, error);
     }
 
-    private void BreakTransaction(ReadOnlySpan<byte> beginning, string error)
+    private void BreakTransaction(ReadOnlySpan<byte> beginning, RespError error)
     {
         if (session.Queue is not null) session.Queue.IsBroken = true;
         else if (RespReader.IsWatch(beginning)) session.Watch.Lose(session.Watch.Count, error);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using Gache.Commands;
 using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
@@ -41,7 +42,7 @@ internal sealed class RedisCounters
     /// <param name="command">The command; null for one that gache does not have.</param>
     /// <param name="error">The error that was the reply; null if it was none.</param>
     /// <param name="microseconds">How long it took. A coarse clock gives 0 for most commands, but the sum is right.</param>
-    public void Count(RedisCommand? command, string? error, long microseconds)
+    public void Count(RedisCommand? command, RespError? error, long microseconds)
     {
         ref CommandCounts counts = ref commands[command?.Index ?? commands.Length - 1];
         if (error is not null && CountError(error))
@@ -100,16 +101,16 @@ internal sealed class RedisCounters
         new(count, new KeyValuePair<string, object?>("command", command), new KeyValuePair<string, object?>("result", result));
 
     /// <summary>Counts an error. Returns true if it says that the command was not executed.</summary>
-    private bool CountError(string error)
+    private bool CountError(RespError error)
     {
-        ReadOnlySpan<char> code = error.AsSpan(0, error.IndexOf(' ', StringComparison.Ordinal) is var end and >= 0 ? end : error.Length);
+        ReadOnlySpan<char> code = RespError.CodeOf(error.Text);
         if (code.Length is 0 or > LongestErrorCode || code.ContainsAnyExceptInRange('A', 'Z')) code = "ERR";
         if (!errors.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(code, out long[]? count))
             count = errors.GetOrAdd(errors.Count < MaxErrorCodes ? code.ToString() : "ERR", static _ => new long[1]);
 
         Interlocked.Increment(ref count[0]);
-        return code is "NOAUTH" or "NOPERM" or "MOVED" or "CROSSSLOT" or "OOM" or "MISCONF" or "LOADING" or "CLUSTERDOWN" or "TRYAGAIN"
-            || error.StartsWith("ERR wrong number of arguments", StringComparison.Ordinal);
+        return error.Kind == ErrorKind.WrongCount || error.Code
+            is "NOAUTH" or "NOPERM" or "MOVED" or "CROSSSLOT" or "OOM" or "MISCONF" or "LOADING" or "CLUSTERDOWN" or "TRYAGAIN";
     }
 }
 

@@ -30,10 +30,11 @@ internal static class RedisSampling
     ];
 
     /// <summary>Counts a command that was answered. The keys of a queued one count when its transaction runs.</summary>
-    public static void Count(RequestSample sample, RedisSession session, RedisCommand? command, in RespArgs args, string? error, long took)
+    public static void Count(
+        RequestSample sample, RedisSession session, RedisCommand? command, in RespArgs args, RespError? error, long took)
     {
         sample.CountRequest(command?.Name ?? "other", LabelOf(session), took);
-        bool isTurnedAway = error?.Split(' ', 2)[0] is "MOVED" or "NOAUTH" or "NOPERM";
+        bool isTurnedAway = error is { Code: "MOVED" or "NOAUTH" or "NOPERM" };
         if (command is not null && session.Queue is null && !isTurnedAway) sample.CountKeys(session.Database, command, args);
     }
 

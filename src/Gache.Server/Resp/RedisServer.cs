@@ -103,7 +103,7 @@ internal sealed class RedisServer : SessionHost
         OnlyForwards ? Router.Cluster!.Map.Shards.Count == 0 : Shard?.Status is not { MayServe: true, HasCaughtUp: true };
 
     /// <summary>Returns the shard whose keys this node can list and count; null if there is none, with the error.</summary>
-    public IShard? FindShard(out string error)
+    public IShard? FindShard(out RespError error)
     {
         error = OnlyForwards ? RedisErrors.OnlyForwards : RedisErrors.Starting;
         return OnlyForwards ? null : Shard;

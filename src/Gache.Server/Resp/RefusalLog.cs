@@ -20,7 +20,7 @@ internal sealed partial class RefusalLog(ILogger log, Func<long> nowMicroseconds
     /// <param name="command">The name of the command in gache's table; null if it is not known.</param>
     public void Count(in CommandOutcome outcome, string? command)
     {
-        if (RefusalKind.Of(outcome, out string? missing) is not { } kind) return;
+        if (RefusalKind.Of(outcome, command, out string? missing) is not { } kind) return;
         KindCount count = counts[kind.Label];
         long total = Interlocked.Increment(ref count.Total), now = nowMicroseconds(), due = Interlocked.Read(ref count.WarningDueAt);
         if (now >= due && Interlocked.CompareExchange(ref count.WarningDueAt, now + QuietMicroseconds, due) == due)

@@ -46,7 +46,7 @@ internal static class ScanCommands
             return;
         }
 
-        string? error = ReadOptions(args, out byte[] pattern, out long count, out ValueKind? kind);
+        RespError? error = ReadOptions(args, out byte[] pattern, out long count, out ValueKind? kind);
         if (kind is not null) error ??= session.ReserveReply(BodyLimits.AnswerShareBytes); // an earlier version sends values
         var listing = new KeyListing(session, pattern) { Kind = kind };
         ScanPosition next = from;
@@ -108,16 +108,16 @@ internal static class ScanCommands
         int count = 0, bytes = 0;
         for (ScanPosition at = ScanPosition.Start; !at.IsEnd; session.Deadline.Start())
         {
-            (at, string? error) = await listing.ReadAsync(at, ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
+            (at, RespError? error) = await listing.ReadAsync(at, ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
             foreach (ReadOnlyMemory<byte> key in listing.Found) writer.Bulk(key.Span);
             if (page.Length > 0) pages.Add(page.Written.ToArray());
             (count, bytes) = (count + listing.Found.Count, bytes + page.Length);
             listing.Found.Clear();
             page.Clear();
-            if (bytes > settings.MaxReplyBytes)
-                error ??= $"ERR the matching keys have more than {settings.MaxReplyBytes} bytes: use SCAN, or give the node more memory";
+            if (bytes > settings.MaxReplyBytes) error ??= TooManyKeys(settings.MaxReplyBytes);
+            if (!at.IsEnd && session.Server.NowMilliseconds > endsAt)
+                error ??= new(ErrorKind.TooManyListedKeys, "ERR KEYS takes too long for --max-command-time: use SCAN");
 
-            if (!at.IsEnd && session.Server.NowMilliseconds > endsAt) error ??= "ERR KEYS takes too long for --max-command-time: use SCAN";
             if (!at.IsEnd && !session.Deadline.MayStart()) error ??= RedisErrors.Late; // the deadline may have answered
             error ??= session.ReserveReply(bytes);
             if (error is null) continue;
@@ -131,10 +131,13 @@ internal static class ScanCommands
         foreach (byte[] encoded in pages) reply.Raw(encoded);
     }
 
+    private static RespError TooManyKeys(int maxBytes) =>
+        new(ErrorKind.TooManyListedKeys, $"ERR the matching keys have more than {maxBytes} bytes: use SCAN, or give the node more memory");
+
     private static async Task ChooseAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         var listing = new KeyListing(session, "*"u8.ToArray());
-        string? error = null;
+        RespError? error = null;
         await session.Server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
         foreach (int first in (int[])[Random.Shared.Next(Slot.Count), 0]) // the slots from the random one on may be empty
         {

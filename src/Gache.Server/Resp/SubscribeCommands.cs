@@ -48,7 +48,7 @@ internal static class SubscribeCommands
         Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Client.Abort, session.Client.Close);
         HashSet<byte[]> added = new(topics.Where(topic => !subscriber.Subscriptions.ContainsKey(topic)), ByteKeys.Instance);
         int count = CountOf(subscriber, kind);
-        string? error = session.Login.Identify(out Grant grant) ?? ErrorOf(topics, session.Server.ChannelGrantOf(grant).KeyRights);
+        RespError? error = session.Login.Identify(out Grant grant) ?? ErrorOf(topics, session.Server.ChannelGrantOf(grant).KeyRights);
         if (error is null && added.Count > 0) error = await AddAsync(session, subscriber, [.. added]).ConfigureAwait(false);
 
         if (error is not null) reply.Error(error);
@@ -56,13 +56,13 @@ internal static class SubscribeCommands
     }
 
     /// <summary>Subscribes, and tries again if the time ends while a large command stops the shard. Returns an error, or null.</summary>
-    private static async Task<string?> AddAsync(RedisSession session, Subscriber subscriber, byte[][] topics)
+    private static async Task<RespError?> AddAsync(RedisSession session, Subscriber subscriber, byte[][] topics)
     {
         while (true)
         {
             TimeSpan left = session.Deadline.LeftToStart;
             using var gone = new CancellationTokenSource(left);
-            string? error = await session.Server.Channels.SubscribeAsync(subscriber, topics, gone.Token).ConfigureAwait(false);
+            RespError? error = await session.Server.Channels.SubscribeAsync(subscriber, topics, gone.Token).ConfigureAwait(false);
             if (error is null || session.Deadline.LeftToStart > left / 2) return error; // an early error is no timeout
             if (session.Server.Shard is not { Status.IsStopped: true } || !session.Deadline.TryRenew()) return error;
         }
@@ -82,7 +82,7 @@ internal static class SubscribeCommands
     }
 
     /// <summary>Checks names and rights. A pattern needs only some channel that may be read, because each message is checked.</summary>
-    private static string? ErrorOf(byte[][] topics, KeyRights rights)
+    private static RespError? ErrorOf(byte[][] topics, KeyRights rights)
     {
         foreach (byte[] topic in topics)
         {

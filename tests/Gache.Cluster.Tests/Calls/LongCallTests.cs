@@ -33,10 +33,21 @@ public sealed class LongCallTests
         await using var port = new Port(1, memoryBytes: 8 << 20);
         await using CallClient client = Calling.Client();
         CallResult refused = await client.CallAsync(port.Address, CallKind.LongCommands, new byte[Most + 1]);
-        Assert.True(refused.IsTooLarge);
+        Assert.True((refused with { Detail = "reworded" }).IsTooLarge);
+        Assert.False((refused with { Detail = "this node does not know calls of kind 1" }).IsOfUnknownKind);
         Assert.EndsWith($" {Most} bytes", refused.Detail, StringComparison.Ordinal);
         Calling.Until(() => port.Server.HeldBytes == 0, "the refusal is sent");
         Assert.Equal(CallOutcome.Answered, (await client.CallAsync(port.Address, CallKind.LongCommands, new byte[Most])).Outcome);
+    }
+
+    [Fact]
+    public async Task A_released_caller_gets_a_refusal_in_the_words_that_it_compares()
+    {
+        await using var port = new Port(1, memoryBytes: 8 << 20);
+        using var released = new RawDialler(port.Address);
+        released.Introduce(Calling.Me, version: CallPreamble.VersionWithLongCommands);
+        released.Send(Frames.Request(1, new byte[(3 << 20) + 1]));
+        Assert.Equal("its memory allows calls of at most 3145728 bytes"u8.ToArray(), released.ReceiveFrame().Body);
     }
 
     [Fact]

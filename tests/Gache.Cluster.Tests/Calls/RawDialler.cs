@@ -30,9 +30,9 @@ internal sealed class RawDialler : IDisposable
     }
 
     /// <summary>Sends a preamble and returns the answer to it.</summary>
-    public CallPreambleAnswer Introduce(ClusterIdentity identity, NodeId expected = default)
+    public CallPreambleAnswer Introduce(ClusterIdentity identity, NodeId expected = default, ushort version = CallPreamble.MaxVersion)
     {
-        Send(new CallPreamble(identity, expected).Encode());
+        Send(new CallPreamble(identity, expected) { Version = version }.Encode());
         byte[] header = Receive(PreambleEnvelope.HeaderLength);
         PreambleEnvelope.TryReadHeader(header, CallPreamble.AcceptorMagic, out int length, out _);
         return CallPreambleAnswer.TryDecode(Receive(length), out _)!;

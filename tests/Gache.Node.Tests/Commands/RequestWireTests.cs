@@ -60,7 +60,7 @@ public sealed class RequestWireTests
     [Fact]
     public void A_queued_try_travels_as_released_versions_expect_and_other_commands_may_give_the_same_reply()
     {
-        ReadOnlyMemory<byte> answer = RequestWire.Encode([new ShardResult(ShardResultKind.MustQueue)]);
+        ReadOnlyMemory<byte> answer = RequestWire.Encode([new ShardResult(ShardResultKind.MustQueue)], tellsKinds: false);
         Assert.Equal([5, 0, 9, 0, 0, 0, .. "+INLINE\r\n"u8], answer.ToArray());
         Assert.Equal(ShardResultKind.MustQueue, ReadEnds(answer, 1, "BLPOP k 0")![0].Kind);
         Assert.Equal(ShardResultKind.Replied, ReadEnds(answer, 1, "EVAL script 0")![0].Kind);
@@ -146,6 +146,42 @@ public sealed class RequestWireTests
             Assert.InRange(receipt.Length, 1, capacity);
             Assert.True(ReadEnds(receipt, Ends.Length)![0] is { HasChanged: true } or { IsUnknown: true });
         }
+    }
+
+    [Fact]
+    public void An_error_keeps_its_kind_in_an_answer_and_in_a_receipt_whatever_its_text()
+    {
+        RespError[] errors =
+        [
+            new(ErrorKind.ReplyTooLarge, "ERR reworded"),
+            new(ErrorKind.Ordinary, "ERR a reply has at most 9 bytes"),
+            new(ErrorKind.UnknownCommand, "ERR no") { Command = "migrate" },
+        ];
+        ShardResult[] ends = [.. errors.Select(static error => ShardResult.Error(error) with { HasChanged = true })];
+        Assert.Equal(errors, ReadEnds(RequestWire.Encode(ends), ends.Length)!.Select(static end => end.ReplyError));
+        Assert.Equal(errors, ReadEnds(RequestWire.EncodeReceipt(ends, 1_000), ends.Length)!.Select(static end => end.ReplyError));
+        for (int capacity = RequestWire.LeastBytesOfEnds(ends.Length); capacity < 200; capacity++)
+            Assert.InRange(RequestWire.EncodeReceipt(ends, capacity).Length, 1, capacity);
+    }
+
+    [Fact]
+    public void A_released_node_gets_and_sends_an_error_without_a_kind()
+    {
+        var error = new RespError(ErrorKind.ReplyTooLarge, "ERR a reply has at most 9");
+        byte[] released = [5, 0, 28, 0, 0, 0, .. "-ERR a reply has at most 9\r\n"u8];
+        Assert.Equal(released, RequestWire.Encode([ShardResult.Error(error)], tellsKinds: false).ToArray());
+        Assert.Equal(released, RequestWire.EncodeReceipt([ShardResult.Error(error)], 1_000, tellsKinds: false).ToArray());
+        Assert.Equal(error, ReadEnds(released, 1)![0].ReplyError);
+    }
+
+    [Fact]
+    public void The_largest_reply_fits_into_an_answer_with_its_kinds()
+    {
+        ReplyKinds? kinds = null;
+        var error = new RespError(ErrorKind.UnknownCommand, "ERR no") { Command = new('x', 64) };
+        for (int place = 0; place < ushort.MaxValue; place++) kinds = ReplyKinds.Add(kinds, place, error);
+        ShardResult[] ends = [Replied(512 * 1024), Replied(RequestWire.MaxCallBytes) with { Kinds = kinds }];
+        Assert.InRange(RequestWire.Encode(ends).Length, RequestWire.MaxCallBytes, Cluster.Calls.CallLimits.MaxBodyBytes);
     }
 
     private static ForwardedCalls? Read(ReadOnlyMemory<byte> request) =>

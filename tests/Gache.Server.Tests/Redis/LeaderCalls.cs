@@ -28,6 +28,12 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
     /// <summary>If true, the leader refuses the kinds of calls that no released version knows.</summary>
     public bool IsReleased { get; set; }
 
+    /// <summary>If true, the leader answers in the form of released versions.</summary>
+    public bool AnswersWithoutKinds { get; set; }
+
+    /// <summary>Changes each answer on its way.</summary>
+    public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ChangeAnswer { get; set; } = static answer => answer;
+
     /// <summary>Makes a node the follower of a leader.</summary>
     public static LeaderCalls Follow(TestNode node, IShard leader, int answered = int.MaxValue)
     {
@@ -72,7 +78,8 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
             ICallHandler to = kind is CallKind.Commands or CallKind.LongCommands ? commands
                 : kind == CallKind.ChangedKeys ? changes
                 : handler;
-            to.Handle(default, kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")), givenUp);
+            var from = new Caller { ReadsErrorsAsText = AnswersWithoutKinds };
+            to.Handle(from, kind, body, answer => done(new CallResult(CallOutcome.Answered, ChangeAnswer(answer), "")), givenUp);
         }
         else
         {

@@ -53,11 +53,14 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
     {
         (Node, Shards, this.real) = (node, shards, real);
         if (way == Way.TwoShards) JoinTwoShards();
-        else if (way is Way.Follower or Way.OldFollower) LeaderCalls.Follow(node, shards[0]);
+        else if (way is Way.Follower or Way.OldFollower) Leader = LeaderCalls.Follow(node, shards[0]);
         else node.Host.Serve(shards[0]);
     }
 
     public TestNode Node { get; }
+
+    /// <summary>The calls to the leader; null unless the node is a follower.</summary>
+    public LeaderCalls? Leader { get; }
 
     /// <summary>The shards, of either kind, in the order of their slots.</summary>
     public IShard[] Shards { get; }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
+using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
@@ -89,7 +90,7 @@ public sealed partial class RefusalTests
     [Fact]
     public void The_errors_of_limits_and_of_the_replica_have_their_kinds()
     {
-        (string Kind, string Error)[] cases =
+        (string Kind, RespError Error)[] cases =
         [
             ("too-much-work", RedisErrors.TooMuchWork),
             ("too-much-memory", RedisErrors.TooMuchMemory(1)),
@@ -111,12 +112,13 @@ public sealed partial class RefusalTests
         Assert.Equal(cases.Select(static one => one.Kind), cases.Select(static one => LabelOf(CommandOutcome.OfError(one.Error))));
         Assert.Equal("outcome-unknown", LabelOf(CommandOutcome.OfError(RedisErrors.Of(ProblemTable.Timeout, ""), isUnknown: true)));
 
-        static string? LabelOf(CommandOutcome outcome) => RefusalKind.Of(outcome, out _)?.Label;
+        static string? LabelOf(CommandOutcome outcome) => RefusalKind.Of(outcome, null, out _)?.Label;
     }
 
     [Fact]
     public void The_error_for_a_page_of_items_has_the_text_that_released_versions_compare() => Assert.Equal(
-        "ERR a reply has at most 1048576 bytes: ask for less at once", RedisErrors.ReplyTooLarge(Store.Scans.ScanQuery.MaxBytesOfPage));
+        "ERR a reply has at most 1048576 bytes: ask for less at once",
+        RedisErrors.ReplyTooLarge(Store.Scans.ScanQuery.MaxBytesOfPage).Text);
 
     [Fact]
     public async Task The_text_of_an_error_does_not_make_an_outcome_unknown()
@@ -156,7 +158,7 @@ public sealed partial class RefusalTests
     }
 
     /// <summary>Returns the kind of each refusal on the metrics page.</summary>
-    private static async Task<IEnumerable<string>> CountedAsync(TestNode node) => CounterLine()
+    internal static async Task<IEnumerable<string>> CountedAsync(TestNode node) => CounterLine()
         .Matches((await node.AskAsync("GET", "/metrics")).Text)
         .SelectMany(static line => Enumerable.Repeat(line.Groups[1].Value, int.Parse(line.Groups[2].Value, provider: null)))
         .Order(StringComparer.Ordinal);

@@ -24,11 +24,11 @@ public sealed class ImportMarkTests
         await ExpectAsync("syntax error", "APPLY 0 ann 2 second 0 2 INCR n 0 3 INCR n");
         await ExpectAsync("lacks an earlier batch", "APPLY 0 ann 3 third 0 2 INCR n");
         await ExpectAsync("bob\n0\n0\nfirst", "BEGIN 0 bob ann");
-        await ExpectAsync(Imports.TakenOver, "APPLY 0 ann 2 second 0 2 INCR n");
-        await ExpectAsync(Imports.TakenOver, "END 0 ann");
+        await ExpectAsync(Imports.TakenOver.Text, "APPLY 0 ann 2 second 0 2 INCR n");
+        await ExpectAsync(Imports.TakenOver.Text, "END 0 ann");
         await client.AskLineAsync("IMPORT END 77 bob");
-        await ExpectAsync(Imports.Ended, "APPLY 0 bob 1 second 0 2 INCR n");
-        await ExpectAsync(Imports.Ended, "BEGIN 0 eve bob");
+        await ExpectAsync(Imports.Ended.Text, "APPLY 0 bob 1 second 0 2 INCR n");
+        await ExpectAsync(Imports.Ended.Text, "BEGIN 0 eve bob");
         Assert.Equal("\"1\"", await client.AskLineAsync("GET n"));
 
         async Task ExpectAsync(string reply, string line) =>

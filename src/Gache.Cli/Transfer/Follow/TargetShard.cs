@@ -1,7 +1,6 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Commands;
-using Gache.Node.Commands;
 using Gache.Store.Slots;
 
 namespace Gache.Cli.Transfer.Follow;
@@ -91,17 +90,18 @@ internal sealed class TargetShard
     {
         var command = new RespCommand(null, ["IMPORT", operation, slot, .. rest]);
         RespValue reply = session.Run(command);
-        for (int i = 0; i < MaxRepeatsAfterLostLeader && reply.Error == RedisErrors.EndedLeader; i++) reply = session.Run(command);
+        for (int i = 0; i < MaxRepeatsAfterLostLeader && RespErrors.KindOf(reply.Error) == ErrorKind.EndedLeader; i++)
+            reply = session.Run(command);
+
         if (reply.Items is [var mark, var slots]) return (ImportMark.Parse(mark.Bytes), slots.Text);
-        if (reply.Error == Imports.Ended && operation == "APPLY") throw new ImportEndedException();
-        throw new TransferException(reply.Error switch
+        ErrorKind? kind = RespErrors.KindOf(reply.Error);
+        if (kind == ErrorKind.ImportEnded && operation == "APPLY") throw new ImportEndedException();
+        throw new TransferException(kind switch
         {
-            Imports.TakenOver => "another gache import --follow has taken the import over",
-            { } error when error.StartsWith("ERR unknown command", StringComparison.Ordinal) =>
-                $"{session.Name} runs a version that cannot follow a server: upgrade it",
-            { } error when RespErrors.CodeOf(error) == "CROSSSLOT" =>
-                $"a change needs keys of several shards of gache, or slots have moved there. {StartAnew}",
-            var error => $"{session.Name} refuses: {error?.TrimEnd('.')}{(operation == "APPLY" ? $". {Remedies}" : "")}",
+            ErrorKind.ImportTakenOver => "another gache import --follow has taken the import over",
+            ErrorKind.UnknownCommand => $"{session.Name} runs a version that cannot follow a server: upgrade it",
+            ErrorKind.CrossShard => $"a change needs keys of several shards of gache, or slots have moved there. {StartAnew}",
+            _ => $"{session.Name} refuses: {reply.Error?.TrimEnd('.')}{(operation == "APPLY" ? $". {Remedies}" : "")}",
         });
     }
 }

@@ -1,6 +1,8 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Gache.Cli.Transfer.Model;
+using Gache.Commands;
+using Gache.Node.Commands.Compat;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 
@@ -57,7 +59,7 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
             if (Credentials.Count == 0 && error.Contains("'ping'", StringComparison.Ordinal)) return link; // a user without this right
 
             // A server without AUTH repeats the arguments in its error.
-            if (error.StartsWith("ERR unknown command", StringComparison.Ordinal) && Credentials.Count > 0)
+            if (RespErrors.KindOf(error) == ErrorKind.UnknownCommand && Credentials.Count > 0)
                 error = "it does not know the command AUTH";
             throw new TransferException($"{Name} refuses the login: {error.TrimEnd('.')}. {LoginAdvice}");
         }
@@ -98,8 +100,10 @@ internal static class RespErrors
         || CodeOf(error) is "TRYAGAIN" or "CLUSTERDOWN" or "LOADING" or "NOTAPPLIED" or "MASTERDOWN" or "BUSY";
 
     /// <summary>Returns true if the command may have taken effect.</summary>
-    public static bool IsUnknownOutcome(string error) =>
-        CodeOf(error) == "UNKNOWN" || error.StartsWith("ERR outcome unknown", StringComparison.Ordinal);
+    public static bool IsUnknownOutcome(string error) => KindOf(error) == ErrorKind.OutcomeUnknown;
+
+    /// <summary>Returns the kind of an error of gache; null for no error. The protocol has only its text, which is frozen.</summary>
+    public static ErrorKind? KindOf(string? error) => error is null ? null : ReleasedErrors.Read(error).Kind;
 
     /// <summary>Returns true if the next keys would fail in the same way.</summary>
     public static bool IsFatal(string error) => CodeOf(error) is "OOM" or "MISCONF" or "NOAUTH" or "WRONGPASS" or "READONLY";

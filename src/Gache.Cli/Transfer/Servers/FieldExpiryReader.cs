@@ -1,5 +1,6 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Commands;
 
 namespace Gache.Cli.Transfer.Servers;
 
@@ -25,10 +26,10 @@ internal sealed class FieldExpiryReader(RespSession session)
         return [.. keys.Zip(questions, static (key, own) => own is [] ? key : key! with { Items = Dated(own) })];
     }
 
-    /// <summary>The second text comes from a node of gache whose leader runs an earlier version.</summary>
+    /// <summary>The second error comes from a node of gache whose leader runs an earlier version.</summary>
     private static bool IsUnknown(RespValue reply) => reply.Error is { } error
         && (error.Contains("unknown command", StringComparison.OrdinalIgnoreCase)
-            || error.Contains("gache cluster upgrade", StringComparison.Ordinal));
+            || RespErrors.KindOf(error) == ErrorKind.FeatureLevel);
 
     private static Question[] QuestionsOf(SourceKey? key) =>
         key is { Type: KeyType.Hash } ? [.. key.Items.Chunk(KeyPart.MaxItems).Select(fields => new Question(key, fields))] : [];

@@ -11,6 +11,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
 {
     private const string ClosedByPeer = "it closed the connection";
     private const string Stopping = "this node is stopping";
+    private const string Overloaded = "this node is overloaded: unanswered requests use all the memory that they may use";
     private const string NeedsKey = "this cluster has a key, and the caller does not use it: start the caller with --cluster-key and the same file";
     private static readonly OutgoingFrame Goodbye = new(FrameType.Goodbye, default, 0, default);
 
@@ -130,7 +131,12 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
 
         if (preamble is not null && mayCall)
         {
-            caller = new Caller(preamble.Sender.Node, preamble.Sender.Cluster, preamble.Sender.ProcessNonce) { Host = host, Expected = preamble.ExpectedReceiver };
+            caller = new Caller(preamble.Sender.Node, preamble.Sender.Cluster, preamble.Sender.ProcessNonce)
+            {
+                Host = host,
+                Expected = preamble.ExpectedReceiver,
+                ReadsErrorsAsText = preamble.Version < CallPreamble.VersionWithErrorCodes,
+            };
             options.Handler.Met(caller);
         }
 
@@ -213,11 +219,12 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
         var request = new ServedRequest(this, head.RequestId, head.Kind, now + (long)(patience.TotalSeconds * options.Time.TimestampFrequency), frame.HeldBytes);
         Volatile.Write(ref lastRequest, now);
         isFull = !requests.Add(request);
-        if (WhyNot(frame) is { } refusal)
+        if (WhyNot(frame) is var (code, refusal))
         {
             options.Counters.RequestRefused();
             if (complaints.IsNews(peer, refusal)) options.Logger.RefusedRequest(peer, refusal);
             byte[] words = CallPreambleAnswer.Words(refusal);
+            if (!caller.ReadsErrorsAsText) words = [(byte)code, .. words];
             if (requests.TryAnswer(request, words.Length)) answers!.Add(new OutgoingFrame(FrameType.Refusal, head.Kind, head.RequestId, words, IsForNoRoom: frame.IsDropped));
             return true;
         }
@@ -237,20 +244,22 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
     }
 
     // Checked for each request, because the identity of this node may have changed since the preamble.
-    private string? WhyNot(in ReceivedFrame frame)
+    private (CallRefusal Code, string Words)? WhyNot(in ReceivedFrame frame)
     {
         ClusterIdentity own = options.Identity();
         if (own != told && own.MismatchWith(new ClusterIdentity(caller.Node, caller.Cluster, caller.ProcessNonce), told.Node) is { } mismatch)
         {
             answers!.Add(Goodbye); // the caller dials again and learns the new identity
-            return mismatch;
+            return (CallRefusal.Other, mismatch);
         }
 
-        if (isStopping) return Stopping;
+        if (isStopping) return (CallRefusal.Other, Stopping);
         long mostBytes = budget.LimitBytes - CallLimits.ReservedForSmallBytes(budget.LimitBytes);
-        if (frame.IsDropped && frame.Head.BodyLength > mostBytes) return $"{CallResult.TooLarge} {mostBytes} bytes";
-        if (frame.IsDropped) return "this node is overloaded: unanswered requests use all the memory that they may use";
-        return !frame.Head.Kind.IsKnown() ? $"{CallResult.UnknownKind} {(byte)frame.Head.Kind}" : null;
+        if (frame.IsDropped && frame.Head.BodyLength > mostBytes)
+            return (CallRefusal.TooLarge, $"{ReleasedRefusals.TooLarge} {mostBytes} bytes");
+
+        if (frame.IsDropped) return (CallRefusal.Other, Overloaded);
+        return !frame.Head.Kind.IsKnown() ? (CallRefusal.UnknownKind, $"{ReleasedRefusals.UnknownKind} {(byte)frame.Head.Kind}") : null;
     }
 
     private void NoteProgress(bool isFull, long rest)

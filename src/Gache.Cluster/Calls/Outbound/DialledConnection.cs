@@ -192,9 +192,17 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
         }
     }
 
-    private static CallResult ResultOf(in ReceivedFrame frame)
+    private CallResult ResultOf(in ReceivedFrame frame)
     {
-        if (frame.Head.Type == FrameType.Refusal) return new CallResult(CallOutcome.Refused, default, CallPreambleAnswer.ReadWords(frame.Body.Span), frame.Head.IsForNoRoom);
+        if (frame.Head.Type == FrameType.Refusal)
+        {
+            ReadOnlySpan<byte> body = frame.Body.Span;
+            bool hasCode = Version >= CallPreamble.VersionWithErrorCodes && !body.IsEmpty;
+            string words = CallPreambleAnswer.ReadWords(hasCode ? body[1..] : body);
+            CallRefusal code = hasCode ? (CallRefusal)body[0] : CallRefusal.Unstated;
+            return new CallResult(CallOutcome.Refused, default, words, frame.Head.IsForNoRoom) { Refusal = code };
+        }
+
         return frame.IsDropped
             ? new CallResult(CallOutcome.Unknown, default, "it was carried out, but this node had no memory for the answer", IsOverBound: true)
             : new CallResult(CallOutcome.Answered, frame.Body, "");

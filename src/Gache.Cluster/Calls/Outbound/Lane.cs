@@ -223,7 +223,8 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
 
             if (kind == LaneKind.Long && connection.Version < CallPreamble.VersionWithLongCommands) // it would close the connection
             {
-                EndUnsent([call], new CallResult(CallOutcome.Refused, default, $"{CallResult.UnknownKind} {(byte)call.Kind}"));
+                string words = $"{ReleasedRefusals.UnknownKind} {(byte)call.Kind}";
+                EndUnsent([call], new CallResult(CallOutcome.Refused, default, words) { Refusal = CallRefusal.UnknownKind });
                 continue;
             }
 

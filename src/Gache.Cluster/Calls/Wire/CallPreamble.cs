@@ -18,16 +18,22 @@ internal sealed record CallPreamble(ClusterIdentity Sender, NodeId ExpectedRecei
     public const ushort MinVersion = 1;
 
     /// <summary>The newest version of the frames that this build understands.</summary>
-    public const ushort MaxVersion = VersionWithLongCommands;
+    public const ushort MaxVersion = VersionWithErrorCodes;
 
     /// <summary>The first version that takes the large frames of <see cref="CallKind.LongCommands"/>.</summary>
     public const ushort VersionWithLongCommands = 2;
+
+    /// <summary>The first version whose refusals begin with a <see cref="CallRefusal"/>, and whose answers have kinds of errors.</summary>
+    public const ushort VersionWithErrorCodes = 3;
+
+    /// <summary>The newest version of the frames that the dialler understands.</summary>
+    public ushort Version { get; init; } = MaxVersion;
 
     /// <summary>Writes the preamble with its envelope.</summary>
     public byte[] Encode() => PreambleEnvelope.Seal(DiallerMagic, writer =>
     {
         writer.WriteUInt16(MinVersion);
-        writer.WriteUInt16(MaxVersion);
+        writer.WriteUInt16(Version);
         writer.WriteUInt128(ExpectedReceiver.Value);
         WriteIdentity(writer, Sender);
     });
@@ -47,7 +53,7 @@ internal sealed record CallPreamble(ClusterIdentity Sender, NodeId ExpectedRecei
             return null;
         }
 
-        return !reader.IsValid || reader.Remaining > 0 || sender.Node.IsNone ? null : new CallPreamble(sender, expected);
+        return !reader.IsValid || reader.Remaining > 0 || sender.Node.IsNone ? null : new CallPreamble(sender, expected) { Version = max };
     }
 
     internal static string? VersionsFault(ushort min, ushort max) => min <= MaxVersion && max >= MinVersion

@@ -17,7 +17,7 @@ public static class LibraryHead
     /// <param name="text">The library.</param>
     /// <param name="name">Its name.</param>
     /// <param name="body">The rest. It begins with the line end, so that errors name the right line.</param>
-    internal static string? Read(ReadOnlySpan<byte> text, out string name, out ReadOnlySpan<byte> body)
+    internal static RespError? Read(ReadOnlySpan<byte> text, out string name, out ReadOnlySpan<byte> body)
     {
         name = "";
         body = Script.WithoutByteOrderMark(text);
@@ -42,8 +42,9 @@ public static class LibraryHead
     }
 
     /// <summary>Returns the error for a wrong name of a library or a function; else null.</summary>
-    internal static string? ErrorOfName(string name) =>
-        name.Length > MaxNameBytes ? $"ERR the name of a library or a function has at most {MaxNameBytes} bytes"
+    internal static RespError? ErrorOfName(string name) =>
+        name.Length > MaxNameBytes
+            ? new RespError(ErrorKind.NameLength, $"ERR the name of a library or a function has at most {MaxNameBytes} bytes")
         : name.Length > 0 && name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter == '_') ? null
         : "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long";
 }

@@ -24,7 +24,7 @@ public sealed class Registration
     }
 
     /// <summary>Finds the functions of a compiled library, in up to about 50 ms. Returns the error, or null.</summary>
-    public static string? Describe(Script library, out LibraryEntry entry)
+    public static RespError? Describe(Script library, out LibraryEntry entry)
     {
         entry = null!;
         if (library.Error is { } error) return error;
@@ -84,7 +84,7 @@ public sealed class Registration
         if (given.Callback is null) throw Error(call, $"{Name} must get a callback argument");
         call.Run.Budget.Allocate(BytesOfFunction + (2L * given.Name.Length) + (given.Description?.Length ?? 0));
         var entry = new FunctionEntry(given.Name.ToString(), given.Description?.Bytes.ToArray(), given.Flags);
-        if (LibraryHead.ErrorOfName(entry.Name) is { } wrong) throw RedisLibrary.Error(call, wrong);
+        if (LibraryHead.ErrorOfName(entry.Name) is { } wrong) throw RedisLibrary.Error(call, wrong.Text);
         if (!registration.functions.TryAdd(entry.Name, (entry, given.Callback)))
             throw Error(call, "Function already exists in the library");
     }

@@ -51,8 +51,10 @@ public static class StoredLibraries
     private static readonly CommandRow Read = Row("FUNCTION.READ", 2, KeyAccess.None, ReadLibraries);
 
     /// <summary>The error for libraries beyond the bounds.</summary>
-    public static string TooMany { get; } = $"ERR all libraries together have at most {MaxBytes} bytes of code, {MaxFunctions} functions, "
-        + $"and {MaxIndexBytes} bytes of names and descriptions; remove some with FUNCTION DELETE";
+    public static RespError TooMany { get; } = new(
+        ErrorKind.ScriptTooLarge,
+        $"ERR all libraries together have at most {MaxBytes} bytes of code, {MaxFunctions} functions, "
+        + $"and {MaxIndexBytes} bytes of names and descriptions; remove some with FUNCTION DELETE");
 
     /// <summary>The rows.</summary>
     internal static IEnumerable<CommandRow> All => [Keep, Drop, Find, Read];

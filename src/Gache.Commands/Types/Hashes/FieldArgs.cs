@@ -25,7 +25,7 @@ internal static class FieldArgs
     }
 
     /// <summary>Checks that the shard has feature level 4, if the expiry names a time.</summary>
-    public static string? CheckLevel(CommandContext context, Expiry? expiry) =>
+    public static RespError? CheckLevel(CommandContext context, Expiry? expiry) =>
         context.Stored.TakesLargeCommands || expiry?.RemainingAt(0) is null ? null : CommandErrors.FieldExpiryAfterUpgrade;
 }
 
@@ -36,7 +36,7 @@ internal static class FieldArgs
 internal readonly record struct FieldOptions(Expiry? Expiry, bool? MustExist, int FieldsAt)
 {
     /// <summary>Reads the options, and checks the number of fields. Returns the error, or null.</summary>
-    public static string? Parse(CommandContext context, in RespArgs args, bool isSet, out FieldOptions options)
+    public static RespError? Parse(CommandContext context, in RespArgs args, bool isSet, out FieldOptions options)
     {
         options = default;
         int i = 2;
@@ -64,6 +64,6 @@ internal readonly record struct FieldOptions(Expiry? Expiry, bool? MustExist, in
         if (!Numbers.TryParse(args.Span(i + 1), out long count) || count is < 1 or > int.MaxValue) return "ERR invalid number of fields";
         return count * (isSet ? 2 : 1) == args.Count - i - 2
             ? FieldArgs.CheckLevel(context, options.Expiry)
-            : "ERR wrong number of arguments";
+            : new RespError(ErrorKind.WrongCount, "ERR wrong number of arguments");
     }
 }

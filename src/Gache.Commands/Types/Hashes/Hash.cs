@@ -29,7 +29,9 @@ internal readonly ref struct Hash
 
         // A leader of an earlier version hands an unknown command back, and cannot send a large hash as one value.
         bool isUnread = !context.Stored.HoldsItems && context.Keys.Find(key).Head is { Kind: ValueKind.Hash };
-        return context.Fail(isUnread ? "ERR this command needs gache cluster upgrade for so large a hash" : CommandErrors.WrongType);
+        return context.Fail(isUnread
+            ? new RespError(ErrorKind.FeatureLevel, "ERR this command needs gache cluster upgrade for so large a hash")
+            : CommandErrors.WrongType);
     }
 
     /// <summary>Finds the hash of a key. Returns false if the key holds another type.</summary>
@@ -178,9 +180,10 @@ internal readonly ref struct Hash
         if (HashConversion.IsDue(context, packed, hash)) HashConversion.Convert(context, key, hash);
         else if (fits = changed.Length <= StoreLimits.MaxValueBytes) context.Keys.Put(key, changed.Written, Expiry.Keep);
         else context.Keys.Spend(2L * changed.Length); // the value was copied all the same
-        return fits || context.Fail(
+        return fits || context.Fail(new(
+            ErrorKind.ValueTooLarge,
             $"ERR this hash is one value of at most {StoreLimits.MaxValueBytes} bytes, because it is too large to be converted: "
-            + "remove fields first");
+            + "remove fields first"));
     }
 }
 

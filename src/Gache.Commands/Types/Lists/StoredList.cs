@@ -266,9 +266,13 @@ internal readonly ref struct StoredList
         else if (ShouldConvert(count, bytes)) Convert(new PackedValue(draft.Written), expiry);
         else if (fits = draft.Length <= maxBytes || bytes <= packed.Items.Length) context.Keys.Put(key, draft.Written, expiry);
         else context.Keys.Spend(2L * bytes); // the value was copied all the same
-        return fits || context.Fail(context.Stored.HoldsItems
-            ? $"ERR this list is one value of at most {maxBytes} bytes, because it is too long to be converted: remove elements first"
-            : $"{CommandErrors.ValueTooLarge(maxBytes)}; a hash or a list is one value");
+        if (fits) return true;
+        if (!context.Stored.HoldsItems)
+            return context.Fail(CommandErrors.ValueTooLarge(maxBytes).FollowedBy("; a hash or a list is one value"));
+
+        return context.Fail(new(
+            ErrorKind.ValueTooLarge,
+            $"ERR this list is one value of at most {maxBytes} bytes, because it is too long to be converted: remove elements first"));
     }
 
     /// <summary>A small list never becomes a large packed one. A large one stays packed if converting it would be refused.</summary>

@@ -72,8 +72,10 @@ internal readonly record struct MemberRange(SortedSetItems Set, long First, long
         if (!SortedSetItems.TryOpen(context, key, out SortedSetItems set)) return null;
         return RankOfBound(set, min, isMax: false) is { } first && RankOfBound(set, max, isMax: true) is { } end
             ? Between(set, first, end)
-            : Fail(context, $"ERR this bound lies between members that begin with the same {ItemName.KeptBytes} bytes, "
-                + "and that are too long to be in the order of their bytes");
+            : Fail(context, new(
+                ErrorKind.Unsupported,
+                $"ERR this bound lies between members that begin with the same {ItemName.KeptBytes} bytes, "
+                + "and that are too long to be in the order of their bytes"));
     }
 
     private static bool IsNameBound(ReadOnlySpan<byte> text) => text is [(byte)'(' or (byte)'[', ..] or [(byte)'-' or (byte)'+'];
@@ -87,7 +89,7 @@ internal readonly record struct MemberRange(SortedSetItems Set, long First, long
 
     private static MemberRange Between(SortedSetItems set, long first, long end) => new(set, first, Math.Max(0, end - first));
 
-    private static MemberRange? Fail(CommandContext context, string error)
+    private static MemberRange? Fail(CommandContext context, RespError error)
     {
         context.Fail(error);
         return null;

@@ -49,7 +49,7 @@ internal static class StreamCommands
         }
     }
 
-    private static string? ErrorOfEntry(in RespArgs args, in AddOptions options) =>
+    private static RespError? ErrorOfEntry(in RespArgs args, in AddOptions options) =>
         args.Count - options.IdAt - 1 is var count && (count < 2 || count % 2 != 0) ? CommandErrors.WrongCount("XADD")
         : options.Id == 0 && !options.ChoosesSequence ? "ERR The ID specified in XADD must be greater than 0-0"
         : null;

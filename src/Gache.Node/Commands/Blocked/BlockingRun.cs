@@ -111,7 +111,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             await PinAndTryAsync(MayGoOn, Left(), [gone, unblocked]).ConfigureAwait(false);
 
             // As in Redis, a value of another type that comes during the wait does not end it.
-            if (wasEmpty && !isWoken && operation is { IsDone: true, Error: CommandErrors.WrongType }) operation.End(nothing);
+            if (wasEmpty && !isWoken && operation is { IsDone: true, Error.Code: "WRONGTYPE" }) operation.End(nothing);
         }
 
         CommandCall NextTry() =>

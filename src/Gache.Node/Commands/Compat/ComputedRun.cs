@@ -24,23 +24,30 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     public const int MaxTries = 64;
 
     private const int TriesAtOnce = 4;
-    private const string Busy = "TRYAGAIN others are changing these keys all the time; nothing was done";
 
     private const string CrossSlot = "CROSSSLOT Keys in request don't hash to the same slot: give them the same {tag}, "
         + "or allow all keys of a shard with gache cluster upgrade";
 
-    /// <summary>The error of a call that only a leader can execute, if that leader does not know it.</summary>
-    public const string NeedsUpgrade = "ERR scripts, channels and the databases 1 to 15 need feature level 3, "
-        + "and newer commands or the empty key need a leader of this version. When all nodes run this version, run gache cluster upgrade";
+    private static readonly RespError Busy =
+        new(ErrorKind.Overloaded, "TRYAGAIN others are changing these keys all the time; nothing was done");
 
-    private const string ExpiryTooFar = "ERR invalid expire time: 10 years are the longest before gache cluster upgrade, "
-        + "and in a transaction that takes very long; nothing was done";
+    private static readonly RespError NeedsUpgrade = new(
+        ErrorKind.NeedsNewerLeader,
+        "ERR scripts, channels and the databases 1 to 15 need feature level 3, "
+        + "and newer commands or the empty key need a leader of this version. When all nodes run this version, run gache cluster upgrade");
 
-    private static readonly string TooLarge =
-        $"ERR before gache cluster upgrade a transaction has at most {TxnCommand.MaxOperations} keys and {TxnCommand.MaxBytes} bytes";
+    private static readonly RespError ExpiryTooFar = new(
+        ErrorKind.FeatureLevel,
+        "ERR invalid expire time: 10 years are the longest before gache cluster upgrade, "
+        + "and in a transaction that takes very long; nothing was done");
 
-    private static readonly string TooManyKeys =
-        $"ERR before gache cluster upgrade a command has at most {ManyLimits.MaxJoinedReads} keys and {ManyLimits.MaxJoinedBytes} bytes";
+    private static readonly RespError TooLarge = new(
+        ErrorKind.FeatureLevel,
+        $"ERR before gache cluster upgrade a transaction has at most {TxnCommand.MaxOperations} keys and {TxnCommand.MaxBytes} bytes");
+
+    private static readonly RespError TooManyKeys = new(
+        ErrorKind.FeatureLevel,
+        $"ERR before gache cluster upgrade a command has at most {ManyLimits.MaxJoinedReads} keys and {ManyLimits.MaxJoinedBytes} bytes");
 
     private readonly BatchRun batch = new(new ManyWork(router, timeout).RunAsync, router, followsLeader: true);
 
@@ -86,7 +93,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         return [await SplitCall.RunAsync(runner, own, steps[0], [.. parts.Select(Enumerable.ToList)], gone).ConfigureAwait(false)];
     }
 
-    private static ShardResult Error(string text) => ShardResult.Error(text) with { IsTemporary = CommandErrors.IsTemporary(text) };
+    private static ShardResult Error(RespError error) => ShardResult.Error(error) with { IsTemporary = error.IsTemporary };
 
     /// <summary>Returns true if the keys of a call do not fit into one call of reads. A transaction has lower limits of its own.</summary>
     private static bool IsTooLarge(CommandCall call) =>
@@ -96,7 +103,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     private static int MaxReplyBytesOf(CommandCall call, BudgetShare share) =>
         (int)Math.Min(Math.Min(call.Options.MaxReplyBytes, ManyLimits.MaxBatchBytes), share.Budget.LimitBytes / 5 * 2);
 
-    private static string ReplyTooLarge(int maxBytes) => RedisErrors.ReplyTooLarge(maxBytes, "run gache cluster upgrade");
+    private static RespError ReplyTooLarge(int maxBytes) => RedisErrors.ReplyTooLarge(maxBytes, "run gache cluster upgrade");
 
     private static bool IsRemoval(CommandCall call) =>
         !call.IsTransaction && call.Commands[0].Row is { IsWrite: true, Merge: ReplyMerge.Sum };
@@ -141,7 +148,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         using var share = new BudgetShare(runner.Replies);
         int maxBytes = MaxReplyBytesOf(steps[0].Call!, share);
         KeyOperation[] all = [.. reads.SelectMany(static one => one)];
-        string? stopped = await RunAsync(own, all, share, (maxBytes, ReplyTooLarge(maxBytes)), gone).ConfigureAwait(false);
+        RespError? stopped = await RunAsync(own, all, share, (maxBytes, ReplyTooLarge(maxBytes)), gone).ConfigureAwait(false);
         List<ShardResult> ends = [];
         foreach (KeyOperation[] ofCall in reads)
         {
@@ -149,14 +156,14 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
             if (isOpen && ends.Count > 0) break;
             var keys = new ComputedKeys(router.Time);
             foreach (KeyOperation read in ofCall) keys.Know(read);
-            string? error = isOpen ? stopped ?? RedisErrors.Late : ErrorOf(ofCall);
+            RespError? error = isOpen ? stopped ?? RedisErrors.Late : ErrorOf(ofCall);
             ends.Add(error is null ? Execute(steps[ends.Count].Call!, keys, share) : Error(error));
         }
 
         return [.. ends];
     }
 
-    private async Task<ShardResult> ComputeAsync(IShard own, ShardOperation step, string tooLarge, CancellationToken gone)
+    private async Task<ShardResult> ComputeAsync(IShard own, ShardOperation step, RespError tooLarge, CancellationToken gone)
     {
         using var share = new BudgetShare(runner.Replies);
         int? turn = null; // taken only for a change that another client's could prevent
@@ -169,7 +176,8 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
                 if (tries >= TriesAtOnce) await Task.Delay(pause, router.Time, CancellationToken.None).ConfigureAwait(false);
                 share.Become(0);
                 var keys = new ComputedKeys(router.Time);
-                (ShardResult end, string? error) = await ReadAndExecuteAsync(own, step, keys, share, tooLarge, gone).ConfigureAwait(false);
+                (ShardResult end, RespError? error) =
+                    await ReadAndExecuteAsync(own, step, keys, share, tooLarge, gone).ConfigureAwait(false);
                 if (error is not null) return Error(error);
                 if ((end.HasWatchedChanged && step.Call!.IsTransaction) || keys.ToTxn() is not { } txn) return end;
                 if (Math.Max(txn.Compare.Count, txn.Then.Count) > TxnCommand.MaxOperations || txn.Bytes > TxnCommand.MaxBytes)
@@ -208,18 +216,18 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     }
 
     /// <summary>Runs a call, and reads keys until all that it needs are known.</summary>
-    private async Task<(ShardResult End, string? Error)> ReadAndExecuteAsync(
-        IShard own, ShardOperation step, ComputedKeys keys, BudgetShare share, string tooLarge, CancellationToken gone)
+    private async Task<(ShardResult End, RespError? Error)> ReadAndExecuteAsync(
+        IShard own, ShardOperation step, ComputedKeys keys, BudgetShare share, RespError tooLarge, CancellationToken gone)
     {
         while (true)
         {
             ShardResult end = Execute(step.Call!, keys, share);
-            if (keys.IsRefused) return (end, Replies.ErrorOf(end.Value.Span));
+            if (keys.IsRefused) return (end, end.ReplyError);
             if (keys.Unread.Count == 0) return (end, null);
             if (keys.Unread.Count > TxnCommand.MaxOperations) return (end, tooLarge);
             KeyOperation[] reads = [.. KeyOperation.ReadsOf(step.Permit, step.Call!, keys.Unread)];
             long leftBytes = TxnCommand.MaxBytes - keys.ReadBytes;
-            string? stopped = await RunAsync(own, reads, share, (leftBytes, tooLarge), gone).ConfigureAwait(false);
+            RespError? stopped = await RunAsync(own, reads, share, (leftBytes, tooLarge), gone).ConfigureAwait(false);
             if ((ErrorOf(reads) ?? stopped) is { } error) return (end, error);
             foreach (KeyOperation read in reads) keys.Know(read);
         }
@@ -232,27 +240,30 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         var reply = new ReplyBuffer(share, keys);
         reply.BeginReply(0, MaxReplyBytesOf(call, share));
         keys.Restart();
-        bool hasWatchedChanged = call.Execute(new CommandContext(keys, reply));
-        string? error = !keys.IsRefused ? null
+        var context = new CommandContext(keys, reply);
+        bool hasWatchedChanged = call.Execute(context);
+        RespError? error = !keys.IsRefused ? null
             : keys.IsExpiryTooFar ? ExpiryTooFar
             : reply.State == ReplyState.TooLarge ? ReplyTooLarge(MaxReplyBytesOf(call, share))
             : reply.State == ReplyState.NoMemory ? RedisErrors.TooManyValues
             : RedisErrors.TooMuchWork;
-        return error is null
-            ? new ShardResult(ShardResultKind.Replied, Value: reply.Written) { HasWatchedChanged = hasWatchedChanged }
-            : Error(error);
+        if (error is not null) return Error(error);
+        return new ShardResult(ShardResultKind.Replied, Value: reply.Written)
+        {
+            HasWatchedChanged = hasWatchedChanged, Kinds = context.Kinds,
+        };
     }
 
-    private static string? ErrorOf(KeyOperation[] reads) =>
+    private static RespError? ErrorOf(KeyOperation[] reads) =>
         reads.Select(static read => read.Error).FirstOrDefault(static error => error is not null);
 
     /// <summary>Reads keys, as many at once as fit into one call. Memory is reserved for their values before more are read (P10).</summary>
     /// <returns>Why some reads stay open; null if none does.</returns>
-    private async Task<string?> RunAsync(
-        IShard own, KeyOperation[] reads, BudgetShare share, (long Bytes, string Error) limit, CancellationToken gone)
+    private async Task<RespError?> RunAsync(
+        IShard own, KeyOperation[] reads, BudgetShare share, (long Bytes, RespError Error) limit, CancellationToken gone)
     {
         long before = share.Bytes;
-        string? stopped = null;
+        RespError? stopped = null;
         bool areJoined = reads.Length > 1 && reads[^1].IsJoined;
         foreach (KeyOperation[] some in reads.Chunk(areJoined ? reads.Length : ManyLimits.LinesAtOnce))
             if (stopped is null) await batch.RunAsync(own, some, MayGoOn, gone: gone).ConfigureAwait(false);

@@ -12,7 +12,7 @@ internal sealed class KeyOperation(Permit permit, byte[]? write, ReadOnlyMemory<
     public override bool KeepsOrderInShard => true;
 
     /// <summary>The error with which the operation ended; null if it was carried out, or declined by apply.</summary>
-    public string? Error => Failure is { } failure ? RedisErrors.Of(failure)
+    public RespError? Error => Failure is { } failure ? RedisErrors.Of(failure)
         : Result.Kind == ShardResultKind.TooLarge ? RedisErrors.JoinedTooLarge
         : null;
 
