@@ -35,6 +35,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     private readonly LearntSlots learnt = new();
     private readonly SlotClaims claims;
     private readonly Strangers strangers;
+    private readonly PasswordCheck password;
     private volatile Gossiper gossip;
     private NodeId gossipsAs;
     private readonly ContestedSlots contested = new();
@@ -61,6 +62,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         this.options = options;
         ReplicaStatus status = options.Status();
         gossipsAs = status.Node;
+        password = new PasswordCheck(options);
         own = new OwnRecord(options, gate, TellSlots, () => hasCompared);
         gossip = options.Gossip(own.Describe(status), Wake);
         view = gossip.View;
@@ -139,9 +141,15 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     /// <summary>Counters of gossip since the node started, or since it started again under another id. May be slightly out of date.</summary>
     public GossipCounters GossipCounters => gossip.Counters;
 
+    /// <inheritdoc cref="PasswordCheck.IsAdmitted"/>
+    public bool IsAdmitted => password.IsAdmitted;
+
     /// <summary>Warnings for the operator: moves that stand still, slots with two owners, and other clusters.</summary>
     public IReadOnlyList<string> Warnings =>
-        [.. source.Troubles, .. contested.Words, .. new[] { WrongMembers }.Where(words => words.Length > 0), .. strangers.Words(view.Cluster, Interlocked.Read(ref tick))];
+    [
+        .. source.Troubles, .. contested.Words, .. new[] { WrongMembers }.Where(words => words.Length > 0),
+        .. strangers.Words(view.Cluster, Interlocked.Read(ref tick)), .. password.Alarms.Select(alarm => alarm.Text),
+    ];
 
     /// <summary>
     /// Problems with <c>--cluster-members</c>, for the operator: why this node has not found its cluster, or which member belongs to another cluster.
@@ -432,7 +440,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         }
 
         GossipView now = gossip.View;
-        if (now.Number != mappedView)
+        if (now.Number != mappedView && password.Admits(now))
         {
             (mappedView, view) = (now.Number, now);
             Remap();

@@ -66,6 +66,12 @@ public sealed record ClusterNodeOptions
     /// <summary>True if the node was started to belong to no shard, and only to forward requests.</summary>
     public bool RoutesOnly { get; init; }
 
+    /// <summary>How the node treats its clients.</summary>
+    public NodeTraits Traits { get; init; }
+
+    /// <summary>Ends the node, because it must not join the cluster that it has found. It gets the reason, and must not block.</summary>
+    public Action<string> Refuse { get; init; } = static _ => { };
+
     /// <summary>The advertised API address.</summary>
     public required string ApiAddress { get; init; }
 

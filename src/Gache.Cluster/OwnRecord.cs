@@ -72,6 +72,7 @@ internal sealed class OwnRecord(ClusterNodeOptions options, Lock gate, Action ch
         Succeeds = status.Shard.IsNone ? [] : options.Succeeds(), // what this node's last shard had replaced says nothing about the next one
         Revisions = Math.Min(status.Revision / RecoveryRaise.RevisionsASecond, GossipLimits.MaxRevisions),
         FeatureLevel = status.FeatureLevel,
+        Traits = options.Traits,
     };
 
     /// <summary>Reads the slots that the shard has. Any thread may call this, without the lock.</summary>

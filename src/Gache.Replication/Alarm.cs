@@ -86,6 +86,9 @@ public enum AlarmCode
     /// <summary>Another member has another value of an option that must be equal.</summary>
     OptionsDiffer,
 
+    /// <summary>Some nodes of the cluster demand a password, and others serve all keys without one.</summary>
+    PasswordMissing,
+
     /// <summary>An import follows a server, or has stopped doing so. No key expires at its date.</summary>
     ImportUnfinished,
 }

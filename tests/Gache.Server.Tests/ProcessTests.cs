@@ -131,7 +131,7 @@ public sealed class ProcessTests : IDisposable
         Assert.Equal(limit, MemoryBound.CgroupLimit(folder, file));
     }
 
-    private sealed class Run : IAsyncDisposable
+    internal sealed class Run : IAsyncDisposable
     {
         private readonly TaskCompletionSource<PosixSignal> stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private readonly StringWriter errors = new();

@@ -104,8 +104,9 @@ public sealed class ClusterFounding(
 
     private async Task<FoundingPermit?> AskAsync(ShardId shard, string[] others, List<string> learnt)
     {
-        string words = "";
-        foreach (string address in others.Concat(learnt).Distinct().ToArray())
+        bool isAdmitted = node()?.IsAdmitted is true;
+        string words = isAdmitted ? "" : $"nobody at {string.Join(", ", others)} has told of a shard yet; ";
+        foreach (string address in isAdmitted ? others.Concat(learnt).Distinct().ToArray() : [])
         {
             CallResult result = await calls.CallAsync(address, default, CallKind.Grant, new GrantRequest(shard, slots).Encode(), ClusterTimes.Ask).ConfigureAwait(false);
             if (result.Outcome != CallOutcome.Answered || !GrantAnswer.TryParse(result.Body.Span, out GrantAnswer answer))

@@ -20,6 +20,9 @@ internal sealed record ClusterLinkOptions(string Address, IReadOnlyList<string> 
 {
     /// <summary>The limits of slot moves.</summary>
     public MoveOptions Moves { get; init; } = new();
+
+    /// <summary>How the node treats its clients.</summary>
+    public NodeTraits Traits { get; init; }
 }
 
 /// <summary>Connects a <see cref="ShardNode"/> with its <see cref="ClusterNode"/>. Each asks the other, so this takes two steps.</summary>
@@ -94,6 +97,8 @@ internal sealed partial class ClusterLink
             Members = options.Members,
             ProcessNonce = options.ProcessNonce,
             RoutesOnly = NodeOptions.RoutesOnly,
+            Traits = options.Traits,
+            Refuse = why => node.Fail(new NodeMisconfiguredException(why)),
             ApiAddress = NodeOptions.ApiAddress,
             RaftAddress = NodeOptions.RaftAddress ?? "",
             ClusterAddress = options.Address,

@@ -301,6 +301,9 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     /// <summary>Closes a stopped node at once. <see cref="DisposeAsync"/> also waits for cancelled work, on the thread pool.</summary>
     internal void Close() => life.Close();
 
+    /// <inheritdoc cref="NodeLife.Fail"/>
+    internal void Fail(Exception failure) => life.Fail(failure);
+
     private static Refusal NotServing(string why) => new(RefusalCode.NotServing, why, RetryAfter: TimeSpan.FromSeconds(1));
 
     private Refusal Outside() => NotServing(WhyOutside(life.Phase).Text);

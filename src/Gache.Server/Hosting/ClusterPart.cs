@@ -1,4 +1,6 @@
 using Gache.Cluster;
+using Gache.Cluster.Gossip.Records;
+using Gache.Node.Clients;
 using Gache.Node.Life;
 using Gache.Replication.Node;
 using Gache.Replication.Transport;
@@ -14,23 +16,24 @@ internal sealed class ClusterPart : IAsyncDisposable
     private readonly ServerOptions options;
     private readonly ClusterListener listener;
     private readonly CallPart calls;
+    private readonly NodeTraits traits;
     private ClusterLink? link;
     private Ticker? ticking;
 
-    private ClusterPart(ServerOptions options, ClusterListener listener, CallPart calls) =>
-        (this.options, this.listener, this.calls) = (options, listener, calls);
+    private ClusterPart(ServerOptions options, ClusterListener listener, CallPart calls, NodeTraits traits) =>
+        (this.options, this.listener, this.calls, this.traits) = (options, listener, calls, traits);
 
     /// <summary>Returns true if the node only routes: it knows members of a cluster, but has neither slots nor a shard to join. Its folder may say otherwise.</summary>
     public static bool RoutesOnly(ServerOptions options) => options.ClusterMembers.Count > 0 && options.ClusterSlots is null && options.RaftJoin.Count == 0;
 
     /// <summary>Opens the cluster port. It serves no calls before <see cref="Attach"/>.</summary>
     /// <exception cref="TransportListenException">The port cannot be opened.</exception>
-    public static async Task<ClusterPart?> OpenAsync(ServerOptions options, CallPart calls, ILoggerFactory log)
+    public static async Task<ClusterPart?> OpenAsync(ServerOptions options, ApiSettings settings, CallPart calls, ILoggerFactory log)
     {
         if (options.ClusterListen is not { } address) return null;
         bool allowNonLoopback = options.AllowsInsecureCluster || options.ClusterKeyFile is not null;
         var listener = await ClusterListener.StartAsync(address, allowNonLoopback, calls.Connections, log).ConfigureAwait(false);
-        return new ClusterPart(options, listener, calls);
+        return new ClusterPart(options, listener, calls, TraitsOf(settings));
     }
 
     /// <summary>Returns a node's options with its questions to the cluster. Call this before <see cref="Attach"/>.</summary>
@@ -38,7 +41,7 @@ internal sealed class ClusterPart : IAsyncDisposable
     {
         string[] members = [.. options.ClusterMembers.Select(member => member.ToString())];
         string address = options.AdvertisedCluster!.Value.ToString();
-        link = new ClusterLink(new ClusterLinkOptions(address, members, calls.Client, calls.ProcessNonce), node);
+        link = new ClusterLink(new ClusterLinkOptions(address, members, calls.Client, calls.ProcessNonce) { Traits = traits }, node);
         return link.NodeOptions;
     }
 
@@ -68,4 +71,9 @@ internal sealed class ClusterPart : IAsyncDisposable
         ticking?.Dispose();
         await listener.DisposeAsync().ConfigureAwait(false);
     }
+
+    private static NodeTraits TraitsOf(ApiSettings settings) =>
+        (settings is { Passwords: null, Access: null or { IsOpenAtFirst: true } } ? NodeTraits.IsOpen : NodeTraits.None)
+        | (settings.Passwords is { IsOptional: false } ? NodeTraits.DemandsPassword : NodeTraits.None)
+        | (settings is { ShowsRedisCluster: true, MovesRedisClients: false } ? NodeTraits.HidesMoves : NodeTraits.None);
 }

@@ -133,7 +133,7 @@ internal sealed partial class ServerProcess(
             ClusterPart? cluster;
             try
             {
-                cluster = await ClusterPart.OpenAsync(options, calls, log).ConfigureAwait(false);
+                cluster = await ClusterPart.OpenAsync(options, settings, calls, log).ConfigureAwait(false);
             }
             catch (TransportListenException failure)
             {

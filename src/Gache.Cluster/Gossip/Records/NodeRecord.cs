@@ -57,6 +57,9 @@ public sealed record NodeRecord
     /// <summary>The feature level that the node has applied. Its shard has at least this level. 0 from an earlier version.</summary>
     public uint FeatureLevel { get; init; }
 
+    /// <summary>How the node treats its clients.</summary>
+    public NodeTraits Traits { get; init; }
+
     /// <summary>True if the record is within the limits that every node checks before it believes a record.</summary>
     public bool IsValid =>
         !Node.IsNone && Generation < GossipLimits.MaxCounter && Version < GossipLimits.MaxCounter && Role <= NodeRole.Leader
@@ -76,7 +79,7 @@ public sealed record NodeRecord
         Cluster == other.Cluster && Shard == other.Shard && IsFoundingShard == other.IsFoundingShard
         && ApiAddress == other.ApiAddress && RaftAddress == other.RaftAddress && ClusterAddress == other.ClusterAddress
         && Role == other.Role && Term == other.Term && Slots.SequenceEqual(other.Slots) && Succeeds.SequenceEqual(other.Succeeds)
-        && Revisions == other.Revisions && FeatureLevel == other.FeatureLevel;
+        && Revisions == other.Revisions && FeatureLevel == other.FeatureLevel && Traits == other.Traits;
 
     private static bool AreSlotsValid(IReadOnlyList<SlotRange> slots)
     {

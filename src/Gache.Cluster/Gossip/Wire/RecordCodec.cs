@@ -11,12 +11,14 @@ namespace Gache.Cluster.Gossip.Wire;
 internal static class RecordCodec
 {
     private const byte HasCluster = 1, HasShard = 2, IsFounding = 4;
+    private const int TraitsShift = 3; // earlier versions ignore the upper bits of the flags
 
     /// <summary>Returns the content of a record as bytes. Node, generation and version are sent beside them.</summary>
     public static byte[] Encode(NodeRecord record)
     {
         var writer = new ByteWriter();
-        writer.WriteByte((byte)((record.Cluster.IsNone ? 0 : HasCluster) | (record.Shard.IsNone ? 0 : HasShard) | (record.IsFoundingShard ? IsFounding : 0)));
+        int ids = (record.Cluster.IsNone ? 0 : HasCluster) | (record.Shard.IsNone ? 0 : HasShard);
+        writer.WriteByte((byte)(ids | (record.IsFoundingShard ? IsFounding : 0) | ((int)record.Traits << TraitsShift)));
         if (!record.Cluster.IsNone) writer.WriteUInt128(record.Cluster.Value);
         if (!record.Shard.IsNone) writer.WriteUInt128(record.Shard.Value);
         writer.WriteByte((byte)record.Role);
@@ -43,6 +45,7 @@ internal static class RecordCodec
             Generation = generation,
             Version = version,
             IsFoundingShard = (flags & IsFounding) != 0,
+            Traits = (NodeTraits)(flags >> TraitsShift),
             Cluster = (flags & HasCluster) != 0 ? new ClusterId(reader.ReadUInt128()) : default,
             Shard = (flags & HasShard) != 0 ? new ShardId(reader.ReadUInt128()) : default,
             Role = (NodeRole)reader.ReadByte(),

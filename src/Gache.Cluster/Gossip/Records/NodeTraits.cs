@@ -1,0 +1,18 @@
+namespace Gache.Cluster.Gossip.Records;
+
+/// <summary>How a node treats its clients, as far as other nodes must know. A node of an earlier version reports none of these.</summary>
+[Flags]
+public enum NodeTraits
+{
+    /// <summary>Nothing is known.</summary>
+    None = 0,
+
+    /// <summary>It has no password, and may serve clients without a login.</summary>
+    IsOpen = 1,
+
+    /// <summary>It has a password, and no line <c>nopass</c> beside it.</summary>
+    DemandsPassword = 2,
+
+    /// <summary>It shows a Redis Cluster but never answers <c>MOVED</c>, so its clients do not learn that a slot has moved.</summary>
+    HidesMoves = 4,
+}
