@@ -30,6 +30,9 @@ internal enum NodeQuestion : byte
     /// <summary>Returns hot and large keys, commands and clients, and keeps the node sampling.</summary>
     Top = 20,
 
+    /// <summary>Returns the members of the node's shard, if the node leads it.</summary>
+    ListMembers = 36,
+
     /// <summary>Gives invalidations to a Redis client that another one redirects to.</summary>
     Invalidate = 48,
 }
@@ -38,7 +41,11 @@ internal enum NodeQuestion : byte
 /// <param name="Node">The node's API address.</param>
 /// <param name="Body">The reply; empty if there is none.</param>
 /// <param name="Fault">Why the node has not replied; null if it has.</param>
-internal readonly record struct NodeReply(string Node, ReadOnlyMemory<byte> Body, string? Fault = null);
+internal readonly record struct NodeReply(string Node, ReadOnlyMemory<byte> Body, string? Fault = null)
+{
+    /// <summary>True if the node has not replied, and the reason is neither its version nor a lack of memory.</summary>
+    public bool IsUnreachable { get; init; }
+}
 
 /// <summary>Asks all living nodes at once, and replies to their questions (<see cref="CallKind.Question"/>).</summary>
 /// <remarks>The asking node checks its client's rights (P13). An answer begins with the byte 1; it is empty if there is no reply.</remarks>
@@ -91,7 +98,10 @@ internal sealed class AllNodes(Router router, string ownAddress) : ICallHandler
         bool isAnswered = result.Outcome == CallOutcome.Answered;
         return isAnswered && result.Body.Span is [1, ..]
             ? new NodeReply(peer.ApiAddress, result.Body[1..])
-            : new NodeReply(peer.ApiAddress, default, isAnswered || result.IsOfUnknownKind ? "it runs an earlier version" : result.Detail);
+            : new NodeReply(peer.ApiAddress, default, isAnswered || result.IsOfUnknownKind ? "it runs an earlier version" : result.Detail)
+            {
+                IsUnreachable = !isAnswered && !result.IsOfUnknownKind && !result.IsOverBound,
+            };
     }
 
     /// <inheritdoc/>

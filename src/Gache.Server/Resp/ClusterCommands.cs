@@ -76,10 +76,10 @@ internal static class ClusterCommands
         bool showsSlots = server.Settings.RedisMode != RedisMode.Standalone;
         if (showsSlots && args.Is(1, "KEYSLOT"u8) && args.Count == 3) reply.Number(Slot.Of(args.Span(2)));
         else if (!server.Settings.ShowsRedisCluster || session.IsStandalone) reply.Error("ERR This instance has cluster support disabled");
-        else if (args.Is(1, "SLOTS"u8) && args.Count == 2) WriteSlots(server, reply);
-        else if (args.Is(1, "SHARDS"u8) && args.Count == 2) WriteShards(server, reply);
-        else if (args.Is(1, "NODES"u8) && args.Count == 2) reply.Bulk(Nodes(server));
-        else if (args.Is(1, "INFO"u8) && args.Count == 2) reply.Bulk(Info(server));
+        else if (args.Is(1, "SLOTS"u8) && args.Count == 2) WriteSlots(await ShardsAsync(server).ConfigureAwait(false), reply);
+        else if (args.Is(1, "SHARDS"u8) && args.Count == 2) WriteShards(await ShardsAsync(server).ConfigureAwait(false), reply);
+        else if (args.Is(1, "NODES"u8) && args.Count == 2) reply.Bulk(Nodes(server, await ShardsAsync(server).ConfigureAwait(false)));
+        else if (args.Is(1, "INFO"u8) && args.Count == 2) reply.Bulk(Info(server, await ShardsAsync(server).ConfigureAwait(false)));
         else if (args.Is(1, "MYID"u8) && args.Count == 2) reply.Bulk(InfoText.IdOf(server.Shard?.Status.Node.ToString() ?? ""));
         else if (args.Is(1, "COUNTKEYSINSLOT"u8) && args.Count == 3) await CountInSlotAsync(session, args, reply).ConfigureAwait(false);
         else reply.Error(RedisCommands.UnknownSubcommand(args));
@@ -110,13 +110,12 @@ internal static class ClusterCommands
         else reply.Number(long.Parse(seen.Seen!, CultureInfo.InvariantCulture));
     }
 
-    private static List<SeenShard> Shards(RedisServer server) =>
-        [.. ShardView.All(server.Shard?.Status, server.Router.Cluster, server.Settings)
+    private static async Task<List<SeenShard>> ShardsAsync(RedisServer server) =>
+        [.. (await server.Shards.ReadAsync().ConfigureAwait(false))
             .Where(static shard => shard.Members.Count > 0).Select(static shard => new SeenShard(shard))];
 
-    private static void WriteSlots(RedisServer server, RespWriter reply)
+    private static void WriteSlots(List<SeenShard> shards, RespWriter reply)
     {
-        List<SeenShard> shards = Shards(server);
         reply.Array(shards.Sum(static shard => shard.Slots.Count));
         foreach (SeenShard shard in shards)
         {
@@ -138,9 +137,8 @@ internal static class ClusterCommands
         }
     }
 
-    private static void WriteShards(RedisServer server, RespWriter reply)
+    private static void WriteShards(List<SeenShard> shards, RespWriter reply)
     {
-        List<SeenShard> shards = Shards(server);
         reply.Array(shards.Count);
         foreach (SeenShard shard in shards)
         {
@@ -176,11 +174,10 @@ internal static class ClusterCommands
         }
     }
 
-    private static string Nodes(RedisServer server)
+    private static string Nodes(RedisServer server, List<SeenShard> shards)
     {
         string self = InfoText.IdOf(server.Shard?.Status.Node.ToString() ?? "");
         var text = new StringBuilder();
-        List<SeenShard> shards = Shards(server);
         if (!IsListed(server, shards)) // clients need the line of the node that they ask
             text.Append(CultureInfo.InvariantCulture, $"{self} {server.Settings.AdvertisedApi}@0 myself,master - 0 0 0 connected\n");
 
@@ -209,9 +206,8 @@ internal static class ClusterCommands
         return shards.Exists(shard => shard.Members.Any(member => member.Id == self));
     }
 
-    private static string Info(RedisServer server)
+    private static string Info(RedisServer server, List<SeenShard> shards)
     {
-        List<SeenShard> shards = Shards(server);
         int assigned = shards.Sum(static shard => shard.Slots.Sum(static range => range.Last - range.First + 1));
         int served = shards.Where(static shard => shard.HasLeader).Sum(static shard => shard.Slots.Sum(static range => range.Last - range.First + 1));
         int nodes = shards.Sum(static shard => shard.Members.Count) + (IsListed(server, shards) ? 0 : 1);
@@ -223,8 +219,8 @@ internal static class ClusterCommands
     }
 
     /// <summary>
-    /// A shard as clients of the Redis protocol see it. The leader is the master and comes first. If no leader is known, another member is shown in
-    /// its place, and commands that it gets wait for a leader.
+    /// A shard as clients of the Redis protocol see it. The leader is the master and comes first. Without a live leader,
+    /// the live member with the lowest id is shown in its place, and commands that it gets wait for a leader.
     /// </summary>
     private sealed class SeenShard
     {
@@ -234,8 +230,10 @@ internal static class ClusterCommands
             foreach (Gache.Cluster.Gossip.Records.SlotRange range in shard.Slots) set.AddRange(range.First, range.Last);
             Slots = [.. set.Ranges.Select(static range => (range.First, range.Last))];
             Epoch = shard.Slots.Select(static range => range.Epoch).DefaultIfEmpty().Max();
-            HasLeader = shard.LeaderApi.Length > 0;
-            MemberView master = shard.Members.FirstOrDefault(member => member.ApiAddress == shard.ApiAddress) ?? shard.Members[0];
+            MemberView master = shard.Members.OrderByDescending(static member => member.IsReachable is not false)
+                .ThenBy(static member => member.Role switch { "leader" => 0, "voter" => 1, _ => 2 })
+                .ThenBy(static member => member.Node).First();
+            HasLeader = master is { Role: "leader", IsReachable: not false };
             Members = [new SeenMember(master, true), .. shard.Members.Where(member => member != master).Select(static member => new SeenMember(member, false))];
         }
 

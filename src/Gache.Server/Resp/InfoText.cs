@@ -164,7 +164,8 @@ internal sealed class InfoText
         else
         {
             if (server.Outage.IsLong) Line("master_link_status", "down");
-            Line("connected_slaves", isCluster ? Math.Max(0, (status?.Members.Count ?? 1) - 1) : 0);
+            int reachable = status?.Members.Count(static member => member.IsReachable is not false) ?? 0;
+            Line("connected_slaves", isCluster ? Math.Max(0, reachable - 1) : 0);
         }
 
         if (grant.For(Rights.Observe) is not null) Line("master_repl_offset", (long)(status?.AppliedIndex ?? 0));

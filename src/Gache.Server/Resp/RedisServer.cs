@@ -7,6 +7,7 @@ using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Operate;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Node.Settings;
@@ -70,6 +71,7 @@ internal sealed class RedisServer : SessionHost
         node.Live.Follow(values => _ = Tracking.LimitKeysAsync(values.MaxTrackedKeys));
         ConnectedClients.Serve(this);
         Redirects = new Redirects(this, AllNodes);
+        Shards = new ShardProbe(Router, AllNodes, () => node.Shard?.Status, settings);
         if (settings.IsJoinable) SessionIdBase = node.Commands.Random.NextInt64(MaxSessionIdBase); // no other process has these ids
     }
 
@@ -144,6 +146,9 @@ internal sealed class RedisServer : SessionHost
 
     /// <summary>Asks all living nodes.</summary>
     public AllNodes AllNodes { get; }
+
+    /// <summary>Finds the present leaders and members of all shards.</summary>
+    public ShardProbe Shards { get; }
 
     /// <summary>The time since the node began to listen.</summary>
     public long UptimeMilliseconds => Environment.TickCount64 - began;
