@@ -64,6 +64,9 @@ public sealed class WatchBatch
     /// <summary>Returns true if the cursors up to this revision are short enough to be accepted again.</summary>
     internal bool CanSay(ulong revision) => after.Ranges <= WatchCursor.SurelyFitting || after.At(cluster, revision).Length <= WatchCursor.MaxChars;
 
+    /// <summary>The shard that has made the changes.</summary>
+    public ShardId Shard { get; init; }
+
     /// <summary>The value of the change that was taken last. Valid while the batch is being sent, because a large value is not written at once.</summary>
     public ReadOnlyMemory<byte> Value { get; private set; }
 

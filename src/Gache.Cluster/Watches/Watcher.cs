@@ -239,7 +239,7 @@ public sealed class Watcher : IDisposable
         if (answer.Changes.Length > 0)
         {
             if (!memory.TryFit(answer.Changes.Length)) return Taking.Stopped;
-            var batch = new WatchBatch(owner.Shards.Cluster, places.Before(matched), answer.Changes, NoteSending);
+            var batch = new WatchBatch(owner.Shards.Cluster, places.Before(matched), answer.Changes, NoteSending) { Shard = feed.Shard };
             if (!batch.CanSay(answer.Pieces.Max(piece => piece.RevisionAfter)))
             {
                 Close(WatchEnd.Scattered); // without its own cursor, the change would be sent again after a reconnect

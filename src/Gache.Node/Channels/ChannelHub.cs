@@ -13,7 +13,9 @@ namespace Gache.Node.Channels;
 /// <summary>The subscriptions of a node. It reads the histories of all shards, and queues their messages. Any thread may use it.</summary>
 internal sealed partial class ChannelHub
 {
-    private const string NoShard = "CLUSTERDOWN a shard does not answer, so messages could be missed; nothing was subscribed";
+    /// <summary>The error of a subscription that needs a shard without a leader.</summary>
+    public const string NoShard = "CLUSTERDOWN a shard does not answer, so messages could be missed; nothing was subscribed";
+
     private const long MaxBytes = 128 << 20; // of all subscriptions, and again of all waiting messages
 
     private static readonly RespError NoMemory =
@@ -30,6 +32,7 @@ internal sealed partial class ChannelHub
     private readonly ILogger log;
     private readonly ByteBudget subscriptionBytes;
     private readonly MessageQueues queues;
+    private readonly SlotSubscriptions ofSlots;
     private readonly OwnSubscribers? reports;
     private readonly Source messages = new(WatchFilter.Messages);
     private readonly Source changes = new(WatchFilter.WithoutEvents);
@@ -50,6 +53,7 @@ internal sealed partial class ChannelHub
         (this.router, this.log) = (router, log);
         subscriptionBytes = memory.Part(Math.Min(MaxBytes, memory.LargestPartBytes / 2));
         queues = new MessageQueues(memory.Part(MaxBytes));
+        ofSlots = new SlotSubscriptions(router, EndMoved);
     }
 
     /// <summary>True if all messages come from <see cref="Publish"/>. Such a hub needs no shard, and no other node knows of it.</summary>
@@ -111,6 +115,7 @@ internal sealed partial class ChannelHub
             {
                 if (!subscriber.Subscriptions.Remove(topic, out Subscription? removed)) continue;
                 queues.Remove(removed);
+                ofSlots.Remove(removed);
                 subscriptionBytes.Return(removed.Bytes);
                 Count(removed, -1);
             }
@@ -146,6 +151,18 @@ internal sealed partial class ChannelHub
         }
 
         Notify(changed);
+    }
+
+    /// <summary>Returns the topics of the channels or shard channels that have subscribers at this node.</summary>
+    public byte[][] TopicsOf(TopicKind kind)
+    {
+        lock (gate) return [.. queues.ChannelTopics.Where(topic => Topics.KindOf(topic) == kind)];
+    }
+
+    /// <summary>Returns the number of subscribers that a channel or a shard channel has at this node.</summary>
+    public int SubscribersOf(byte[] topic)
+    {
+        lock (gate) return queues.SubscribersOf(topic);
     }
 
     /// <summary>Releases the message that a client took last, and returns the number of those that wait.</summary>
@@ -198,6 +215,7 @@ internal sealed partial class ChannelHub
             {
                 subscriber.Subscriptions.Add(one.Topic, one);
                 queues.Add(one);
+                ofSlots.Add(one);
                 Count(one, 1);
             }
 
@@ -263,32 +281,47 @@ internal sealed partial class ChannelHub
         Subscriber[] changed;
         lock (gate)
         {
-            while (source.Feed == feed && batch.TryTake(out WatchedChange change)) Deliver(change);
+            bool isOfOtherShard = router.IsOtherShard(batch.Shard);
+            while (source.Feed == feed && batch.TryTake(out WatchedChange change)) Deliver(change, isOfOtherShard);
             changed = TakeChanged();
         }
 
         Notify(changed);
     }
 
-    private void Deliver(in WatchedChange change)
+    private void EndMoved()
+    {
+        Subscriber[] changed;
+        lock (gate)
+        {
+            foreach (Subscription one in ofSlots.Moved) queues.EndMoved(one);
+            changed = TakeChanged();
+        }
+
+        Notify(changed);
+    }
+
+    private void Deliver(in WatchedChange change, bool isOfOtherShard)
     {
         if (change.Kind != KeyChangeKind.Message)
         {
-            DeliverEvent(change, events, KeyspaceEvents.NameOf(change, events), change.Key);
+            DeliverEvent(change, events, KeyspaceEvents.NameOf(change, events), change.Key, isOfOtherShard);
             return;
         }
 
         ReadOnlySpan<byte> topic = change.Key[ReservedKeys.Messages.Length..];
         if (EventTopic.TryRead(topic, out KeyEvents channels, out ReadOnlySpan<byte> name))
-            DeliverEvent(change, channels, name, change.Value);
+            DeliverEvent(change, channels, name, change.Value, isOfOtherShard);
         else if (queues.MayHaveReceiver(topic))
-            queues.Deliver(new ChannelMessage(topic.ToArray(), change.Value.ToArray(), key: null), change.Slot, change.Revision);
+            queues.Deliver(new(topic.ToArray(), change.Value.ToArray(), key: null), change.Slot, change.Revision, isOfOtherShard);
     }
 
-    private void DeliverEvent(in WatchedChange change, KeyEvents channels, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key)
+    private void DeliverEvent(
+        in WatchedChange change, KeyEvents channels, ReadOnlySpan<byte> name, ReadOnlySpan<byte> key, bool isOfOtherShard)
     {
         if (changes.Users == 0) return; // no subscription can match
-        foreach (ChannelMessage one in KeyspaceEvents.MessagesOf(channels, name, key)) queues.Deliver(one, change.Slot, change.Revision);
+        foreach (ChannelMessage one in KeyspaceEvents.MessagesOf(channels, name, key))
+            queues.Deliver(one, change.Slot, change.Revision, isOfOtherShard);
     }
 
     private void Notify(Subscriber[] changed)

@@ -35,6 +35,12 @@ internal sealed class MessageQueues(ByteBudget budget)
     /// <summary>All subscriptions.</summary>
     public IEnumerable<Subscription> All => channels.Values.Concat(patterns.Values).SelectMany(static ofTopic => ofTopic.Values);
 
+    /// <summary>The topics of all channels and shard channels with subscribers.</summary>
+    public IEnumerable<byte[]> ChannelTopics => channels.Keys;
+
+    /// <summary>Returns the number of subscribers of a channel or a shard channel.</summary>
+    public int SubscribersOf(byte[] topic) => channels.GetValueOrDefault(topic)?.Count ?? 0;
+
     /// <summary>Returns true if the patterns among these topics are few and simple enough to be added.</summary>
     public bool HasSpaceFor(IEnumerable<byte[]> topics) =>
         patternWeight + topics.Where(topic => !patterns.ContainsKey(topic)).Sum(WeightOf) <= MaxPatternWeight;
@@ -62,7 +68,11 @@ internal sealed class MessageQueues(ByteBudget budget)
         patterns.Count > 0 || channels.GetAlternateLookup<ReadOnlySpan<byte>>().ContainsKey(topic);
 
     /// <summary>Queues a message for all subscriptions that began before it.</summary>
-    public void Deliver(ChannelMessage message, int slot, ulong revision)
+    /// <param name="message">The message.</param>
+    /// <param name="slot">The slot in which it was published.</param>
+    /// <param name="revision">Its revision.</param>
+    /// <param name="isOfOtherShard">True if it is from the log of a shard that this node is no member of.</param>
+    public void Deliver(ChannelMessage message, int slot, ulong revision, bool isOfOtherShard = false)
     {
         if (channels.TryGetValue(message.Topic, out Dictionary<Subscriber, Subscription>? exact)) Queue(exact);
         if (Topics.KindOf(message.Topic) == TopicKind.Channel)
@@ -74,8 +84,21 @@ internal sealed class MessageQueues(ByteBudget budget)
         void Queue(Dictionary<Subscriber, Subscription> subscriptions)
         {
             foreach (Subscription one in subscriptions.Values)
-                if (!one.Subscriber.IsCutOff && one.Includes(slot, revision)) Enqueue(new Delivery(message, one));
+            {
+                if (one.Subscriber.IsCutOff || one.HasMoved || !one.Includes(slot, revision)) continue;
+                bool isHeardElsewhere = isOfOtherShard && message.Key is not null && one.Subscriber.IsRedirected;
+                if (isOfOtherShard && one.Slot == slot) EndMoved(one);
+                else if (!isHeardElsewhere) Enqueue(new Delivery(message, one));
+            }
         }
+    }
+
+    /// <summary>Queues the notice that ends a subscription whose slot has moved, unless it is queued already.</summary>
+    public void EndMoved(Subscription moved)
+    {
+        if (moved.HasMoved) return;
+        moved.HasMoved = true;
+        Enqueue(new Delivery(new ChannelMessage(moved.Topic, [], key: null) { EndsSubscription = true }, moved));
     }
 
     /// <summary>Queues a message that is in no log, for the subscribers of exactly its channel.</summary>

@@ -29,6 +29,9 @@ internal sealed class Subscriber(Action disconnect, Action? close = null)
     /// <summary>True if the client was disconnected, because it would have missed a message.</summary>
     public bool IsCutOff { get; set; }
 
+    /// <summary>True if the client is in cluster mode. It subscribes to notifications and shard channels at their own shards.</summary>
+    public bool IsRedirected { get; set; }
+
     /// <summary>The number of all subscriptions.</summary>
     public int Count => channels + patterns + shardChannels;
 
@@ -64,6 +67,13 @@ internal sealed class Subscription(Subscriber subscriber, byte[] topic, SlotPlac
 
     public byte[] Topic => topic;
 
+    /// <summary>The slot of a redirected client's shard channel. The subscription ends when it moves. Null for other topics.</summary>
+    public int? Slot { get; } =
+        subscriber.IsRedirected && Topics.KindOf(topic) == TopicKind.Shard ? Store.Slots.Slot.Of(Topics.NameOf(topic)) : null;
+
+    /// <summary>True once its <see cref="Slot"/> has moved. The notice of that is its last message.</summary>
+    public bool HasMoved { get; set; }
+
     /// <summary>The memory that it takes here and in the counts, in bytes.</summary>
     public int Bytes => FixedBytes + Topic.Length + (since.Length * BytesOfPlace);
 
@@ -95,6 +105,9 @@ internal sealed class ChannelMessage(byte[] topic, byte[] payload, byte[]? key)
     public byte[] Payload => payload;
 
     public byte[]? Key => key;
+
+    /// <summary>True for the notice that a subscription <see cref="Subscription.HasMoved"/>.</summary>
+    public bool EndsSubscription { get; init; }
 
     /// <summary>Its memory, in bytes.</summary>
     public int Bytes => FixedBytes + topic.Length + payload.Length;

@@ -119,6 +119,9 @@ internal sealed record MemberView(
     /// <summary>True if the leader has not heard the member for a minute.</summary>
     public bool IsMissing { get; init; }
 
+    /// <summary>How the member treats its clients, as far as gossip tells.</summary>
+    public NodeTraits Traits { get; init; }
+
     /// <summary>How full the member is; null if this node does not know.</summary>
     public NodeFill? Fill { get; init; }
 
@@ -134,6 +137,7 @@ internal sealed record MemberView(
             member.IsReachable ?? gossip?.IsAlive)
         {
             IsMissing = member.IsMissing, Fill = own ?? NodeFill.Of(gossip?.Load), FeatureLevel = member.FeatureLevel,
+            Traits = gossip?.Record.Traits ?? NodeTraits.None,
         };
     }
 
@@ -148,6 +152,7 @@ internal sealed record MemberView(
         node.IsAlive)
     {
         Fill = NodeFill.Of(node.Load),
+        Traits = node.Record.Traits,
     };
 }
 

@@ -128,6 +128,12 @@ internal sealed class Router
     /// <summary>Finds the shard of a slot. Returns <see cref="RouteKind.Here"/> for this node's own, else that shard's leader.</summary>
     public SlotRoute RouteOf(int slot, bool isStaleRead = false) => Cluster is { } cluster ? cluster.RouteOf(slot, isStaleRead) : default;
 
+    /// <summary>Returns true if this node is not a member of this shard. Without a cluster it knows no other shard.</summary>
+    public bool IsOtherShard(ShardId shard) => Cluster is not null && shard != ownStatus!().Shard;
+
+    /// <summary>Returns true if another shard is known to own a slot. That is not so while the slot is between two shards.</summary>
+    public bool IsOfOtherShard(int slot) => RouteOf(slot, isStaleRead: true).Shard is { } owner && owner != ownStatus!().Shard.ToString();
+
     /// <summary>Returns true if this follower's replica should get linearizable reads first. It names the leader if it cannot.</summary>
     /// <remarks>A read index says nothing about slots. So this node must know by itself which ones are outdated (P9).</remarks>
     public bool ReadsAsFollower(IShard own) => own.Status.AnswersReadsAsFollower && Cluster is null or { HasComparedAsVoter: true };

@@ -1,5 +1,6 @@
 using Gache.Commands;
 using Gache.Commands.Scripts;
+using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Commands;
@@ -58,6 +59,10 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
 
     /// <summary>True if this client sees the node as <c>--redis-mode standalone</c> shows it (CLIENT STANDALONE).</summary>
     public bool IsStandalone { get; set; }
+
+    /// <summary>True if this client surely is in cluster mode: it sees a cluster, and gets MOVED.</summary>
+    /// <remarks>It asks each master and adds the answers up, so this node speaks only for itself and its shard.</remarks>
+    public bool IsRedirected => host.Settings.MovesRedisClients && login.Identify(out Grant grant) is null && SeesCluster(grant);
 
     /// <summary>True if the last command was refused for now, or if its outcome is unknown.</summary>
     public bool IsStalled { get; private set; }
@@ -161,7 +166,14 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     }
 
     /// <summary>Returns the row of an arrived command; null if there is none with its name.</summary>
-    public RedisCommand? RowAt(int index) => host.Rows.Find(Arrived[index].Span(0));
+    public RedisCommand? RowAt(int index)
+    {
+        RedisCommand? row = host.Rows.Find(Arrived[index].Span(0));
+        return row?.IfRedirected is { } local && IsRedirected ? local : row;
+    }
+
+    /// <summary>Returns true if this client sees the node as a part of a Redis Cluster.</summary>
+    public bool SeesCluster(Grant grant) => host.Settings.ShowsRedisCluster && !IsStandalone && grant.For(Rights.Observe) is not null;
 
     /// <summary>Returns a command that has just arrived, with the database in which it will run.</summary>
     public Invocation InvocationOf(RedisCommand command, in RespArgs args) => new(command, args) { Database = Queue?.Database ?? Database };
@@ -184,11 +196,15 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     public string? MovedTo(in Invocation command)
     {
         if (!host.Settings.MovesRedisClients || IsStandalone || command.Database != 0) return null;
-        if (ReadsStale && Queue is null && command.Row is RedisCommand { IsOnKeys: true, IsWrite: false }) return null;
         if (command.Row.Keys.In(command.Args) is not { Count: > 0 } keys) return null;
         int slot = Store.Slots.Slot.Of(command.Args.Span(keys.First));
-        return host.Shard is { } own && host.Router.Find(own, slot).Peer is { } peer ? $"MOVED {slot} {peer.ApiAddress}" : null;
+        bool isStaleRead = ReadsStale && Queue is null && command.Row is RedisCommand { IsOnKeys: true, IsWrite: false };
+        return isStaleRead && !host.Router.IsOfOtherShard(slot) ? null : MovedTo(slot);
     }
+
+    /// <summary>Returns the error that sends the client to the leader of a slot; null if that is this node, or is not known.</summary>
+    public string? MovedTo(int slot) =>
+        host.Shard is { } own && host.Router.Find(own, slot).Peer is { } peer ? $"MOVED {slot} {peer.ApiAddress}" : null;
 
     /// <summary>Executes a call of the running command at its leader, within that command's deadline.</summary>
     public async Task<CommandOperation> CallAsync(Permit permit, CommandCall call)

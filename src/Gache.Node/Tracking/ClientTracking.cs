@@ -36,7 +36,7 @@ internal sealed class ClientTracking(RedisSession session)
     public async Task<bool> TurnOnAsync(TrackingMode mode, bool skipsOwnChanges, List<byte[]> prefixes, RedirectTarget? target)
     {
         if (Tracker is null) await hub.Changes.EnterAsync(session.Deadline.LeftToStart / 4).ConfigureAwait(false);
-        Tracker tracker = Tracker ?? new Tracker(hub.QueueBudget, session.Connection.Wake);
+        Tracker tracker = Tracker ?? new Tracker(hub.QueueBudget, session.Connection.Wake) { IsRedirected = session.IsRedirected };
         if (!hub.TryAdd(tracker, prefixes))
         {
             if (Tracker is null) hub.Changes.Leave();

@@ -1,3 +1,4 @@
+using Gache.Cluster.Gossip.Records;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.History;
@@ -20,6 +21,7 @@ internal sealed class ShardChanges(Router router, Func<IShard?> own, TrackingHub
     private readonly Lock gate = new(); // comes before the hub's lock
     private readonly Dictionary<ShardId, Feed> feeds = [];
     private readonly ChangedKeysHandler leaders = new(router, own);
+    private IReadOnlyList<SlotRange> ownSlots = [];
     private int users;
     private bool isChecking;
     private long invalidatedAt;
@@ -97,6 +99,11 @@ internal sealed class ShardChanges(Router router, Func<IShard?> own, TrackingHub
                 invalidatedAt = router.Time.GetTimestamp();
                 hub.InvalidateAll();
             }
+
+            // A client in cluster mode may not track at the new owner of a slot, and would keep the slot's keys for ever.
+            IReadOnlyList<SlotRange> slots = router.Cluster?.Map.SlotsOf(own()?.Status.Shard ?? default) ?? [];
+            if (!slots.SequenceEqual(ownSlots)) hub.InvalidateRedirected();
+            ownSlots = slots;
         }
 
         hub.Wake();
@@ -144,7 +151,7 @@ internal sealed class ShardChanges(Router router, Func<IShard?> own, TrackingHub
     {
         feed.Place = changed.Place;
         if (changed.IsAtEnd) feed.HeardAt = askedAt;
-        hub.Invalidate(changed);
+        hub.Invalidate(changed, router.IsOtherShard(feed.Shard));
     }
 
     private sealed class Feed(ShardId shard)

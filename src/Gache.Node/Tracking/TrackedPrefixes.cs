@@ -46,8 +46,9 @@ internal sealed class TrackedPrefixes(ByteBudget budget, Action<Tracker, byte[],
     }
 
     /// <summary>Invalidates a stored key for the clients that have a prefix of its name.</summary>
-    public void Changed(ReadOnlySpan<byte> key)
+    public void Changed(ReadOnlySpan<byte> key, bool isOfOtherShard)
     {
+        bool isHeardElsewhere = isOfOtherShard && Databases.Of(key) == 0; // commands in other databases are always forwarded
         ReadOnlySpan<byte> name = Databases.NameOf(key);
         byte[]? copy = null;
         foreach (int length in countsByLength.Keys)
@@ -56,7 +57,10 @@ internal sealed class TrackedPrefixes(ByteBudget budget, Action<Tracker, byte[],
                 continue;
 
             foreach ((Tracker client, ushort number) in all)
-                if (!client.OwnChanges.TryCancel(key)) invalidate(client, copy ??= key.ToArray(), number);
+            {
+                if (client.OwnChanges.TryCancel(key) || (isHeardElsewhere && client.IsRedirected)) continue;
+                invalidate(client, copy ??= key.ToArray(), number);
+            }
         }
     }
 

@@ -13,6 +13,9 @@ internal sealed class Tracker(ByteBudget budget, Action wake)
     /// <summary>True if the client is not told of its own changes (<c>NOLOOP</c>).</summary>
     public bool SkipsOwnChanges { get; set; }
 
+    /// <summary>True if the client is in cluster mode. Its prefixes then cover only this node's shard in database 0.</summary>
+    public bool IsRedirected { get; init; }
+
     /// <summary>The keys that it has read, each with the shard's revision at that read.</summary>
     public Dictionary<TrackedKey, ulong> Reads { get; } = [];
 

@@ -122,7 +122,7 @@ internal sealed class TrackingHub
     }
 
     /// <summary>Invalidates the keys that a leader has reported. Call <see cref="Wake"/> afterwards.</summary>
-    public void Invalidate(ChangedKeys changed)
+    public void Invalidate(ChangedKeys changed, bool isOfOtherShard)
     {
         if (changed.HasGap) InvalidateAll();
         lock (gate)
@@ -132,7 +132,7 @@ internal sealed class TrackingHub
                 ulong revision = reader.ReadVarUInt64();
                 ReadOnlySpan<byte> key = reader.ReadBlob();
                 keys.Changed(key, revision);
-                prefixes.Changed(key);
+                prefixes.Changed(key, isOfOtherShard);
             }
         }
     }
@@ -145,6 +145,16 @@ internal sealed class TrackingHub
             keys.NoteGap();
             foreach (Tracker client in trackers)
                 if (client.Reads.Count + client.Prefixes.Count > 0) InvalidateAll(client);
+        }
+    }
+
+    /// <summary>Invalidates the caches whose prefixes cover only this node's shard. Call <see cref="Wake"/> afterwards.</summary>
+    public void InvalidateRedirected()
+    {
+        lock (gate)
+        {
+            foreach (Tracker client in trackers)
+                if (client is { IsRedirected: true, Prefixes.Count: > 0 }) InvalidateAll(client);
         }
     }
 

@@ -62,7 +62,9 @@ internal static class OptionTable
         new("cluster-members", "HOST:PORT,...", "none: found a cluster, or continue with the one in the data folder",
             "cluster addresses of other nodes; without --cluster-slot and --raft-join this node only routes", OptionValues.ClusterMembers),
         new("routing", "MODE", "auto",
-            "how a request gets to the owner of its key: redirect (answer 307), proxy (forward it), or auto (proxy in a cluster whose nodes listen beyond loopback, otherwise redirect)",
+            "how a request gets to the owner of its key: redirect (answer 307), proxy (forward it), "
+                + "or auto (proxy in a cluster whose nodes listen beyond loopback, otherwise redirect)"
+                + "; only redirect answers MOVED, which Redis clients in cluster mode need",
             OptionValues.Routing),
     ];
 

@@ -139,7 +139,4 @@ internal static class ServerSession
         (isOfAllShards, error) = (session.Server.Router.Cluster is not null && !session.SeenAs(grant).IsCluster, RedisErrors.Starting);
         return isOfAllShards ? session.Server.Shard : session.Server.FindShard(out error);
     }
-
-    private static bool SeesCluster(this RedisSession session, Grant grant) =>
-        session.Server.Settings.ShowsRedisCluster && !session.IsStandalone && grant.For(Rights.Observe) is not null;
 }

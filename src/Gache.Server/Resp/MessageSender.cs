@@ -37,7 +37,8 @@ internal sealed class MessageSender(RedisSession session, RespWriter reply, Func
         {
             if (server.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
             if (!server.Channels.TryTake(subscriber, out Delivery delivery)) break;
-            if (!MayReceive(delivery)) continue;
+            if (delivery.Message.EndsSubscription) EndSubscription(subscriber, delivery.Subscription.Topic);
+            if (delivery.Message.EndsSubscription || !MayReceive(delivery)) continue;
             byte[] payload = delivery.Message.Payload;
             WriteHead(delivery);
             if (payload.Length <= server.FlushAt) reply.Bulk(payload);
@@ -47,6 +48,16 @@ internal sealed class MessageSender(RedisSession session, RespWriter reply, Func
 
         if (reply.Unflushed > 0) await flush().ConfigureAwait(false);
         return server.Channels.ReleaseAndCount(subscriber) > 0;
+    }
+
+    /// <summary>Ends the subscription of a shard channel whose slot has moved. The client then subscribes at the new owner.</summary>
+    private void EndSubscription(Subscriber subscriber, byte[] topic)
+    {
+        _ = session.Server.Channels.UnsubscribeAsync(subscriber, [topic]);
+        reply.Push(3);
+        reply.Bulk("sunsubscribe"u8);
+        reply.Bulk(Topics.NameOf(topic));
+        reply.Number(subscriber.CountOf(TopicKind.Shard));
     }
 
     /// <summary>Checks the client's present rights (P13). A client that has lost its login or a channel is disconnected.</summary>

@@ -15,7 +15,8 @@ internal static class RedisCommands
             .Append(new RedisCommand(Imports.Row) { NeedsInManual = "`--read ''`, `--write ''`" })
             .Concat(ConnectionCommands.All)
             .Concat(ServerCommands.All)
-            .Select(static (command, i) => Subcommands.WithHelp(command) with { Index = i }),
+            .Select(static (command, i) => Subcommands.WithHelp(command) with { Index = i })
+            .Select(LocalPubSub.AddTo),
     ];
 
     /// <summary>Finds the commands by their names.</summary>

@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Access;
 using Gache.Node.Channels;
+using Gache.Node.Commands;
 using Gache.Node.Sessions;
 using Gache.Primitives;
 
@@ -49,6 +50,8 @@ internal static class SubscribeCommands
         HashSet<byte[]> added = new(topics.Where(topic => !subscriber.Subscriptions.ContainsKey(topic)), ByteKeys.Instance);
         int count = CountOf(subscriber, kind);
         RespError? error = session.Login.Identify(out Grant grant) ?? ErrorOf(topics, session.Server.ChannelGrantOf(grant).KeyRights);
+        subscriber.IsRedirected = session.IsRedirected;
+        if (kind == TopicKind.Shard && subscriber.IsRedirected) error ??= ErrorOfOtherShard(session, topics);
         if (error is null && added.Count > 0) error = await AddAsync(session, subscriber, [.. added]).ConfigureAwait(false);
 
         if (error is not null) reply.Error(error);
@@ -95,6 +98,16 @@ internal static class SubscribeCommands
         }
 
         return null;
+    }
+
+    /// <summary>Sends a client in cluster mode to the shard of its shard channels. Returns null if that is this node's shard.</summary>
+    private static RespError? ErrorOfOtherShard(RedisSession session, byte[][] topics)
+    {
+        int[] slots = [.. topics.Select(static topic => Store.Slots.Slot.Of(Topics.NameOf(topic))).Distinct()];
+        int ofOthers = slots.Count(session.Host.Router.IsOfOtherShard);
+        if (ofOthers == 0) return null;
+        if (ofOthers < slots.Length) return RedisErrors.CrossSlot;
+        return session.MovedTo(slots[0]) ?? ChannelHub.NoShard;
     }
 
     /// <summary>Returns the number that a confirmation shows. Shard channels are counted apart.</summary>

@@ -47,6 +47,9 @@ internal sealed record MemberJson
     /// <summary>True if the leader has not heard from it for a minute.</summary>
     public bool Missing { get; init; }
 
+    /// <summary>True if it shows a Redis Cluster, but never answers <c>MOVED</c>. Older versions do not report it.</summary>
+    public bool HidesMoves { get; init; }
+
     /// <summary>The address of its API.</summary>
     [JsonPropertyName("apiAddr")]
     public string? Api { get; init; }

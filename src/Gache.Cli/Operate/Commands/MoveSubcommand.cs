@@ -11,6 +11,7 @@ namespace Gache.Cli.Operate.Commands;
 internal static class MoveSubcommand
 {
     private const string Path = "/cluster/move";
+    private const int MaxNamedNodes = 3;
 
     public static Command Create(ClusterCommand common)
     {
@@ -60,6 +61,7 @@ internal static class MoveSubcommand
             "keys, revisions, expiry times and idempotency records move too; while a slot changes its owner, its requests get a 503 for a moment, and clients must send them again",
             "the moves continue without this command, also after crashes and failovers; gache cluster move SLOTS --abort stops those whose slots have not changed their owner yet",
             .. FewerDisks(view, transfers),
+            .. HiddenMoves(view, transfers),
         ],
         Needs =
         [
@@ -123,6 +125,21 @@ internal static class MoveSubcommand
         let voters = Voters(view, givers.Key)
         where voters > 0 && voters < givers.Max()
         select $"WARNING: shard {ClusterView.Short(givers.Key)} has {voters} {(voters == 1 ? "voter" : "voters")}, but the current owner has {givers.Max()}: these keys will be on fewer disks than now";
+
+    /// <summary>Returns a warning if a current owner would go on taking the commands of clients whose map of slots is outdated.</summary>
+    private static IEnumerable<string> HiddenMoves(ClusterView view, IEnumerable<PlannedMove> transfers)
+    {
+        string?[] hiding =
+        [
+            .. transfers.Select(transfer => transfer.From).Distinct().SelectMany(id => Shard(view, id).Members)
+                .Where(member => member.HidesMoves).Select(member => member.Api),
+        ];
+        if (hiding.Length == 0) yield break;
+        string named = string.Join(", ", hiding.Take(MaxNamedNodes)) + (hiding.Length > MaxNamedNodes ? " and more" : "");
+        yield return $"WARNING: Redis clients in cluster mode do not learn of this move, because they get no MOVED from {named}. "
+            + "Their SCAN, KEYS, DBSIZE and FLUSHALL may then miss keys. If you have such clients, first restart the nodes with "
+            + "--routing redirect, or restart the clients afterwards";
+    }
 
     private static IEnumerable<string> Leaderless(ClusterView view, IEnumerable<PlannedMove> transfers) =>
         transfers.SelectMany(transfer => (string[])[transfer.From, transfer.To]).Distinct()

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using Gache.Cluster;
 using Gache.Cluster.Calls;
+using Gache.Cluster.Gossip.Records;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Json;
@@ -117,6 +118,7 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         if (member.IsReachable is { } reachable) json.WriteBoolean("reachable", reachable);
         else json.WriteNull("reachable");
         if (member.IsMissing) json.WriteBoolean("missing", true);
+        if (member.Traits.HasFlag(NodeTraits.HidesMoves)) json.WriteBoolean("hidesMoves", true);
         if (member.Fill is { } fill) WriteFill(json, fill);
         if (member.Fill?.Version is not null) WriteTrust(json, own);
         if (member.FeatureLevel is { } level) json.WriteNumber("featureLevel", level);

@@ -145,6 +145,7 @@ internal static class Operations
         new("lag", "integer|null", "how many entries it is behind; null if this node does not know") { IsRequired = true },
         new("reachable", "boolean|null", "whether it was heard from lately; null if this node does not know") { IsRequired = true },
         new("missing", "boolean", "true if the leader has not heard from it for a minute"),
+        new("hidesMoves", "boolean", "true if it has a cluster port and shows a Redis Cluster, but never answers MOVED; else missing"),
         new("keys", "integer", "the number of keys in its store, if this node knows it"), new("storeBytes", "integer", "the memory of its store, if this node knows it"),
         new("maxStoreBytes", "integer", "the limit of that memory; this field and all below are given only for the node that you ask"), new("freeDiskBytes", "integer", "the free space where its data folder is"),
         new("importing", "boolean", "true while its shard has an unfinished import; else missing"),
