@@ -94,7 +94,8 @@ public sealed class ClusterMapTests
             string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done)
         {
             if (address == Closed) done(new CallResult(CallOutcome.NotSent, default, "nobody listens"));
-            else if (address != Paused) nodes[address[0] - '0'].Host.Parts.AllNodes.Handle(default, kind, body, Answer, default);
+            else if (address != Paused)
+                nodes[address[0] - '0'].Host.Parts.AllNodes.Handle(default, kind, body, Answer, CancellationToken.None);
 
             void Answer(ReadOnlyMemory<byte> answer) => done(new CallResult(CallOutcome.Answered, answer, ""));
         }
