@@ -135,6 +135,7 @@ public sealed class CommandCall
             (context.Keys, context.Script) = (context.Keys.In(command.Database), command.Script);
             (int errors, int from) = (context.Reply.Errors, context.Replies.Length);
             command.Row.Run!(context, command.Args);
+            if (command.Row is { IsWrite: true, Script: ScriptArgument.None }) context.ReadByScripts?.Mark();
             if (context.Reply.Errors > errors && context.IsErrorAt(from))
                 context.Kinds = ReplyKinds.Add(context.Kinds, IsTransaction ? i : ReplyKinds.WholeReply, context.Reply.LastError!);
         }

@@ -119,7 +119,8 @@ internal sealed class ScriptRun
         else context.Refuse($"{CommandErrors.NoRight("key", row!.AccessToKey(args, forbidden), args.Span(forbidden))}. Nothing was done.");
 
         if (context.Stored.IsRefused) throw new RefusedException(lua.Line);
-        if (context.ReadByScripts is { } read && !row!.IsWrite)
+        if (row!.IsWrite) context.ReadByScripts?.Mark();
+        else if (context.ReadByScripts is { } read)
             foreach (int i in row.Keys.In(args)) read.Add(Databases.KeyOf(context.Keys.Database, args[i]).Span);
 
         reportedWork += workBefore - context.Stored.WorkLeft;

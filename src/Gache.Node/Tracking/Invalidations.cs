@@ -61,6 +61,12 @@ internal sealed class Invalidations(ByteBudget budget)
         return true;
     }
 
+    /// <summary>Takes all changes of a key back.</summary>
+    public void Cancel(ReadOnlySpan<byte> key)
+    {
+        if (keys.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out byte[]? kept, out _)) Remove(kept);
+    }
+
     /// <summary>Removes one of the <see cref="Keys"/>, also while they are listed.</summary>
     public void Remove(byte[] key)
     {

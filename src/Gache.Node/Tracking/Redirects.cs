@@ -36,7 +36,7 @@ internal sealed class Redirects
     public async Task<RedirectTarget?> FindAsync(RedisSession source, long id)
     {
         string user = source.Login.User;
-        if (host.Sessions.ContainsKey(id)) return InboxOf(id, user);
+        if (host.Sessions.ContainsKey(id) || !host.Tracking.HasKeys) return InboxOf(id, user);
         List<Task<ClusterPeer?>> asked = [.. nodes.Others().Select(ProbeAsync)];
         while (asked.Count > 0)
         {

@@ -86,7 +86,7 @@ internal sealed class ShardChanges(Router router, Func<IShard?> own, TrackingHub
         List<Feed> added = [];
         lock (gate)
         {
-            HashSet<ShardId> known = [own()?.Status.Shard ?? default, .. router.Cluster?.Map.Shards ?? []];
+            HashSet<ShardId> known = hub.HasKeys ? [own()?.Status.Shard ?? default, .. router.Cluster?.Map.Shards ?? []] : [];
             known.Remove(default);
             added.AddRange(known.Except(feeds.Keys).Select(shard => new Feed(shard) { HeardAt = router.Time.GetTimestamp() }));
             foreach (Feed feed in added) feeds.Add(feed.Shard, feed);

@@ -25,43 +25,59 @@ internal sealed class TrackedKeys(ByteBudget budget, Action<Tracker, byte[]> inv
     /// <summary>The number of pairs of a key and a client.</summary>
     public long Items { get; private set; }
 
+    private UnreportedChanges Unreported => field ??= new();
+
     /// <summary>Tracks a key after a read. Invalidates it at once if a later change may have passed while the read ran.</summary>
     /// <param name="reader">The client.</param>
     /// <param name="key">The key.</param>
     /// <param name="revision">The read has seen all changes up to this revision.</param>
-    /// <param name="began">The <see cref="Sequence"/> before the read began.</param>
-    public void Add(Tracker reader, ReadOnlySpan<byte> key, ulong revision, long began)
+    /// <param name="skipsOwnChanges">True if the client's own changes so far are no reason to drop the reply.</param>
+    public void Add(Tracker reader, ReadOnlySpan<byte> key, ulong revision, bool skipsOwnChanges)
     {
-        (long Sequence, ulong Revision) last = RecentOf(key);
-        bool isStale = gapSequence > began || (last.Sequence > began && last.Revision > revision);
+        ulong hash = HashOf(key);
+        (long Sequence, ulong Revision) last = RecentOf(hash);
+        bool isStale = gapSequence > reader.Began || (last.Sequence > reader.Began && last.Revision > revision);
+        (ulong Revision, int OwnChanges) read = (revision, 0);
+        if (skipsOwnChanges && Unreported.CountFor(reader, hash) is { } own) (isStale, read) = (false, own.Count > 0 ? own : read);
         if (Planted.Is(PlantedFault.ChangeDuringReadMissed)) isStale = false;
         if (!isStale && Find(key) is { } known && reader.Reads.ContainsKey(known.Value))
         {
             byAge.Remove(known); // the revision stays: the client may still have the reply to its earlier read
             byAge.AddLast(known);
         }
-        else if (isStale || !TryAdd(reader, key, revision))
+        else if (isStale || !TryAdd(reader, key, read))
         {
             Remove(reader, key);
             invalidate(reader, key.ToArray());
         }
     }
 
-    /// <summary>Invalidates a key for the clients that have read it before a revision.</summary>
-    public void Changed(ReadOnlySpan<byte> key, ulong revision)
+    /// <summary>Takes a leader's report of a change. Invalidates the key for the clients that have not seen it.</summary>
+    public void Reported(ReadOnlySpan<byte> key, ulong revision)
     {
-        ref (long Sequence, ulong Revision) last = ref RecentOf(key);
-        last = (++Sequence, Math.Max(last.Revision, revision));
-        if (Find(key) is { } found) Invalidate(found.Value, revision);
+        ulong hash = HashOf(key);
+        Changed(key, hash, revision, mayBeOwn: true);
+        Unreported.AddReport(hash, revision, Sequence);
+    }
+
+    /// <summary>Invalidates a key that a client of this node has changed, before the leader reports that.</summary>
+    /// <param name="writer">The client; null if the leader may report no change.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="revision">The shard's revision before the call.</param>
+    public void ChangedBy(Tracker? writer, ReadOnlySpan<byte> key, ulong revision)
+    {
+        ulong hash = HashOf(key);
+        Changed(key, hash, revision + 1, mayBeOwn: false);
+        if (writer is not null) Unreported.AddOwn(writer, hash, revision);
     }
 
     /// <summary>Notes that changes may have been missed, for the reads that are running.</summary>
-    public void NoteGap() => gapSequence = ++Sequence;
+    public void NoteGap() => Unreported.NoteGap(gapSequence = ++Sequence);
 
     /// <summary>Invalidates the oldest keys until at most so many are left.</summary>
     public void Shrink(long count)
     {
-        while (keys.Count > count) Invalidate(byAge.First!.Value, ulong.MaxValue);
+        while (keys.Count > count) Invalidate(byAge.First!.Value, ulong.MaxValue, mayBeOwn: false);
     }
 
     /// <summary>Forgets that a client has read a key. Returns false if it has not.</summary>
@@ -84,7 +100,17 @@ internal sealed class TrackedKeys(ByteBudget budget, Action<Tracker, byte[]> inv
         if (map.Capacity > 64 + (4L * map.Count)) map.TrimExcess();
     }
 
-    private bool TryAdd(Tracker reader, ReadOnlySpan<byte> key, ulong revision)
+    /// <summary>The hash is the same in every process, so that a seed of the simulation repeats itself.</summary>
+    private static ulong HashOf(ReadOnlySpan<byte> key) => System.IO.Hashing.XxHash3.HashToUInt64(key);
+
+    private void Changed(ReadOnlySpan<byte> key, ulong hash, ulong revision, bool mayBeOwn)
+    {
+        ref (long Sequence, ulong Revision) last = ref RecentOf(hash);
+        last = (++Sequence, Math.Max(last.Revision, revision));
+        if (Find(key) is { } found) Invalidate(found.Value, revision, mayBeOwn);
+    }
+
+    private bool TryAdd(Tracker reader, ReadOnlySpan<byte> key, (ulong Revision, int OwnChanges) read)
     {
         while (!budget.TryTake(BytesOfKey + key.Length + BytesOfReader))
         {
@@ -105,16 +131,23 @@ internal sealed class TrackedKeys(ByteBudget budget, Action<Tracker, byte[]> inv
 
         byAge.AddLast(node);
         node.Value.Readers.Add(reader);
-        reader.Reads.Add(node.Value, revision);
+        reader.Reads.Add(node.Value, read);
         Items++;
         return true;
     }
 
-    private void Invalidate(TrackedKey key, ulong revision)
+    private void Invalidate(TrackedKey key, ulong revision, bool mayBeOwn)
     {
         for (int i = key.Readers.Count - 1; i >= 0; i--)
         {
-            if (key.Readers[i].Reads[key] >= revision) continue;
+            (ulong readAt, int ownChanges) = key.Readers[i].Reads[key];
+            if (readAt >= revision) continue;
+            if (mayBeOwn && ownChanges > 0)
+            {
+                key.Readers[i].Reads[key] = (readAt, ownChanges - 1);
+                continue;
+            }
+
             invalidate(key.Readers[i], key.Key);
             RemoveAt(key, i);
         }
@@ -136,9 +169,8 @@ internal sealed class TrackedKeys(ByteBudget budget, Action<Tracker, byte[]> inv
     private LinkedListNode<TrackedKey>? Find(ReadOnlySpan<byte> key) =>
         keys.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out LinkedListNode<TrackedKey>? node) ? node : null;
 
-    /// <summary>The hash is the same in every process, so that a seed of the simulation repeats itself.</summary>
-    private ref (long Sequence, ulong Revision) RecentOf(ReadOnlySpan<byte> key) =>
-        ref (recent ??= new (long, ulong)[RecentBuckets])[System.IO.Hashing.XxHash3.HashToUInt64(key) % RecentBuckets];
+    private ref (long Sequence, ulong Revision) RecentOf(ulong hash) =>
+        ref (recent ??= new (long, ulong)[RecentBuckets])[hash % RecentBuckets];
 }
 
 /// <summary>A key with the clients that may have it in their caches.</summary>

@@ -7,6 +7,9 @@ namespace Gache.Node.Tracking;
 /// <param name="wake">Tells its connection that invalidations wait.</param>
 internal sealed class Tracker(ByteBudget budget, Action wake)
 {
+    /// <summary>The number that the hub has given it, from 1 on.</summary>
+    public long Id { get; set; }
+
     /// <summary>The keys that the client is told about.</summary>
     public TrackingMode Mode { get; set; }
 
@@ -16,8 +19,8 @@ internal sealed class Tracker(ByteBudget budget, Action wake)
     /// <summary>True if the client is in cluster mode. Its prefixes then cover only this node's shard in database 0.</summary>
     public bool IsRedirected { get; init; }
 
-    /// <summary>The keys that it has read, each with the shard's revision at that read.</summary>
-    public Dictionary<TrackedKey, ulong> Reads { get; } = [];
+    /// <summary>The keys that it has read, each with the shard's revision then, and the number of later changes that it has seen.</summary>
+    public Dictionary<TrackedKey, (ulong Revision, int OwnChanges)> Reads { get; } = [];
 
     /// <summary>Its prefixes. None begins with another.</summary>
     public List<byte[]> Prefixes { get; } = [];

@@ -91,6 +91,7 @@ internal static class TrackingCommands
     /// <summary>Returns true if any shard is known to be below level 4. Waits up to a timeout while this node learns its level.</summary>
     private static async Task<bool> HasEarlierLevelAsync(SessionHost host, TimeSpan timeout)
     {
+        if (!host.Tracking.HasKeys) return false;
         long began = host.Router.Time.GetTimestamp();
         while (host.Shard?.Status is { Role: not ReplicaRole.Outside, FeatureLevel: < FeatureLevels.Fourth } own)
         {

@@ -21,20 +21,24 @@ internal sealed class TrackingHub
     private readonly TrackedKeys keys;
     private readonly TrackedPrefixes prefixes;
     private long maxKeys; // 0 if only the memory limits them
+    private long lastTrackerId;
 
     /// <summary>Creates the hub. It does nothing while no client tracks.</summary>
     /// <param name="router">Finds and calls the leaders.</param>
-    /// <param name="shard">Returns this node's shard; null while the node starts.</param>
+    /// <param name="shard">Returns this node's shard; null while the node starts. A port without keys has no such function.</param>
     /// <param name="memory">The node's memory for requests.</param>
-    public TrackingHub(Router router, Func<IShard?> shard, ByteBudget memory)
+    public TrackingHub(Router router, Func<IShard?>? shard, ByteBudget memory)
     {
-        this.router = router;
+        (this.router, HasKeys) = (router, shard is not null);
         QueueBudget = memory.Part(Math.Min(MaxQueuedBytes, memory.LimitBytes / 16));
         keys = new TrackedKeys(memory.Part(Math.Min(MaxTableBytes, memory.LimitBytes / 4)), (client, key) => PendingOf(client).Add(key));
         prefixes = new TrackedPrefixes(
             memory.Part(QueueBudget.LimitBytes / 4), (client, key, number) => PendingOf(client).Add(key, number));
-        Changes = new ShardChanges(router, shard, this);
+        Changes = new ShardChanges(router, shard ?? (static () => null), this);
     }
+
+    /// <summary>False at a Sentinel port. Its clients may turn tracking on, but learn of no key and reach no other node (P13).</summary>
+    public bool HasKeys { get; }
 
     /// <summary>Limits the memory of all <see cref="Invalidations"/>.</summary>
     public ByteBudget QueueBudget { get; }
@@ -66,7 +70,7 @@ internal sealed class TrackingHub
         lock (gate)
         {
             if (!prefixes.TryAdd(client, added)) return false;
-            trackers.Add(client);
+            if (trackers.Add(client)) client.Id = ++lastTrackerId;
             return true;
         }
     }
@@ -100,7 +104,7 @@ internal sealed class TrackingHub
         lock (gate)
         {
             if (result.HasChanged || result.IsUnknown) NoteChanges(client, call, result.Report);
-            if (isCached && result.Kind == ShardResultKind.Replied) NoteReads(client, call, result.Report);
+            if (isCached && result.Kind == ShardResultKind.Replied) NoteReads(client, call, result);
         }
     }
 
@@ -131,7 +135,7 @@ internal sealed class TrackingHub
             {
                 ulong revision = reader.ReadVarUInt64();
                 ReadOnlySpan<byte> key = reader.ReadBlob();
-                keys.Changed(key, revision);
+                keys.Reported(key, revision);
                 prefixes.Changed(key, isOfOtherShard);
             }
         }
@@ -185,14 +189,21 @@ internal sealed class TrackingHub
         return client.Pending;
     }
 
-    private void NoteReads(Tracker client, CommandCall call, KeyReport? report)
+    /// <summary>A read after the call's last write has seen the own changes. With NOLOOP they concern no read at all.</summary>
+    private void NoteReads(Tracker client, CommandCall call, in ShardResult result)
     {
+        KeyReport? report = result.Report;
         ulong revision = report?.Revision ?? 0;
-        foreach (Invocation command in call.Commands)
+        bool isExact = report is { Changed.IsCut: false };
+        bool skipsAlways = !result.HasChanged || client.SkipsOwnChanges;
+        int lastWrite = call.Commands.Count - 1;
+        while (lastWrite >= 0 && !call.Commands[lastWrite].Row.IsWrite) lastWrite--;
+        for (int at = 0; at < call.Commands.Count; at++)
         {
+            Invocation command = call.Commands[at];
             if (command.Row is { IsWrite: false, Script: ScriptArgument.None })
             {
-                foreach (int i in command.Row.Keys.In(command.Args)) keys.Add(client, command.KeyAt(i).Span, revision, client.Began);
+                foreach (int i in command.Row.Keys.In(command.Args)) Add(command.KeyAt(i), isAfterWrites: at > lastWrite);
             }
             else if (command.Row.Script != ScriptArgument.None && report is not { ReadByScripts.IsCut: false })
             {
@@ -200,8 +211,13 @@ internal sealed class TrackingHub
             }
         }
 
-        foreach (ReadOnlyMemory<byte> key in report?.ReadByScripts.All() ?? []) keys.Add(client, key.Span, revision, client.Began);
+        ReadOnlyMemory<byte>[] ofScripts = [.. report?.ReadByScripts.All() ?? []];
+        int afterWrites = report is { ReadByScripts.IsCut: false } ? report.ReadByScripts.CountAfterMark : 0;
+        for (int i = 0; i < ofScripts.Length; i++) Add(ofScripts[i], isAfterWrites: i >= ofScripts.Length - afterWrites);
         KeepLimit();
+
+        void Add(ReadOnlyMemory<byte> key, bool isAfterWrites) =>
+            keys.Add(client, key.Span, revision, skipsOwnChanges: isExact && (skipsAlways || isAfterWrites));
     }
 
     private void KeepLimit() => keys.Shrink(Volatile.Read(ref maxKeys) is > 0 and long most ? most : long.MaxValue);
@@ -215,8 +231,8 @@ internal sealed class TrackingHub
         {
             if (client.Mode == TrackingMode.Broadcast) NoteChangeUnderPrefix(client, key, isSilent);
             else if (keys.Remove(client, key.Span) && !isSilent) PendingOf(client).Add(key.ToArray());
-            else if (isSilent) client.Pending.TryCancel(key.Span);
-            keys.Changed(key.Span, (report?.Revision ?? 0) + 1);
+            else if (isSilent) client.Pending.Cancel(key.Span);
+            keys.ChangedBy(isExact ? client : null, key.Span, report?.Revision ?? 0);
         }
     }
 

@@ -3,24 +3,37 @@ using Gache.Primitives;
 namespace Gache.Store.Effects;
 
 /// <summary>A bounded list of the stored keys that one call has used.</summary>
-/// <remarks>Format: whether it is cut (1 byte), and a blob. That has the length (2 bytes) and the bytes of each key.</remarks>
+/// <remarks>
+/// Format: whether it is cut (1 byte), and a blob. That has the length (2 bytes) and the bytes of each key. One byte with
+/// <see cref="CountAfterMark"/> may end the blob; version 0.2.0 ignores it.
+/// </remarks>
 public sealed class KeyList
 {
     private const int MaxBytes = 64 * 1024;
 
     private readonly ByteWriter keys = new(0);
+    private bool hasMark;
 
     /// <summary>True if some keys did not fit.</summary>
     public bool IsCut { get; private set; }
 
+    /// <summary>The number of keys that were added after the last <see cref="Mark"/>, up to 255; 0 without a mark.</summary>
+    public byte CountAfterMark { get; private set; }
+
     /// <summary>The size of the encoded list, in bytes.</summary>
-    public int Bytes => 1 + sizeof(uint) + keys.Length;
+    public int Bytes => 1 + sizeof(uint) + BlobBytes;
+
+    private int BlobBytes => keys.Length + (CountAfterMark > 0 ? 1 : 0);
 
     /// <summary>Reads a list.</summary>
     public static KeyList Read(ref ByteReader reader)
     {
         var list = new KeyList { IsCut = reader.ReadBoolean() };
-        list.keys.WriteBytes(reader.ReadBlob());
+        ReadOnlySpan<byte> blob = reader.ReadBlob();
+        int end = 0;
+        while (blob.Length - end >= sizeof(ushort)) end += sizeof(ushort) + new ByteReader(blob[end..]).ReadUInt16();
+        if (end < blob.Length) list.CountAfterMark = blob[end];
+        list.keys.WriteBytes(blob[..Math.Min(end, blob.Length)]);
         return list;
     }
 
@@ -31,7 +44,11 @@ public sealed class KeyList
         if (IsCut) return;
         keys.WriteUInt16((ushort)key.Length);
         keys.WriteBytes(key);
+        if (hasMark && CountAfterMark < byte.MaxValue) CountAfterMark++;
     }
+
+    /// <summary>Lets <see cref="CountAfterMark"/> count from here.</summary>
+    public void Mark() => (hasMark, CountAfterMark) = (true, 0);
 
     /// <summary>Lists the keys.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> All()
@@ -49,6 +66,8 @@ public sealed class KeyList
     {
         ArgumentNullException.ThrowIfNull(writer);
         writer.WriteBoolean(IsCut);
-        writer.WriteBlob(keys.Written);
+        writer.WriteUInt32((uint)BlobBytes);
+        writer.WriteBytes(keys.Written);
+        if (CountAfterMark > 0) writer.WriteByte(CountAfterMark);
     }
 }

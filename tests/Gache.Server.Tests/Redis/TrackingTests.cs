@@ -12,6 +12,7 @@ namespace Gache.Server.Tests.Redis;
 public sealed class TrackingTests
 {
     private const string All = "[\"invalidate\" nil]";
+    private const string Renew = "EVAL redis.call('GET','k')redis.call('PEXPIREAT','k','9000000000000')redis.call('GET','k') 1 k";
 
     [Theory]
     [InlineData(Way.Leader)]
@@ -68,6 +69,78 @@ public sealed class TrackingTests
         await cache.AskLinesAsync(commands.Split(';'));
         await writer.AskLinesAsync("SET a 1", "SET b 1", "SET k 1");
         Assert.Equal(Push("k"), await cache.ReadAsync());
+    }
+
+    [Theory]
+    [InlineData(Way.Leader, "ON OPTOUT NOLOOP", Renew)]
+    [InlineData(Way.Follower, "ON OPTOUT NOLOOP", Renew)]
+    [InlineData(Way.Follower, "ON OPTIN NOLOOP", $"CLIENT CACHING YES;{Renew}")]
+    [InlineData(Way.Follower, "ON NOLOOP", $"{Renew};{Renew};{Renew}")]
+    [InlineData(Way.Leader, "ON NOLOOP", "SET k 1;EXPIRE k 1000;GET k")]
+    [InlineData(Way.Follower, "ON NOLOOP", "MULTI;SET k 1;EXPIRE k 1000;GET k;EXEC")]
+    public async Task With_NOLOOP_a_key_that_is_read_after_own_writes_is_invalidated_only_by_others(Way way, string mode, string commands)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
+        using RespClient holder = await TrackAsync(node.Node, mode), other = await node.ConnectAsync();
+        foreach (string change in (string[])["EXPIRE k 2000", "DEL k"])
+        {
+            await other.AskLineAsync("SET k 0");
+            await AssertNothingElseIsInvalidatedAsync(holder, other);
+            for (int i = 0; i < 20; i++) Assert.DoesNotContain(Push("k"), await holder.AskLinesAsync([.. commands.Split(';'), "PING"]));
+            await AssertNothingElseIsInvalidatedAsync(holder, other);
+            await other.AskLineAsync(change);
+            Assert.Equal(Push("k"), await holder.ReadAsync());
+        }
+    }
+
+    [Theory]
+    [InlineData(Way.Leader, "EVAL redis.call('SET','k',1)redis.call('GET','k') 1 k", false)]
+    [InlineData(Way.Follower, "EVAL redis.call('SET','k',1)redis.call('GET','k') 1 k", false)]
+    [InlineData(Way.Follower, "MULTI;SET k 1;GET k;EXEC", false)]
+    [InlineData(Way.Follower, "EVAL redis.call('GET','k')redis.call('SET','k',1) 1 k", true)]
+    [InlineData(Way.Follower, "EVAL redis.call('SET','k',1)redis.call('GET','k')redis.call('SET','k',2) 1 k", true)]
+    [InlineData(Way.Follower, "MULTI;EVAL redis.call('SET','k',1)redis.call('GET','k') 1 k;SET k 2;EXEC", true)]
+    [InlineData(Way.Follower, "MULTI;GET k;SET k 1;EXEC", true)]
+    public async Task Without_NOLOOP_an_own_write_invalidates_only_the_reads_before_it(Way way, string commands, bool isInvalidated)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
+        using RespClient cache = await TrackAsync(node.Node, "ON"), other = await node.ConnectAsync();
+        Assert.Equal(isInvalidated ? Push("k") : "PONG", (await cache.AskLinesAsync([.. commands.Split(';'), "PING"]))[^1]);
+        if (isInvalidated) return;
+        await AssertNothingElseIsInvalidatedAsync(cache, other);
+        await other.AskLineAsync("DEL k");
+        Assert.Equal(Push("k"), await cache.ReadAsync());
+    }
+
+    /// <summary>The events: a call begins (b), the leader reports a change (r), the call ends with a write and a read (e).</summary>
+    [Theory]
+    [InlineData("ber", 0)]
+    [InlineData("bre", 0)]
+    [InlineData("bebrer", 0)]
+    [InlineData("beberr", 0)]
+    [InlineData("berr", 1)]
+    [InlineData("brer", 1)]
+    [InlineData("brre", 1)]
+    [InlineData("rbrer", 1)]
+    [InlineData("bebrerr", 1)]
+    [InlineData("berbrer", 1)]
+    public void Each_own_change_hides_one_report_whenever_that_arrives(string events, int expected)
+    {
+        var budget = new ByteBudget(long.MaxValue);
+        var client = new Tracker(budget, static () => { }) { Id = 1 };
+        var keys = new TrackedKeys(budget, static (reader, key) => reader.Pending.Add(key));
+        foreach (char one in events)
+        {
+            if (one == 'b') client.Began = keys.Sequence;
+            if (one == 'r') keys.Reported("k"u8, revision: 8); // changes of the expiry all have the same revision
+            if (one != 'e') continue;
+            keys.Remove(client, "k"u8);
+            client.Pending.Cancel("k"u8);
+            keys.ChangedBy(client, "k"u8, revision: 7);
+            keys.Add(client, "k"u8, revision: 7, skipsOwnChanges: true);
+        }
+
+        Assert.Equal(expected, client.Pending.Keys.Count());
     }
 
     [Fact]
@@ -219,6 +292,14 @@ public sealed class TrackingTests
     }
 
     private static string Push(string key) => $"[\"invalidate\" [\"{key}\"]]";
+
+    /// <summary>Changes are reported in their order. So the invalidation of a later one shows that no other is on its way.</summary>
+    private static async Task AssertNothingElseIsInvalidatedAsync(RespClient cache, RespClient writer)
+    {
+        Assert.DoesNotContain(Push("k"), await cache.AskLinesAsync("CLIENT CACHING YES", "GET later"));
+        await writer.AskLineAsync("INCR later");
+        Assert.Equal(Push("later"), await cache.ReadAsync());
+    }
 
     private static async Task<RespClient> TrackAsync(TestNode node, string options)
     {

@@ -76,7 +76,9 @@ internal sealed partial class CachingClients(RedisWorld redis, SeededRandom rand
     private async Task UseAsync(Cache cache, string key)
     {
         bool writes = random.Chance(0.2);
-        string[] lines = writes ? [$"INCR {key}"]
+        bool readsAgain = writes && random.Chance(0.5); // as the holder of a lock does
+        string[] lines = readsAgain ? [$"EVAL redis.call('INCR',KEYS[1]);return(tonumber(redis.call('GET',KEYS[1]))) 1 {key}"]
+            : writes ? [$"INCR {key}"]
             : random.Chance(0.6) ? [$"GET {key}"]
             : random.Chance(0.5) ? ["MULTI", $"GET {key}", "EXEC"]
             : [$"EVAL return(redis.call('GET',ARGV[1])) 1 {key}other {key}"];
@@ -89,7 +91,8 @@ internal sealed partial class CachingClients(RedisWorld redis, SeededRandom rand
             cache.Values[key] = new Cached(long.Parse($"0{Bulk().Match(stream[last].Wire).Groups[1]}", CultureInfo.InvariantCulture));
 
         // Such a client caches what it has written. It must still hear of each later change.
-        if (writes && !stream[last].IsError && cache.Mode == "ON BCAST NOLOOP") cache.Values[key] = new Cached(stream[last].Number);
+        bool cachesOwn = readsAgain || (writes && cache.Mode == "ON BCAST NOLOOP");
+        if (cachesOwn && !stream[last].IsError) cache.Values[key] = new Cached(stream[last].Number);
         else if (writes && cache.Mode == "ON NOLOOP") cache.Values.Remove(key);
         Invalidate(cache, stream[last..]);
         if (writes && !stream[last].IsError && cache.Values.GetValueOrDefault(key)?.Value < stream[last].Number)
