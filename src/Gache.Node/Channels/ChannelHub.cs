@@ -73,41 +73,54 @@ internal sealed partial class ChannelHub
     /// <summary>The numbers of channels and of patterns that have subscribers at this node.</summary>
     public (int Channels, int Patterns) TopicCounts => (queues.Channels, queues.Patterns);
 
-    /// <summary>Subscribes a client. It gets every message that is published after this call, and none from before it.</summary>
-    /// <param name="subscriber">The client.</param>
-    /// <param name="topics">The topics. Those that the client has already stay as they are.</param>
+    /// <summary>Finds the moment from which new subscriptions get all messages. The feeds run until the caller disposes it.</summary>
+    /// <param name="mayReachEvents">True if a topic may match keyspace notifications.</param>
     /// <param name="gone">Cancelled when the client must get its reply.</param>
-    /// <returns>The error, or null.</returns>
-    public async Task<RespError?> SubscribeAsync(Subscriber subscriber, byte[][] topics, CancellationToken gone)
+    /// <returns>Null if some shard does not answer.</returns>
+    public async Task<SubscriptionStart?> FindStartAsync(bool mayReachEvents, CancellationToken gone)
     {
-        if (reports is null) return Add(subscriber, topics, FromStart, feeds: null);
-        int ofChanges = topics.Any(KeyspaceEvents.MayReach) ? 1 : 0;
-        Count(1, ofChanges); // keeps the feeds running while this call waits
+        if (IsLocal) return new SubscriptionStart(FromStart, Feeds: null, ReachesEvents: true, static () => { });
+        int ofChanges = mayReachEvents ? 1 : 0;
+        SubscriptionStart? start = null;
+        Count(1, ofChanges);
         try
         {
             Adjust();
             ChangeFeed?[] needed;
-            lock (gate) needed = [messages.Feed, ofChanges > 0 ? changes.Feed : null];
+            lock (gate) needed = [messages.Feed, mayReachEvents ? changes.Feed : null];
             Task<SlotPlace[]?> finding = FindPlacesAsync(needed, gone);
             await ((Task)finding.WaitAsync(gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await router.Yield();
-            if (!finding.IsCompleted || await finding.ConfigureAwait(false) is not { } since) return NoShard;
-            if (Add(subscriber, topics, since, needed) is { } error) return error;
+            if (!finding.IsCompleted || await finding.ConfigureAwait(false) is not { } since) return null;
+            return start = new SubscriptionStart(since, needed, mayReachEvents, Release);
         }
         finally
+        {
+            if (start is null) Release();
+        }
+
+        void Release()
         {
             Count(-1, -ofChanges);
             Adjust();
         }
-
-        await reports.ReportAsync().ConfigureAwait(false);
-        return null;
     }
 
-    /// <summary>Ends subscriptions at once. The task completes when the leaders count them no more.</summary>
+    /// <summary>Subscribes a client. It gets every message that is published after this call, and none from before the start.</summary>
+    /// <param name="subscriber">The client.</param>
+    /// <param name="topics">The topics. Those that the client has already stay as they are.</param>
+    /// <param name="start">The result of <see cref="FindStartAsync"/>. It must cover the topics.</param>
+    /// <returns>The error, or null.</returns>
+    public RespError? Subscribe(Subscriber subscriber, byte[][] topics, SubscriptionStart? start) =>
+        start is null ? NoShard : Add(subscriber, topics, start.Places, start.Feeds);
+
+    /// <summary>Completes when the leaders count the present subscriptions, and no ended ones.</summary>
+    public Task ReportAsync() => reports?.ReportAsync() ?? Task.CompletedTask;
+
+    /// <summary>Ends subscriptions at once. Call <see cref="ReportAsync"/> afterwards.</summary>
     /// <param name="subscriber">The client.</param>
     /// <param name="topics">The topics; null for all that the client has.</param>
-    public Task UnsubscribeAsync(Subscriber subscriber, IEnumerable<byte[]>? topics = null)
+    public void Unsubscribe(Subscriber subscriber, IEnumerable<byte[]>? topics = null)
     {
         lock (gate)
         {
@@ -124,7 +137,6 @@ internal sealed partial class ChannelHub
         }
 
         Adjust();
-        return reports?.ReportAsync() ?? Task.CompletedTask;
     }
 
     /// <summary>Queues a message for the subscribers of a hub that <see cref="IsLocal"/>.</summary>
@@ -359,4 +371,15 @@ internal sealed partial class ChannelHub
 
         public ChangeFeed? Feed { get; set; }
     }
+}
+
+/// <summary>The moment from which subscriptions get messages. It serves all requests that had arrived before it was looked for.</summary>
+/// <param name="Places">The places of all slots.</param>
+/// <param name="Feeds">The feeds that ran then; null for a hub that needs none.</param>
+/// <param name="ReachesEvents">True if it also serves topics that may match keyspace notifications.</param>
+/// <param name="Release">Lets the feeds stop.</param>
+internal sealed record SubscriptionStart(SlotPlace[] Places, ChangeFeed?[]? Feeds, bool ReachesEvents, Action Release) : IDisposable
+{
+    /// <inheritdoc/>
+    public void Dispose() => Release();
 }

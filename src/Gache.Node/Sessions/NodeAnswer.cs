@@ -52,9 +52,21 @@ internal static class NodeAnswer
         // A command that has failed may be a mistake with a password in it.
         if (!isQueued && (outcome.Error is null || command.LoginOf is not null)) session.ShowToMonitors(command, args, session.Database);
         session.End(command, args, outcome, session.Host.Timer.Now - began);
+        if (session.Joined > 0) EndJoined(session, outcome);
         session.IsEnding |= session.HasKilledItself;
         if (reply.Unflushed >= session.Host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);
         if (session.ReplyMemory.Bytes > 0) session.ReplyMemory.Become(0);
+    }
+
+    /// <summary>Ends the commands that ran with the last one. That one has the time of all.</summary>
+    private static void EndJoined(RedisSession session, in CommandOutcome outcome)
+    {
+        for (; session.Joined > 0; session.Joined--)
+        {
+            (RedisCommand command, RespArgs args) = (session.RowAt(session.Next)!, session.Arrived[session.Next]);
+            session.ShowToMonitors(command, args, session.Database);
+            session.End(command, args, outcome, microseconds: 0);
+        }
     }
 
     /// <summary>Reserves memory for a subscription with very many channels (P10). Returns the error, or null.</summary>

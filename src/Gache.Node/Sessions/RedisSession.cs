@@ -45,6 +45,9 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <summary>The arrived commands before this index were given to MONITOR. Plain reads may be planned twice.</summary>
     public int Monitored { get; set; }
 
+    /// <summary>The number of further arrived commands that the running one has executed and answered with its own reply.</summary>
+    public int Joined { get; set; }
+
     /// <summary>The deadline of the running commands.</summary>
     public CommandDeadline Deadline { get; } = new(host, connection, reply);
 
@@ -290,7 +293,9 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
 
     private void EndSubscriptions()
     {
-        if (Subscriber is { Count: > 0 }) _ = host.Channels.UnsubscribeAsync(Subscriber);
+        if (Subscriber is not { Count: > 0 }) return;
+        host.Channels.Unsubscribe(Subscriber);
+        _ = host.Channels.ReportAsync();
     }
 }
 

@@ -53,7 +53,8 @@ internal sealed class MessageSender(RedisSession session, RespWriter reply, Func
     /// <summary>Ends the subscription of a shard channel whose slot has moved. The client then subscribes at the new owner.</summary>
     private void EndSubscription(Subscriber subscriber, byte[] topic)
     {
-        _ = session.Server.Channels.UnsubscribeAsync(subscriber, [topic]);
+        session.Server.Channels.Unsubscribe(subscriber, [topic]);
+        _ = session.Server.Channels.ReportAsync();
         reply.Push(3);
         reply.Bulk("sunsubscribe"u8);
         reply.Bulk(Topics.NameOf(topic));

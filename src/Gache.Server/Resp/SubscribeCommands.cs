@@ -14,9 +14,9 @@ internal static class SubscribeCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        .. Pair("", TopicKind.Channel, "channel", "channels"),
-        .. Pair("P", TopicKind.Pattern, "pattern", "all channels that match patterns"),
-        .. Pair("S", TopicKind.Shard, "channel", "shard channels"),
+        .. Pair("", "channel", "channels"),
+        .. Pair("P", "pattern", "all channels that match patterns"),
+        .. Pair("S", "channel", "shard channels"),
     ];
 
     /// <summary>Answers the PING of a client that <see cref="RedisSession.OnlyReceives"/>.</summary>
@@ -27,51 +27,112 @@ internal static class SubscribeCommands
         reply.Bulk(args.Count == 2 ? args.Span(1) : default);
     }
 
-    private static RedisCommand[] Pair(string letter, TopicKind kind, string argument, string what) =>
+    private static RedisCommand[] Pair(string letter, string argument, string what) =>
     [
         new($"{letter}SUBSCRIBE", CommandGroup.Channels, $"{argument}…", -2, $"receives the messages of {what}")
         {
-            Needs = Rights.Read, Traits = CommandTraits.ForSubscribers,
-            Later = (session, args, reply) => SubscribeAsync(session, args, kind, reply),
+            Needs = Rights.Read, Traits = CommandTraits.ForSubscribers, Later = AnswerAsync,
         },
         new($"{letter}UNSUBSCRIBE", CommandGroup.Channels, $"[{argument}…]", -1, "ends these subscriptions, or all of this kind")
         {
-            Traits = CommandTraits.ForSubscribers, Later = (session, args, reply) => UnsubscribeAsync(session, args, kind, reply),
+            Traits = CommandTraits.ForSubscribers, Later = AnswerAsync,
         },
     ];
 
     private static byte[][] TopicsOf(RespArgs args, TopicKind kind) =>
         [.. Enumerable.Range(1, args.Count - 1).Select(i => Topics.Of(kind, args.Span(i)))];
 
-    private static async Task SubscribeAsync(RedisSession session, RespArgs args, TopicKind kind, RespWriter reply)
+    private static (TopicKind Kind, bool Subscribes) MeaningOf(RedisCommand command) => command.Name switch
     {
-        byte[][] topics = TopicsOf(args, kind);
-        Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Client.Abort, session.Client.Close);
-        HashSet<byte[]> added = new(topics.Where(topic => !subscriber.Subscriptions.ContainsKey(topic)), ByteKeys.Instance);
-        int count = CountOf(subscriber, kind);
-        RespError? error = session.Login.Identify(out Grant grant) ?? ErrorOf(topics, session.Server.ChannelGrantOf(grant).KeyRights);
-        subscriber.IsRedirected = session.IsRedirected;
-        if (kind == TopicKind.Shard && subscriber.IsRedirected) error ??= ErrorOfOtherShard(session, topics);
-        if (error is null && added.Count > 0) error = await AddAsync(session, subscriber, [.. added]).ConfigureAwait(false);
+        "SUBSCRIBE" => (TopicKind.Channel, true),
+        "PSUBSCRIBE" => (TopicKind.Pattern, true),
+        "SSUBSCRIBE" => (TopicKind.Shard, true),
+        "UNSUBSCRIBE" => (TopicKind.Channel, false),
+        "PUNSUBSCRIBE" => (TopicKind.Pattern, false),
+        _ => (TopicKind.Shard, false),
+    };
 
-        if (error is not null) reply.Error(error);
-        else foreach (byte[] topic in topics) Confirm(args, topic, count += added.Remove(topic) ? 1 : 0, reply);
+    /// <summary>Executes a command, and those of this group that follow it. They share their waits for the leaders.</summary>
+    private static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        (TopicKind kind, bool subscribes) = MeaningOf(session.RowAt(session.Next)!);
+        byte[][] topics = subscribes ? TopicsOf(args, kind) : [];
+        if (subscribes && ErrorOf(session, topics) is { } refused)
+        {
+            reply.Error(refused);
+            return;
+        }
+
+        bool needsStart = topics.Any(topic => session.Subscriber?.Subscriptions.ContainsKey(topic) is not true);
+        int before = session.Subscriber?.Count ?? 0;
+        using (SubscriptionStart? start = needsStart ? await FindStartAsync(session, topics).ConfigureAwait(false) : null)
+        {
+            if (!subscribes)
+            {
+                Unsubscribe(session, args, kind, reply);
+            }
+            else if (Subscribe(session, args, topics, start, reply) is { } error)
+            {
+                reply.Error(error);
+                return;
+            }
+
+            for (int arguments = args.Count; TryJoinNext(session, start, ref arguments, reply);) session.Joined++;
+        }
+
+        // Without a start the commands can only have ended subscriptions.
+        if (needsStart || session.Subscriber?.Count < before) await session.Server.Channels.ReportAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Subscribes, and tries again if the time ends while a large command stops the shard. Returns an error, or null.</summary>
-    private static async Task<RespError?> AddAsync(RedisSession session, Subscriber subscriber, byte[][] topics)
+    /// <summary>Executes the next command, unless it needs a wait of its own or gets an error. Then it runs as a first one.</summary>
+    private static bool TryJoinNext(RedisSession session, SubscriptionStart? start, ref int arguments, RespWriter reply)
     {
+        int at = session.Next + session.Joined + 1;
+        if (at == session.Arrived.Count || session.RowAt(at) is not { IsSubscription: true } command) return false;
+        RespArgs args = session.Arrived[at];
+        if (!command.Takes(args.Count) || (arguments += args.Count) > RedisLogin.MaxUnmeteredArguments) return false;
+        Invocation invocation = session.InvocationOf(command, args);
+        if (session.Login.Identify(out Grant grant) is not null || RedisLogin.Authorize(grant, invocation, out _) is null) return false;
+        if (session.MovedTo(invocation) is not null) return false;
+        (TopicKind kind, bool subscribes) = MeaningOf(command);
+        if (!subscribes)
+        {
+            Unsubscribe(session, args, kind, reply);
+            return true;
+        }
+
+        byte[][] topics = TopicsOf(args, kind);
+        if (start is { ReachesEvents: false } && topics.Any(KeyspaceEvents.MayReach)) return false;
+        return ErrorOf(session, topics) is null && Subscribe(session, args, topics, start, reply) is null;
+    }
+
+    /// <summary>Returns the start, or null. Tries again if the time ends while a large command stops the shard.</summary>
+    private static async Task<SubscriptionStart?> FindStartAsync(RedisSession session, byte[][] topics)
+    {
+        bool mayReachEvents = topics.Any(KeyspaceEvents.MayReach);
         while (true)
         {
             TimeSpan left = session.Deadline.LeftToStart;
             using var gone = new CancellationTokenSource(left);
-            RespError? error = await session.Server.Channels.SubscribeAsync(subscriber, topics, gone.Token).ConfigureAwait(false);
-            if (error is null || session.Deadline.LeftToStart > left / 2) return error; // an early error is no timeout
-            if (session.Server.Shard is not { Status.IsStopped: true } || !session.Deadline.TryRenew()) return error;
+            SubscriptionStart? start = await session.Server.Channels.FindStartAsync(mayReachEvents, gone.Token).ConfigureAwait(false);
+            if (start is not null || session.Deadline.LeftToStart > left / 2) return start; // an early failure is no timeout
+            if (session.Server.Shard is not { Status.IsStopped: true } || !session.Deadline.TryRenew()) return null;
         }
     }
 
-    private static async Task UnsubscribeAsync(RedisSession session, RespArgs args, TopicKind kind, RespWriter reply)
+    /// <summary>Subscribes, and writes the confirmations. Returns the error, or null.</summary>
+    private static RespError? Subscribe(RedisSession session, RespArgs args, byte[][] topics, SubscriptionStart? start, RespWriter reply)
+    {
+        Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Client.Abort, session.Client.Close);
+        subscriber.IsRedirected = session.IsRedirected;
+        HashSet<byte[]> added = new(topics.Where(topic => !subscriber.Subscriptions.ContainsKey(topic)), ByteKeys.Instance);
+        int count = CountOf(subscriber, Topics.KindOf(topics[0]));
+        if (added.Count > 0 && session.Server.Channels.Subscribe(subscriber, [.. added], start) is { } error) return error;
+        foreach (byte[] topic in topics) Confirm(args, topic, count += added.Remove(topic) ? 1 : 0, reply);
+        return null;
+    }
+
+    private static void Unsubscribe(RedisSession session, RespArgs args, TopicKind kind, RespWriter reply)
     {
         Subscriber subscriber = session.Subscriber ?? new Subscriber(static () => { });
         byte[][] topics = args.Count > 1 || subscriber.CountOf(kind) == 0 // it may have very many of another kind
@@ -79,14 +140,16 @@ internal static class SubscribeCommands
             : [.. subscriber.Subscriptions.Keys.Where(topic => Topics.KindOf(topic) == kind)];
         HashSet<byte[]> removed = new(topics.Where(subscriber.Subscriptions.ContainsKey), ByteKeys.Instance);
         int count = CountOf(subscriber, kind);
-        if (removed.Count > 0) await session.Server.Channels.UnsubscribeAsync(subscriber, removed).ConfigureAwait(false);
+        if (removed.Count > 0) session.Server.Channels.Unsubscribe(subscriber, removed);
         if (topics.Length == 0) Confirm(args, topic: null, count, reply);
         foreach (byte[] topic in topics) Confirm(args, topic, count -= removed.Remove(topic) ? 1 : 0, reply);
     }
 
     /// <summary>Checks names and rights. A pattern needs only some channel that may be read, because each message is checked.</summary>
-    private static RespError? ErrorOf(byte[][] topics, KeyRights rights)
+    private static RespError? ErrorOf(RedisSession session, byte[][] topics)
     {
+        if (session.Login.Identify(out Grant grant) is { } unknown) return unknown;
+        KeyRights rights = session.Server.ChannelGrantOf(grant).KeyRights;
         foreach (byte[] topic in topics)
         {
             if (Topics.NameOf(topic).Length > Topics.MaxNameBytes) return Topics.TooLong;
@@ -97,7 +160,7 @@ internal static class SubscribeCommands
                 return CommandErrors.NoRight("channel", KeyAccess.Read, Topics.NameOf(topic));
         }
 
-        return null;
+        return Topics.KindOf(topics[0]) == TopicKind.Shard && session.IsRedirected ? ErrorOfOtherShard(session, topics) : null;
     }
 
     /// <summary>Sends a client in cluster mode to the shard of its shard channels. Returns null if that is this node's shard.</summary>

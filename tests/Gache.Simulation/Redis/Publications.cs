@@ -68,12 +68,17 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
         listeners.Add(listener);
         node.Process.After(TimeSpan.Zero, () => redis.Launch(async () =>
         {
-            if (await node.Channels.SubscribeAsync(listener.Subscriber, [Pattern], default).ConfigureAwait(false) is not null)
+            using (SubscriptionStart? start =
+                await node.Channels.FindStartAsync(KeyspaceEvents.MayReach(Pattern), default).ConfigureAwait(false))
             {
-                listener.HasLeft = true;
-                return;
+                if (node.Channels.Subscribe(listener.Subscriber, [Pattern], start) is not null)
+                {
+                    listener.HasLeft = true;
+                    return;
+                }
             }
 
+            await node.Channels.ReportAsync().ConfigureAwait(false);
             listener.Since = redis.NextPlace();
             if (random.Chance(0.7)) node.Process.After(random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(10)), () => Leave(listener));
         }));
@@ -83,7 +88,11 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
     {
         Receive(listener);
         listener.HasLeft = true;
-        redis.Launch(() => listener.Node.Channels.UnsubscribeAsync(listener.Subscriber));
+        redis.Launch(() =>
+        {
+            listener.Node.Channels.Unsubscribe(listener.Subscriber);
+            return listener.Node.Channels.ReportAsync();
+        });
     }
 
     private void Receive(Listener listener)

@@ -1,0 +1,136 @@
+using Gache.Cluster.Calls;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Channels;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Server.Hosting;
+using Xunit;
+
+namespace Gache.Server.Tests.Redis;
+
+/// <summary>The subscriptions of a pipeline share their waits for the leader, and each keeps its own reply and its promise.</summary>
+public sealed class SubscriptionPipelineTests
+{
+    private const int Count = 5_000;
+
+    /// <summary>A pipeline may arrive in pieces, and each piece has its own rounds.</summary>
+    private const int MostRounds = Count / 20;
+
+    [Theory]
+    [InlineData("", "PUBLISH")]
+    [InlineData("P", "PUBLISH")]
+    [InlineData("S", "SPUBLISH")]
+    public async Task Thousands_take_few_rounds_and_the_leader_counts_each_confirmed_one(string letter, string publish)
+    {
+        await using Nodes nodes = await Nodes.StartAsync();
+        using RespClient subscriber = await RespClient.OpenAsync(nodes.Follower.EndPoint);
+        using RespClient publisher = await RespClient.OpenAsync(nodes.Leader.EndPoint);
+
+        await subscriber.SendAllAsync([.. Enumerable.Range(1, Count).Select(i => RespClient.Encode($"{letter}SUBSCRIBE", $"c{i}"))]);
+        List<string> messages = [];
+        for (int i = 1; i <= Count; i++)
+        {
+            string reply;
+            while ((reply = await subscriber.ReadAsync()).Contains("message", StringComparison.Ordinal)) messages.Add(reply);
+            Assert.EndsWith($"subscribe\" \"c{i}\" :{i}]", reply, StringComparison.Ordinal);
+            if (i % 1_000 == 0) Assert.Equal(":1", await publisher.AskAsync(publish, $"c{i}", "m"));
+        }
+
+        while (messages.Count < Count / 1_000) messages.Add(await subscriber.ReadAsync());
+        for (int i = 0; i < messages.Count; i++) Assert.EndsWith($"\"c{i + 1}000\" \"m\"]", messages[i], StringComparison.Ordinal);
+
+        string[] ended = await subscriber.AskLinesAsync([.. Enumerable.Range(1, Count).Select(i => $"{letter}UNSUBSCRIBE c{i}")]);
+        Assert.EndsWith($"unsubscribe\" \"c{Count}\" :0]", ended[^1], StringComparison.Ordinal);
+        Assert.Equal(":0", await publisher.AskAsync(publish, $"c{Count}", "m"));
+        Assert.InRange(nodes.Rounds, 1, MostRounds);
+    }
+
+    [Fact]
+    public async Task Subscriptions_that_end_at_once_take_few_rounds_too()
+    {
+        await using Nodes nodes = await Nodes.StartAsync();
+        using RespClient subscriber = await RespClient.OpenAsync(nodes.Follower.EndPoint);
+
+        await subscriber.AskLinesAsync([.. Enumerable.Range(0, Count).Select(static i => i % 2 == 0 ? $"SUBSCRIBE c{i}" : "UNSUBSCRIBE")]);
+
+        Assert.InRange(nodes.Rounds, 1, MostRounds);
+    }
+
+    [Fact]
+    public async Task Each_command_of_a_mixed_pipeline_gets_its_own_reply_and_is_counted()
+    {
+        await using Nodes nodes = await Nodes.StartAsync();
+        using RespClient client = await RespClient.OpenAsync(nodes.Follower.EndPoint);
+        (string Line, string Reply)[] steps =
+        [
+            ("UNSUBSCRIBE", "[\"unsubscribe\" nil :0]"),
+            ("SUBSCRIBE a", "[\"subscribe\" \"a\" :1]"),
+            ("subscribe a", "[\"subscribe\" \"a\" :1]"),
+            ("SSUBSCRIBE a", "[\"ssubscribe\" \"a\" :1]"),
+            ("SUBSCRIBE", "-ERR wrong number"),
+            ("SUBSCRIBE b", "[\"subscribe\" \"b\" :2]"),
+            ($"SUBSCRIBE c {new string('c', 10_000)}", "-ERR a channel has at most"),
+            ("PSUBSCRIBE *", "[\"psubscribe\" \"*\" :3]"),
+            ("UNSUBSCRIBE a", "[\"unsubscribe\" \"a\" :2]"),
+            ("GET a", "-ERR Can't execute 'get'"),
+            ("PUNSUBSCRIBE", "[\"punsubscribe\" \"*\" :1]"),
+            ("SUNSUBSCRIBE", "[\"sunsubscribe\" \"a\" :0]"),
+            ("UNSUBSCRIBE", "[\"unsubscribe\" \"b\" :0]"),
+        ];
+
+        string[] replies = await client.AskLinesAsync([.. steps.Select(static step => step.Line)]);
+
+        for (int i = 0; i < steps.Length; i++) Assert.StartsWith(steps[i].Reply, replies[i], StringComparison.Ordinal);
+        Assert.Contains("cmdstat_unsubscribe:calls=3,", await client.AskLineAsync("INFO commandstats"), StringComparison.Ordinal);
+    }
+
+    /// <summary>A leader, and a follower that reads the leader's history and reports its subscribers there.</summary>
+    private sealed class Nodes : ICalls, IAsyncDisposable
+    {
+        private readonly LoneWatches watches;
+        private readonly RemoteSubscribers counts;
+        private int rounds;
+
+        private Nodes(RealShard shard, TestNode leader, TestNode follower)
+        {
+            (Leader, Follower, watches) = (leader, follower, new LoneWatches(shard.Node, this, watchBytes: 1 << 20));
+            counts = new RemoteSubscribers(TestNode.LoneRouter, leader.Host.Parts.Commands.Subscribers, new ByteBudget(long.MaxValue));
+            LeaderCalls.Follow(follower, leader.Served);
+            ReplicaStatus status = follower.Shard.Status;
+            follower.Host.Parts.Router.Attach(null, this, () => status);
+            follower.Host.Parts.Watches = () =>
+            {
+                Interlocked.Increment(ref rounds);
+                return watches.Wake();
+            };
+        }
+
+        public TestNode Leader { get; }
+
+        public TestNode Follower { get; }
+
+        /// <summary>How often the follower has asked for the leader's revision, or has reported changes.</summary>
+        public int Rounds => Volatile.Read(ref rounds);
+
+        public static async Task<Nodes> StartAsync()
+        {
+            RealShard shard = await RealShard.StartAsync();
+            return new Nodes(shard, await TestNode.StartAsync(RealShard.WithLongTimeout(null), real: shard), await TestNode.StartAsync());
+        }
+
+        public void Call(
+            string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done)
+        {
+            if (SubscriberReport.Read(body.Span) is { Topics.Count: > 0 }) Interlocked.Increment(ref rounds);
+            counts.Handle(default, kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")), CancellationToken.None);
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            await Follower.DisposeAsync();
+            watches.Stop();
+            watches.Dispose();
+            await Leader.DisposeAsync();
+        }
+    }
+}
