@@ -101,7 +101,7 @@ public sealed class OptionsTests
     [Fact]
     public void Every_option_is_also_a_variable_and_the_flag_wins()
     {
-        string[] switches = ["insecure-cluster", "insecure-api", "access-log", "redis-flush"];
+        string[] switches = ["insecure-cluster", "insecure-api", "access-log", "redis-flush", "sentinel-open"];
         var good = new Dictionary<string, string>
         {
             ["port"] = "8007", ["listen"] = "0.0.0.0", ["advertise"] = "node7.test", ["raft-addr"] = "0.0.0.0:7007", ["raft-dir"] = "/data",
@@ -112,7 +112,7 @@ public sealed class OptionsTests
             ["cluster-members"] = "node7.test:9007, node8.test:9008", ["routing"] = "redirect",
             ["access-log"] = "true", ["slow-request"] = "2s", ["log-keys"] = "none", ["otlp-endpoint"] = "http://127.0.0.1:4318",
             ["cluster-key"] = "/keys/cluster.key", ["api-certificate"] = "/keys/api.pem", ["insecure-api"] = "true", ["requirepass"] = "a",
-            ["sentinel-port"] = "26379", ["sentinel-name"] = "Jobs", ["sentinel-advertise"] = "out.test:36379",
+            ["sentinel-port"] = "26379", ["sentinel-name"] = "Jobs", ["sentinel-advertise"] = "out.test:36379", ["sentinel-open"] = "true",
             ["evict"] = "cache:*,DB2",
             ["close-clients-after"] = "3s",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
@@ -128,7 +128,7 @@ public sealed class OptionsTests
         foreach (ServerOptions options in (ServerOptions[])[fromVariables, fromFlags])
         {
             Assert.Equal([IPAddress.Any], options.Listen);
-            Assert.Equal(new SentinelOptions(26379, "Jobs", new HostPort("out.test", 36379)), options.Sentinel);
+            Assert.Equal(new SentinelOptions(26379, "Jobs", new HostPort("out.test", 36379), IsOpen: true), options.Sentinel);
             Assert.Equal("db0/cache:*,db2/*", options.Evict?.ToString());
             Assert.Equal(TimeSpan.FromSeconds(3), options.CloseClientsAfter);
             Assert.Equal((RedisMode.Standalone, true), (options.RedisMode, options.AllowsRedisFlush));

@@ -29,6 +29,9 @@ internal sealed class Grant
     /// <summary>Allows nothing.</summary>
     public static readonly Grant Nobody = new(AccessDocument.Anyone, "", AccessUser.Nobody, null);
 
+    /// <summary>Allows nothing, but counts as a login: for a client without one at an open Sentinel port.</summary>
+    public static readonly Grant Guest = new("sentinel-guest", "", AccessUser.Nobody, null);
+
     private readonly AccessKeeper? keeper;
     private volatile OnePermit present;
     private volatile bool hasEnded;

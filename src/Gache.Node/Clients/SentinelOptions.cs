@@ -6,4 +6,5 @@ namespace Gache.Node.Clients;
 /// <param name="Port">The port that it listens on.</param>
 /// <param name="Name">The name under which clients ask for the master.</param>
 /// <param name="Advertised">Where clients reach the port.</param>
-internal sealed record SentinelOptions(int Port, string Name, HostPort Advertised);
+/// <param name="IsOpen">True if clients may ask without a login.</param>
+internal sealed record SentinelOptions(int Port, string Name, HostPort Advertised, bool IsOpen = false);

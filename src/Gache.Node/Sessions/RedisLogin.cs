@@ -25,6 +25,9 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
     private Grant? login;
     private int failures;
 
+    /// <summary>True if a client without a login is a <see cref="Grant.Guest"/>, whatever rights other such clients have.</summary>
+    public bool AdmitsGuests { get; init; }
+
     /// <summary>True if so many logins have failed that the session must end.</summary>
     public bool HasFailedTooOften => failures >= ConnectionTrust.MaxFailedLogins;
 
@@ -60,6 +63,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
         }
 
         if (hasClusterKey) grant = Grant.Administrator;
+        else if (AdmitsGuests) grant = Grant.Guest;
         else if (logins.Anyone is { } anyone) grant = anyone;
         else return RightsUnknown;
         return null;

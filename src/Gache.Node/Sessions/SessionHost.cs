@@ -87,7 +87,7 @@ internal abstract class SessionHost : IDisposable
     public abstract ChannelHub Channels { get; }
 
     /// <summary>The keys that the clients have in their caches.</summary>
-    public TrackingHub Tracking { get; }
+    public TrackingHub Tracking { get; protected init; }
 
     /// <summary>Finds the connections that get the invalidations of others.</summary>
     public abstract Redirects Redirects { get; }

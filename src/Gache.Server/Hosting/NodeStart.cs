@@ -81,6 +81,7 @@ internal static class NodeStart
         ("--redis-flush", options.AllowsRedisFlush ? "on" : "off"),
         ("--redis-notify", options.Defaults.Events.AreOn() ? KeyspaceEvents.LettersOf(options.Defaults.Events) : "off"),
         ("--sentinel-name", options.Sentinel?.Name ?? "none (no --sentinel-port)"),
+        ("--sentinel-open", options.Sentinel is { IsOpen: true } ? "on" : "off"),
         ("--requirepass", options.HasPassword ? "set" : "not set"));
 
     private static ITransport Connect(ServerOptions options, ClusterKeys? keys, PeerIdentity identity, ITransportEvents events, CallPart calls, ILoggerFactory log)

@@ -113,6 +113,8 @@ internal static class OptionValues
         return null;
     }
 
+    public static string? SentinelOpen(OptionsDraft draft, string value) => Switch(value, isOn => draft.IsSentinelOpen = isOn);
+
     public static string? SentinelAdvertise(OptionsDraft draft, string value)
     {
         const string Form = "give a host that clients can reach, with a port if it is not --sentinel-port: HOST or HOST:PORT";

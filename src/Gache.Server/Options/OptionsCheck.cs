@@ -79,6 +79,7 @@ internal static class OptionsCheck
         {
             return draft.SentinelName is not null ? "--sentinel-name needs --sentinel-port"
                 : draft.SentinelAdvertise is not null ? "--sentinel-advertise needs --sentinel-port"
+                : draft.IsSentinelOpen ? "--sentinel-open needs --sentinel-port"
                 : null;
         }
 
@@ -89,7 +90,7 @@ internal static class OptionsCheck
 
         draft.RedisMode = RedisMode.Standalone;
         var advertised = new HostPort(draft.SentinelAdvertise?.Host ?? host, draft.SentinelAdvertise?.Port ?? port);
-        sentinel = new SentinelOptions(port, draft.SentinelName ?? OptionTable.DefaultSentinelName, advertised);
+        sentinel = new SentinelOptions(port, draft.SentinelName ?? OptionTable.DefaultSentinelName, advertised, draft.IsSentinelOpen);
         return null;
     }
 

@@ -22,6 +22,8 @@ internal sealed record OptionsDraft : GivenOptions
 
     public (string Host, int? Port)? SentinelAdvertise { get; set; }
 
+    public bool IsSentinelOpen { get; set; }
+
     public TimeSpan? CloseClientsAfter { get; set; }
 
     public RoutingMode Routing { get; set; }

@@ -30,7 +30,7 @@ internal static class ClientCommand
             || args.Is(1, "TRACKING"u8),
         Later = static (session, args, reply) => args.Is(1, "LIST"u8) ? ListAsync(session, args, reply)
             : args.Is(1, "KILL"u8) ? KillAsync(session, args, reply)
-            : args.Is(1, "TRACKING"u8) ? TrackAsync(session, args, reply)
+            : args.Is(1, "TRACKING"u8) ? TrackingCommands.SwitchAsync(session, args, reply)
             : UnblockAsync(session, args, reply),
     };
 
@@ -54,12 +54,6 @@ internal static class ClientCommand
         else if (args.Is(1, "GETREDIR"u8) && args.Count == 2) reply.Number(session.Tracking?.RedirectId ?? -1);
         else if (args.Is(1, "TRACKINGINFO"u8) && args.Count == 2) TrackingCommands.Describe(session.Tracking, reply);
         else reply.Error(RedisCommands.UnknownSubcommand(args));
-    }
-
-    private static async Task TrackAsync(RedisSession session, RespArgs args, RespWriter reply)
-    {
-        if (session.Server.Sentinel is null) await TrackingCommands.SwitchAsync(session, args, reply).ConfigureAwait(false);
-        else reply.Error("ERR a Sentinel has no keys to track");
     }
 
     private static void OkOr(RespError? error, RespWriter reply)

@@ -14,6 +14,7 @@ using Gache.Replication;
 using Gache.Server.Hosting;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Hosting.Sockets;
+using Gache.Server.Resp.Sentinel;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
@@ -84,7 +85,10 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
         bool isLocal = connection.LocalEndPoint is IPEndPoint local && IPAddress.IsLoopback(local.Address);
         bool lacksTls = !trust.IsEncrypted && !isLocal && server.Settings.Access is { AllowsClearText: false };
-        var login = new RedisLogin(server.Logins, trust.HasClusterKey, lacksTls, (connection.RemoteEndPoint as IPEndPoint)?.Address);
+        var login = new RedisLogin(server.Logins, trust.HasClusterKey, lacksTls, (connection.RemoteEndPoint as IPEndPoint)?.Address)
+        {
+            AdmitsGuests = server.Sentinel is not null && server.Settings.Sentinel!.IsOpen,
+        };
         session = new RedisSession(server, this, reply, login);
         (calls, Details) = (session.Arrived, new ClientDetails(session, connection.RemoteEndPoint, connection.LocalEndPoint));
     }
@@ -187,6 +191,12 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                     for (session.Next = session.Monitored = 0; session.Next < calls.Count && !session.IsEnding;)
                     {
                         if (server.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
+                        if (server.Sentinel is not null)
+                        {
+                            await SentinelCommands.EndIfNoMasterAsync(session).ConfigureAwait(false);
+                            if (session.IsEnding) break;
+                        }
+
                         if (ReplyMode == ReplyMode.On) await session.RunNextAsync().ConfigureAwait(false);
                         else await SilentReplies.RunNextAsync(session).ConfigureAwait(false);
                         if (session.IsStalled && stopping.IsCancellationRequested) session.IsEnding = true; // each would wait as long
@@ -468,7 +478,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         if (share.Bytes > 0) share.Become(0);
     }
 
-    private string? ErrorOfLogin() => session.Login.Identify(out Grant grant) ?? (RedisLogin.IsKnown(grant) ? null : RedisErrors.NoLogin);
+    private string? ErrorOfLogin() =>
+        session.Login.Identify(out Grant grant) ?? (RedisLogin.IsKnown(grant) && grant != Grant.Guest ? null : RedisErrors.NoLogin);
 
     /// <summary>Drops the command that is arriving.</summary>
     private void Refuse(RespError error)

@@ -54,8 +54,11 @@ internal sealed class RedisServer : SessionHost
 
     /// <summary>Creates the server of the Sentinel port.</summary>
     public RedisServer(ApiSettings settings, NodeParts node, NodeSentinel sentinel)
-        : this(settings, node, SentinelCommands.ByName, sentinel.Outage) =>
+        : this(settings, node, SentinelCommands.ByName, sentinel.Outage)
+    {
         (Sentinel, Monitor) = (sentinel, new MonitorFeed(settings.Memory)); // nobody reads this feed
+        Tracking = new TrackingHub(Router, shard: null, settings.Memory);
+    }
 
     private RedisServer(ApiSettings settings, NodeParts node, CommandIndex<RedisCommand> rows, Outage outage)
         : base(settings, node.Router, node.Commands, node.Timer, rows)

@@ -16,12 +16,13 @@ public sealed class SentinelPortTests
     [Fact]
     public async Task Members_list_each_other_and_announce_a_new_leader_while_the_former_one_serves_on()
     {
-        await using Shard shard = Shard.NotStarted(2, Shard.Steady);
+        await using Shard shard = Shard.NotStarted(3, Shard.Steady);
         (Node first, Node second, int port) = (shard.First, shard.Nodes[1], Ports.Free());
         first.More = ["--sentinel-port", $"{port}"];
-        second.More = ["--sentinel-port", $"{Ports.Free()}", "--sentinel-advertise", "published.test:36379"];
+        second.More = ["--sentinel-port", $"{Ports.Free()}"];
+        shard.Nodes[2].More = ["--sentinel-port", $"{Ports.Free()}", "--sentinel-advertise", "published.test:36379"];
         foreach (Node node in shard.Nodes) await node.StartReadyAsync();
-        await shard.VotersAsync(2);
+        await shard.VotersAsync(3);
         using RespClient sentinel = await RespClient.OpenAsync(port), events = await RespClient.OpenAsync(port);
         using RespClient client = await RespClient.OpenAsync(first.Port);
         await UntilListedAsync("\"ip\" \"published.test\" \"port\" \"36379\"");
@@ -36,7 +37,7 @@ public sealed class SentinelPortTests
         Assert.True(clock.ElapsedMilliseconds >= 500, "the event must not meet ioredis while it connects anew");
         Assert.Equal($"[\"127.0.0.1\" \"{second.Port}\"]", await sentinel.AskLineAsync(AskAddress));
         Assert.Equal(["OK", "[\"master\" :0 []]"], await client.AskLinesAsync("SET a 1", "ROLE"));
-        await second.Process.KillAsync();
+        await shard.Nodes[2].Process.KillAsync();
         await UntilListedAsync("\"flags\" \"s_down,sentinel\"");
 
         Task UntilListedAsync(string fields) => Wait.UntilAsync($"the other Sentinel has {fields}", async () =>

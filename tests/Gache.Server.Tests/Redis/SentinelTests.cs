@@ -1,21 +1,26 @@
 using System.Collections;
 using System.Net;
 using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
+using Gache.Server.Tests.Access;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
 
-/// <summary>The Sentinel port of one node, whose view of the leader the test sets.</summary>
+/// <summary>The Sentinel port of one node, whose view of the leader the test sets. An open port gives no right (P13).</summary>
 public sealed class SentinelTests
 {
     private const string AskAddress = "SENTINEL get-master-addr-by-name jobs";
+    private const string Address = "[\"node1.test\" \"8001\"]";
 
     private readonly int port = Ports.Free();
+
+    private SentinelOptions Options => new(port, "jobs", new HostPort("node1.test", port));
 
     [Fact]
     public async Task The_leader_is_the_master_in_both_versions_of_the_protocol()
@@ -24,7 +29,7 @@ public sealed class SentinelTests
         using RespClient client = await RespClient.OpenAsync(port);
         const string Fields = "\"name\" \"jobs\" \"ip\" \"node1.test\" \"port\" \"8001\"";
 
-        Assert.Equal("[\"node1.test\" \"8001\"]", await client.AskLineAsync(AskAddress));
+        Assert.Equal(Address, await client.AskLineAsync(AskAddress));
         Assert.StartsWith($"[[{Fields}", await client.AskLineAsync("SENTINEL MASTERS"), StringComparison.Ordinal);
         Assert.Contains("\"mode\" \"sentinel\"", await client.AskLineAsync("HELLO 3"), StringComparison.Ordinal);
         Assert.StartsWith($"{{{Fields}", await client.AskLineAsync("SENTINEL MASTER jobs"), StringComparison.Ordinal);
@@ -75,18 +80,88 @@ public sealed class SentinelTests
     }
 
     [Fact]
-    public async Task A_node_without_a_leader_names_no_master_until_it_has_one()
+    public async Task A_node_without_a_leader_closes_the_connections_that_look_for_a_master()
+    {
+        await using TestNode node = await StartAsync();
+        using RespClient monitor = await RespClient.OpenAsync(port), subscriber = await RespClient.OpenAsync(port);
+        await subscriber.AskLineAsync("SUBSCRIBE +switch-master");
+        node.Shard.Status = MemoryShard.Leading() with { Role = ReplicaRole.Follower, IsLeaderHeard = false };
+
+        string[] lines =
+        [
+            AskAddress, "sentinel masters", "SENTINEL MASTER jobs", "SENTINEL REPLICAS jobs", "SENTINEL SLAVES jobs",
+            "SENTINEL SENTINELS jobs", "hello 3", "HELLO 3 AUTH default a", "AUTH a", "PING", "ECHO a",
+        ];
+        foreach (string line in lines)
+        {
+            using RespClient client = await RespClient.OpenAsync(port);
+            await client.SendAsync(RespClient.Encode(line.Split(' ')));
+            Assert.True(await client.IsClosedAsync(), line);
+        }
+
+        Assert.StartsWith("-NOQUORUM", await monitor.AskLineAsync("SENTINEL CKQUORUM jobs"), StringComparison.Ordinal);
+        Assert.Contains("sentinel_masters:0", await monitor.AskLineAsync("INFO"), StringComparison.Ordinal);
+        Assert.Equal("[\"pong\" \"\"]", await subscriber.AskLineAsync("PING"));
+
+        node.Shard.Status = node.Shard.Status with { IsLeaderHeard = true, Leader = new NodeId(99), LeaderApi = "[::1]:8002" };
+        Assert.Equal("[\"::1\" \"8002\"]", await monitor.AskLineAsync(AskAddress));
+    }
+
+    [Theory]
+    [InlineData("ON OPTIN", "OK")]
+    [InlineData("ON OPTOUT NOLOOP", "OK")]
+    [InlineData("ON BCAST PREFIX a", "OK")]
+    [InlineData("OFF", "OK")]
+    [InlineData("ON OPTIN OPTOUT", "-ERR You can't specify both")]
+    [InlineData("ON REDIRECT 99", "-ERR The client ID")]
+    public async Task A_client_may_turn_tracking_on_in_its_handshake(string options, string expected)
     {
         await using TestNode node = await StartAsync();
         using RespClient client = await RespClient.OpenAsync(port);
-        node.Shard.Status = MemoryShard.Leading() with { Role = ReplicaRole.Follower, IsLeaderHeard = false };
 
-        Assert.Equal(["nil", "[]"], await client.AskLinesAsync(AskAddress, "SENTINEL MASTERS"));
-        Assert.StartsWith("-ERR this node has no leader", await client.AskLineAsync("SENTINEL MASTER jobs"), StringComparison.Ordinal);
-        Assert.StartsWith("-NOQUORUM", await client.AskLineAsync("SENTINEL CKQUORUM jobs"), StringComparison.Ordinal);
+        string[] replies = await client.AskLinesAsync("HELLO 3", $"CLIENT TRACKING {options}", AskAddress);
 
-        node.Shard.Status = node.Shard.Status with { IsLeaderHeard = true, Leader = new NodeId(99), LeaderApi = "[::1]:8002" };
-        Assert.Equal("[\"::1\" \"8002\"]", await client.AskLineAsync(AskAddress));
+        Assert.StartsWith(expected, replies[1], StringComparison.Ordinal);
+        Assert.Equal(Address, replies[2]);
+    }
+
+    [Fact]
+    public async Task Tracking_at_this_port_names_no_key()
+    {
+        await using TestNode node = await TestNode.StartRealAsync(settings => settings with { Sentinel = Options });
+        using RespClient atSentinel = await RespClient.OpenAsync(port), atApi = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal("OK", (await atSentinel.AskLinesAsync("HELLO 3", "CLIENT TRACKING ON BCAST"))[1]);
+        await atApi.AskLinesAsync("HELLO 3", "CLIENT TRACKING ON BCAST", "SET secret 1");
+
+        Assert.Equal("[\"invalidate\" [\"secret\"]]", await atApi.ReadAsync());
+        Assert.Equal(["PONG", "PONG"], await atSentinel.AskLinesAsync("PING", "PING"));
+    }
+
+    [Theory]
+    [InlineData(AskAddress, Address)]
+    [InlineData("HELLO 3", "{\"server\"")]
+    [InlineData("PSUBSCRIBE *", "[\"psubscribe\"")]
+    [InlineData("CLIENT SETNAME app", "OK")]
+    [InlineData("AUTH gache_root", "OK")]
+    [InlineData("HELLO 3 AUTH default gache_root", "{\"server\"")]
+    [InlineData("AUTH wrong", "-WRONGPASS")]
+    [InlineData("CLIENT LIST", "-NOPERM")]
+    [InlineData("CLIENT KILL TYPE normal", "-NOPERM")]
+    [InlineData("CLIENT UNBLOCK 1", "-NOPERM")]
+    [InlineData("GET a", "-ERR unknown command")]
+    [InlineData("MONITOR", "-ERR unknown command")]
+    [InlineData("INFO keyspace memory", "\"\"")]
+    public async Task An_open_port_names_the_master_and_gives_no_right(string line, string expected)
+    {
+        await using TestNode node = await TestNode.StartAsync(settings =>
+            settings with { Sentinel = Options with { IsOpen = true }, Access = new AccessOptions(static () => SecuredNode.Key) });
+        await SecuredNode.StoreAsync(node, SecuredNode.With(("root", new AccessUser { Roles = Rights.Admin })));
+        using RespClient client = await RespClient.OpenAsync(port), atApi = await RespClient.OpenAsync(node.EndPoint);
+
+        Assert.StartsWith(expected, await client.AskLineAsync(line), StringComparison.Ordinal);
+        Assert.All(
+            await atApi.AskLinesAsync("GET a", "INFO", "SUBSCRIBE a"),
+            static reply => Assert.StartsWith("-NOAUTH", reply, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -115,6 +190,7 @@ public sealed class SentinelTests
     [Theory]
     [InlineData("--sentinel-port 8000", "already another port")]
     [InlineData("--sentinel-name jobs", "needs --sentinel-port")]
+    [InlineData("--sentinel-open", "needs --sentinel-port")]
     [InlineData("--sentinel-advertise out.test", "needs --sentinel-port")]
     [InlineData("--sentinel-port 26379 --sentinel-name a,b", "one name")]
     [InlineData("--sentinel-port 26379 --redis-mode cluster", "one server with all keys")]
@@ -124,6 +200,5 @@ public sealed class SentinelTests
 
     private static ServerOptions OptionsOf(string line) => CommandLine.Read(line.Split(' '), new Hashtable(), "1").Options!;
 
-    private Task<TestNode> StartAsync() =>
-        TestNode.StartAsync(settings => settings with { Sentinel = new SentinelOptions(port, "jobs", new HostPort("node1.test", port)) });
+    private Task<TestNode> StartAsync() => TestNode.StartAsync(settings => settings with { Sentinel = Options });
 }

@@ -30,7 +30,9 @@ internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings
     public Outage Outage => outage;
 
     /// <summary>The subscriptions at the Sentinel port. They never meet the channels of applications.</summary>
-    public ChannelHub Channels { get; } = new(node.Router, settings.Memory, node.Log);
+    /// <remarks>Clients without a login must not take the memory that applications need (P10).</remarks>
+    public ChannelHub Channels { get; } =
+        new(node.Router, options.IsOpen ? settings.Memory.Part(settings.Memory.LimitBytes / 4) : settings.Memory, node.Log);
 
     /// <summary>The Sentinels of the other members.</summary>
     public IReadOnlyList<SentinelPeer> Others => others.Known;
@@ -60,12 +62,12 @@ internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings
     }
 
     /// <summary>Returns the other members of the master's shard, with their API addresses.</summary>
-    public List<SentinelPeer> MembersBeside(SentinelPeer? master)
+    public List<SentinelPeer> MembersBeside(SentinelPeer master)
     {
         List<SentinelPeer> members = [];
         foreach (MemberStatus member in node.Shard?.Status.Members ?? [])
         {
-            if (member.Node == master?.Node || !HostPort.TryParse(member.ApiAddress, out HostPort address)) continue;
+            if (member.Node == master.Node || !HostPort.TryParse(member.ApiAddress, out HostPort address)) continue;
             members.Add(new SentinelPeer(member.Node, address, Others.Any(other => other.Node == member.Node && other.IsDown)));
         }
 

@@ -10,8 +10,6 @@ internal static class SentinelCommands
     private const string Syntax = "GET-MASTER-ADDR-BY-NAME name \\| MASTERS \\| MASTER name \\| REPLICAS name \\| SLAVES name "
         + "\\| SENTINELS name \\| CKQUORUM name \\| MYID";
 
-    private const string NoMaster = "this node has no leader: ask another Sentinel";
-
     private static readonly string[] Shared =
         ["HELLO", "AUTH", "CLIENT", "PING", "ECHO", "QUIT", "RESET", "INFO", "SUBSCRIBE", "UNSUBSCRIBE", "PSUBSCRIBE", "PUNSUBSCRIBE"];
 
@@ -23,6 +21,17 @@ internal static class SentinelCommands
 
     /// <summary>Finds the commands by their names.</summary>
     public static CommandIndex<RedisCommand> ByName { get; } = new([Subcommands.WithHelp(Row), .. RedisCommands.All.Select(AtThisPort)]);
+
+    /// <summary>Ends a session at its handshake if there is no master. Its client then asks the next Sentinel.</summary>
+    /// <remarks>No reply has that effect on all clients. DESIGN.md has the table.</remarks>
+    public static async ValueTask EndIfNoMasterAsync(RedisSession session)
+    {
+        bool isHandshake = session.RowAt(session.Next)?.Name is "HELLO" or "AUTH" or "PING" or "ECHO";
+        if (!isHandshake || session.Subscriber is { Count: > 0 }) return;
+        session.Deadline.Start();
+        SentinelPeer? master = await session.Server.Sentinel!.FindMasterAsync(session.Deadline.MayStart).ConfigureAwait(false);
+        if (master is null) session.IsEnding = true;
+    }
 
     private static RedisCommand AtThisPort(RedisCommand command) =>
         Shared.Contains(command.Name) ? command
@@ -48,22 +57,27 @@ internal static class SentinelCommands
         ReplicaStatus? status = session.Server.Shard?.Status;
         switch (args.Text(1).ToUpperInvariant(), args.Count)
         {
-            case ("GET-MASTER-ADDR-BY-NAME", 3):
-                WriteAddress(isNamed ? master : null, reply);
-                break;
-            case ("MASTERS", 2):
-                reply.Array(master is null ? 0 : 1);
-                if (master is not null) WriteMaster(sentinel, master, status!, reply);
+            case ("GET-MASTER-ADDR-BY-NAME", 3) when !isNamed:
+                reply.NullArray();
                 break;
             case ("MASTER" or "REPLICAS" or "SLAVES" or "SENTINELS" or "CKQUORUM", 3) when !isNamed:
                 reply.Error($"ERR No such master with that name. The name here is {sentinel.Name} (--sentinel-name)");
                 break;
+            case ("GET-MASTER-ADDR-BY-NAME" or "MASTER" or "REPLICAS" or "SLAVES" or "SENTINELS", 3) or ("MASTERS", 2) when master is null:
+                session.IsEnding = true; // without a reply, as in EndIfNoMasterAsync
+                break;
+            case ("GET-MASTER-ADDR-BY-NAME", 3):
+                WriteAddress(master!, reply);
+                break;
+            case ("MASTERS", 2):
+                reply.Array(1);
+                WriteMaster(sentinel, master!, status!, reply);
+                break;
             case ("MASTER", 3):
-                if (master is null) reply.Error($"ERR {NoMaster}");
-                else WriteMaster(sentinel, master, status!, reply);
+                WriteMaster(sentinel, master!, status!, reply);
                 break;
             case ("REPLICAS", 3):
-                WriteReplicas(sentinel, master, reply);
+                WriteReplicas(sentinel, master!, reply);
                 break;
             case ("SLAVES", 3):
                 reply.Array(0); // DESIGN.md says why
@@ -74,7 +88,7 @@ internal static class SentinelCommands
                 foreach (SentinelPeer other in others) WriteRecord(other, other.RunId, "sentinel", [], reply);
                 break;
             case ("CKQUORUM", 3):
-                if (master is null) reply.Error($"NOQUORUM {NoMaster}");
+                if (master is null) reply.Error("NOQUORUM this node has no leader: ask another Sentinel");
                 else reply.Status("OK a majority of the voters follows the leader"u8);
                 break;
             case ("MYID", 2):
@@ -89,14 +103,8 @@ internal static class SentinelCommands
         }
     }
 
-    private static void WriteAddress(SentinelPeer? master, RespWriter reply)
+    private static void WriteAddress(SentinelPeer master, RespWriter reply)
     {
-        if (master is null)
-        {
-            reply.NullArray();
-            return;
-        }
-
         reply.Array(2);
         reply.Bulk(master.Address.Host);
         reply.Bulk($"{master.Address.Port}");
@@ -115,12 +123,11 @@ internal static class SentinelCommands
         WriteRecord(master, sentinel.Name, "master", more, reply);
     }
 
-    private static void WriteReplicas(NodeSentinel sentinel, SentinelPeer? master, RespWriter reply)
+    private static void WriteReplicas(NodeSentinel sentinel, SentinelPeer master, RespWriter reply)
     {
         List<SentinelPeer> replicas = sentinel.MembersBeside(master);
-        (string, string)[] more = master is null
-            ? [("master-link-status", "err")]
-            : [("master-link-status", "ok"), ("master-host", master.Address.Host), ("master-port", $"{master.Address.Port}")];
+        (string, string)[] more =
+            [("master-link-status", "ok"), ("master-host", master.Address.Host), ("master-port", $"{master.Address.Port}")];
         reply.Array(replicas.Count);
         foreach (SentinelPeer replica in replicas) WriteRecord(replica, $"{replica.Address}", "slave", more, reply);
     }
