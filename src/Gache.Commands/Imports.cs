@@ -10,6 +10,9 @@ namespace Gache.Commands;
 /// <summary>The command with which <c>gache import --follow</c> changes one shard. See Gache.Cli/Transfer/Follow/DESIGN.md.</summary>
 public static class Imports
 {
+    /// <summary>The code of the error if gache cannot give one command of a batch its effect. The command's index follows.</summary>
+    public const string NoReplay = "NOREPLAY";
+
     private const int FirstCommandAt = 6;
     private const int MaxTextBytes = 256 * 1024;
     private const int ShownKeyBytes = 200;
@@ -34,6 +37,28 @@ public static class Imports
         Traits = CommandTraits.Dangerous,
         Run = Execute,
     };
+
+    /// <summary>Runs a write that Redis has logged or replicated. Returns its error; null if it has none, or is refused.</summary>
+    public static RespError? Replay(CommandContext context, in RespArgs args, AppliedKeys keys)
+    {
+        if (CallableCommands.Find(args.Span(0)) is not { IsWrite: true } row) return "it is no write that gache has";
+        if (!row.Takes(args.Count)) return row.WrongCount;
+        foreach (int i in row.Keys.In(args))
+        {
+            if (CommandErrors.OfKey(context.Keys.Database, args[i].Length) is { } wrong) return wrong;
+            if (!context.Allows(KeyAccess.ReadWrite, args.Span(i))) return "gache keeps its own data under this prefix";
+        }
+
+        int from = context.Replies.Length;
+        keys.ShowsHeldDate = row.Group != CommandGroup.Streams; // those note the dates of deliveries, and set no expiry
+        context.IsReplay = true;
+        row.Run!(context, args);
+        (keys.ShowsHeldDate, context.IsReplay) = (false, false);
+        if (keys.IsRefused) return null;
+        RespError? error = context.IsErrorAt(from) ? context.Reply.LastError : null;
+        context.Replies.Truncate(from);
+        return error;
+    }
 
     private static int? SlotOf(in RespArgs args) =>
         Numbers.TryParse(args.Span(2), out long slot) && slot is >= 0 and < Slot.Count ? (int)slot : null;
@@ -107,15 +132,23 @@ public static class Imports
     /// <summary>Runs the commands of a batch. Each is its database, its length, and its arguments. Returns the first error.</summary>
     private static string? Apply(CommandContext context, in RespArgs args, AppliedKeys keys)
     {
-        for (int at = FirstCommandAt; at < args.Count && !keys.IsRefused;)
+        for (int at = FirstCommandAt, index = 0; at < args.Count && !keys.IsRefused; index++)
         {
             if (at + 2 >= args.Count || !Numbers.TryParse(args.Span(at + 1), out long count) || count < 1 || count > args.Count - at - 2)
                 return CommandErrors.Syntax;
             if (CommandErrors.OfDatabase(args.Span(at), out int database) is { } wrong) return wrong;
             RespArgs command = args.Slice(at + 2, (int)count);
             context.Keys = context.Keys.In(database);
-            if (Call(context, command, keys) is { } error)
-                return $"ERR {Shown(command, 0)} {Shown(command, 1)} cannot be applied: {error}";
+            context.HasChosenAmongEquals = false;
+            RespError? error = Replay(context, command, keys);
+            if (context.HasChosenAmongEquals) error ??= "the source may have chosen other members among equal ones";
+            if (error is not null)
+            {
+                bool isOfKey = error.Kind is ErrorKind.ValueTooLarge or ErrorKind.Unsupported || context.HasChosenAmongEquals;
+                string code = isOfKey ? string.Create(CultureInfo.InvariantCulture, $"{NoReplay} {index}") : "ERR";
+                return $"{code} {Shown(command, 0)} {Shown(command, 1)} cannot be applied: {error.Text}";
+            }
+
             at += 2 + (int)count;
         }
 
@@ -123,26 +156,6 @@ public static class Imports
 
         static string Shown(in RespArgs command, int index) =>
             index < command.Count ? Encoding.UTF8.GetString(command.Span(index)[..Math.Min(command[index].Length, ShownKeyBytes)]) : "";
-    }
-
-    private static string? Call(CommandContext context, in RespArgs args, AppliedKeys keys)
-    {
-        if (CallableCommands.Find(args.Span(0)) is not { IsWrite: true } row) return "it is no write that gache has";
-        if (!row.Takes(args.Count)) return row.WrongCount.Text;
-        foreach (int i in row.Keys.In(args))
-        {
-            if (CommandErrors.OfKey(context.Keys.Database, args[i].Length) is { } wrong) return wrong.Text;
-            if (!context.Allows(KeyAccess.ReadWrite, args.Span(i))) return "gache keeps its own data under this prefix";
-        }
-
-        int from = context.Replies.Length;
-        keys.ShowsHeldDate = row.Group != CommandGroup.Streams; // those note the dates of deliveries, and set no expiry
-        row.Run!(context, args);
-        keys.ShowsHeldDate = false;
-        if (keys.IsRefused) return null;
-        string? error = Replies.ErrorOf(context.Replies.Written.Span[from..]);
-        context.Replies.Truncate(from);
-        return error;
     }
 }
 

@@ -35,6 +35,43 @@ public sealed class ImportMarkTests
             Assert.Contains(reply, await client.AskLineAsync($"IMPORT {line}"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("ZPOPMIN z 7", "z", 7, 33)]
+    [InlineData("ZPOPMAX z 7", "z", 0, 33)]
+    [InlineData("ZMPOP 1 z MIN COUNT 25", "z", 25, 15)]
+    [InlineData("ZREMRANGEBYRANK z 0 -4", "z", 37, 3)]
+    [InlineData("ZREMRANGEBYLEX z - (HEADa17", "z", 7, 33)]
+    [InlineData("ZRANGESTORE to z 3 8", "to", 3, 6)]
+    [InlineData("ZRANGESTORE to z 3 30 REV", "to", 9, 28)]
+    [InlineData("ZRANGESTORE to z 1 1 BYSCORE LIMIT 15 10", "to", 15, 10)]
+    [InlineData("SORT z BY nosort LIMIT 5 20 STORE list", "list", 5, 20)]
+    public async Task A_replayed_command_chooses_long_members_as_Redis_does(string line, string result, int first, int count)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        string head = new('x', 230);
+        string[] members = [.. Enumerable.Range(10, 40).Select(i => $"{(i < 30 ? 'a' : 'b')}{head}{i}{new string('y', i % 3 * 20)}")];
+        await client.AskAsync(["ZADD", "z", .. members.SelectMany(static member => (string[])["1", member])]);
+        await client.AskAsync("IMPORT", "BEGIN", "0", "ann", "");
+        string command = line.Replace("HEADa", $"a{head}", StringComparison.Ordinal);
+        await client.AskLineAsync($"IMPORT APPLY 0 ann 1 - 0 {command.Split(' ').Length} {command}");
+
+        string expected = $"[{string.Join(' ', members.Skip(first).Take(count).Select(static member => $"\"{member}\""))}]";
+        Assert.Equal(expected, await client.AskLineAsync(result == "list" ? "LRANGE list 0 -1" : $"SORT {result} ALPHA"));
+    }
+
+    [Theory]
+    [InlineData("11 GEOSEARCHSTORE to g FROMLONLAT 13 52 BYRADIUS 1 km COUNT 1")]
+    [InlineData("7 SORT g BY w* ALPHA STORE to")]
+    public async Task A_batch_names_the_command_whose_choice_Redis_leaves_open(string command)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        await client.AskAsync("IMPORT", "BEGIN", "0", "ann", "");
+        string reply = await client.AskLineAsync($"IMPORT APPLY 0 ann 1 - 0 8 GEOADD g 13 52 a 13 52 b 0 {command}");
+        Assert.StartsWith($"-{Imports.NoReplay} 1 ", reply, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task No_key_or_field_expires_at_its_date_before_the_end()
     {

@@ -13,6 +13,13 @@ public static class LibraryHead
     /// <summary>Returns true if a text begins as a library does. No script for <c>EVAL</c> can.</summary>
     public static bool IsIn(ReadOnlySpan<byte> text) => Read(text, out _, out _) is null;
 
+    /// <summary>Returns the name of a library; it is empty if the text has none.</summary>
+    public static string NameOf(ReadOnlySpan<byte> text)
+    {
+        _ = Read(text, out string name, out _);
+        return name;
+    }
+
     /// <summary>Reads the line. Returns the error, or null.</summary>
     /// <param name="text">The library.</param>
     /// <param name="name">Its name.</param>

@@ -1,6 +1,7 @@
 using Gache.Commands.Scratch;
 using Gache.Commands.Types.SortedSets;
 using Gache.Store;
+using Gache.Store.Items;
 
 namespace Gache.Commands.Types.Geo;
 
@@ -22,6 +23,7 @@ internal sealed class GeoSearch(CommandContext context, GeoQuery query)
         if (set.Count > 0) search.Collect(set);
         Weighed[] order = MergeSort.Sort(context.Stored, search.found.Count, search.WeightOf);
         int count = (int)Math.Min(order.Length, query.Most);
+        if (count > 0 && count < order.Length) context.HasChosenAmongEquals |= order[count - 1].Weight == order[count].Weight;
         if (query.TargetAt > 0) search.Store(args[query.TargetAt], order, count, form);
         else search.Reply(order, count);
     }
@@ -38,7 +40,9 @@ internal sealed class GeoSearch(CommandContext context, GeoQuery query)
                 if (area.MetersIfInside(GeoPoint.Of(member.Score)) is not { } meters) continue;
                 names.Add(member.Name);
                 found.Add((member.Score, meters));
-                if (query.TakesAny && found.Count == query.Most) return;
+                if (!query.TakesAny || found.Count < query.Most) continue;
+                context.HasChosenAmongEquals |= member.Written.Length >= ItemName.KeptBytes;
+                return;
             }
         }
     }

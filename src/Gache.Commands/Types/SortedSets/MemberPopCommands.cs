@@ -89,7 +89,7 @@ internal static class MemberPopCommands
     {
         var range = new MemberRange(set, isHighest ? set.Count - count : 0, count);
         MemberReplies.Write(context, range.Read(isHighest), form);
-        RangeRemoval.Remove(context.Keys, key, range);
+        RangeRemoval.Remove(context, key, range);
         if (count > 0) context.Keys.Notify(KeyEvents.SortedSets, isHighest ? "zpopmax"u8 : "zpopmin"u8, key);
     }
 }

@@ -70,7 +70,7 @@ internal readonly record struct MemberRange(SortedSetItems Set, long First, long
     {
         if (!IsNameBound(min) || !IsNameBound(max)) return Fail(context, "ERR min or max not valid string range item");
         if (!SortedSetItems.TryOpen(context, key, out SortedSetItems set)) return null;
-        return RankOfBound(set, min, isMax: false) is { } first && RankOfBound(set, max, isMax: true) is { } end
+        return RankOfBound(context, set, min, isMax: false) is { } first && RankOfBound(context, set, max, isMax: true) is { } end
             ? Between(set, first, end)
             : Fail(context, new(
                 ErrorKind.Unsupported,
@@ -80,11 +80,11 @@ internal readonly record struct MemberRange(SortedSetItems Set, long First, long
 
     private static bool IsNameBound(ReadOnlySpan<byte> text) => text is [(byte)'(' or (byte)'[', ..] or [(byte)'-' or (byte)'+'];
 
-    private static long? RankOfBound(SortedSetItems set, ReadOnlySpan<byte> bound, bool isMax) => bound[0] switch
+    private static long? RankOfBound(CommandContext context, SortedSetItems set, ReadOnlySpan<byte> bound, bool isMax) => bound[0] switch
     {
         (byte)'-' => 0,
         (byte)'+' => set.Count,
-        _ => set.CountBelow(bound[1..], orEqual: isMax == (bound[0] == '[')),
+        _ => set.CountBelow(bound[1..], orEqual: isMax == (bound[0] == '['), context.IsReplay),
     };
 
     private static MemberRange Between(SortedSetItems set, long first, long end) => new(set, first, Math.Max(0, end - first));

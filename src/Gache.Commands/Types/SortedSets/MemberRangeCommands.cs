@@ -42,7 +42,7 @@ internal static class MemberRangeCommands
     private static CommandFunction Removing(RangeKind kind) => (context, in args) =>
     {
         if (MemberRange.Find(context, args[1], kind, args.Span(2), args.Span(3)) is not { } range) return;
-        RangeRemoval.Remove(context.Keys, args[1], range);
+        RangeRemoval.Remove(context, args[1], range);
         ReadOnlySpan<byte> name =
             kind == RangeKind.Ranks ? "zremrangebyrank"u8 : kind == RangeKind.Scores ? "zremrangebyscore"u8 : "zremrangebylex"u8;
         if (range.Count > 0) context.Keys.Notify(KeyEvents.SortedSets, name, args[1]);
@@ -61,9 +61,11 @@ internal static class MemberRangeCommands
     private static void Store(CommandContext context, in RespArgs args)
     {
         if (default(Query).Find(context, args, keyAt: 2) is not { } range) return;
+        (MemberRange middle, List<(byte[] Name, double Score)> ends) = ReplayedRange.Of(context, range);
         if (!SortedSetItems.TryCreate(context, args[1], range.Count, out SortedSetItems target)) return;
         var writer = new SortedSetWriter(context.Keys, target);
-        writer.Add(range);
+        writer.Add(middle);
+        foreach ((byte[] name, double score) in ends) writer.Add(name, score);
         writer.Finish();
         context.Keys.NotifyOfResult(KeyEvents.SortedSets, "zrangestore"u8, args[1]);
         context.Reply.Number(range.Count);

@@ -16,7 +16,15 @@ internal static class RangeRemoval
     private const int MemberBytes = 48;
 
     /// <summary>Removes the members of a range from the set of a key. The set must not be used afterwards.</summary>
-    public static void Remove(DatabaseKeys keys, ReadOnlyMemory<byte> key, MemberRange range)
+    public static void Remove(CommandContext context, ReadOnlyMemory<byte> key, MemberRange range)
+    {
+        (MemberRange middle, List<(byte[] Name, double Score)> ends) = ReplayedRange.Of(context, range);
+        RemoveRanks(context.Keys, key, middle);
+        if (ends.Count == 0 || context.Keys.IsRefused || !SortedSetItems.TryOpen(context, key, out SortedSetItems rest)) return;
+        foreach ((byte[] name, _) in ends) rest.Remove(name);
+    }
+
+    private static void RemoveRanks(DatabaseKeys keys, ReadOnlyMemory<byte> key, MemberRange range)
     {
         (SortedSetItems set, long first, long count) = range;
         if (count == 0) return;

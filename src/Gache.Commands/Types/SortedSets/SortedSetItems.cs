@@ -105,8 +105,11 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     }
 
     /// <summary>Counts the members with a lower name, and perhaps the same one. Names must rise with the ranks, as in Redis.</summary>
+    /// <param name="name">The name.</param>
+    /// <param name="orEqual">True to count the same name, too.</param>
+    /// <param name="isReplay">True if the result is a rank of Redis, for a <see cref="ReplayedRange"/>. It is never null then.</param>
     /// <returns>Null if they are no neighbours, because long names with the same beginning are in the order of their hashes.</returns>
-    public long? CountBelow(ReadOnlySpan<byte> name, bool orEqual)
+    public long? CountBelow(ReadOnlySpan<byte> name, bool orEqual, bool isReplay)
     {
         if (Count == 0) return 0;
         if (name.Length <= ItemName.KeptBytes) return CountKeysBelow(name, orEqual);
@@ -119,7 +122,7 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
             if (!member.Written.StartsWith(beginning)) break;
             keys.Spend(2L * member.Rest.Length);
             if (member.Name.SequenceCompareTo(name) >= (orEqual ? 1 : 0)) hasMetHigher = true;
-            else if (hasMetHigher) return null;
+            else if (hasMetHigher && !isReplay) return null;
             else below++;
         }
 

@@ -84,8 +84,16 @@ internal static class SortCommands
         }
         else if (size.Kind == ValueKind.SortedSet && SortedSetItems.TryOpen(context, key, out SortedSetItems sorted))
         {
-            foreach (ScoredMember one in sorted.Read(isBackwards ? size.Count - 1 - skipped : skipped, count, isBackwards))
-                elements.Add(one.Name);
+            var range = new MemberRange(sorted, isBackwards ? size.Count - skipped - count : skipped, count);
+            if (context.IsReplay)
+            {
+                IEnumerable<byte[]> names = ReplayedRange.Of(context, range).SortNames();
+                foreach (byte[] name in isBackwards ? names.Reverse() : names) elements.Add(name);
+            }
+            else
+            {
+                foreach (ScoredMember one in range.Read(isBackwards)) elements.Add(one.Name);
+            }
         }
         else if (size.Kind == ValueKind.Set && context.TryOpen(key, ValueKind.Set, out Collection? set))
         {
@@ -115,6 +123,9 @@ internal static class SortCommands
 
         if (!areNumbers) return context.Fail("ERR One or more scores can't be converted into double");
         order = MergeSort.Sort(context.Stored, order, (a, b) => options.IsDescending ? texts.Compare(b, a) : texts.Compare(a, b));
+        for (int i = 1; context.IsReplay && texts != elements && i < order.Length && !context.Keys.IsRefused; i++)
+            context.HasChosenAmongEquals |= texts.Compare(order[i - 1].Index, order[i].Index) == 0;
+
         return true;
     }
 
