@@ -3,9 +3,7 @@ using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Follow;
-using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
-using Gache.Primitives.Files;
 
 namespace Gache.Cli.Transfer;
 
@@ -17,7 +15,7 @@ internal static class ImportCommand
     {
         var file = new Argument<string?>("FILE")
         {
-            Description = "dump.rdb, a backup, or JSON of gache export, etcdctl or consul; also with gzip; - is stdin",
+            Description = "dump.rdb, appendonlydir, a backup, JSON of gache export, etcdctl or consul; - is stdin",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var from = new Option<string?>("--from")
@@ -65,25 +63,12 @@ internal static class ImportCommand
             Action<string>? confirm = parse.GetValue(live.Mirror) ? question => live.Confirm(parse, terminal, question) : null;
             return options.RunAsync(parse, terminal, clock, url, writesFile: false, (run, gache, redis) =>
             {
-                using FileStream? opened = path is null or "-" ? null : Open(path);
                 if (parse.GetValue(live.Follow)) run.Follow(redis!, gache, confirm);
                 else if (confirm is not null) run.Mirror(redis!, gache, confirm);
                 else if (redis is not null) run.Move(redis, gache);
-                else run.Move(opened ?? terminal.InputBytes, parse.GetValue(leaseTtl), parse.GetValue(downtime), gache);
+                else run.Move(path!, terminal.InputBytes, parse.GetValue(leaseTtl), parse.GetValue(downtime), gache);
             });
         });
         return command;
-    }
-
-    private static FileStream Open(string path)
-    {
-        try
-        {
-            return UserFile.OpenRead(path);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw new TransferException($"{path} cannot be read: {failure.Message}");
-        }
     }
 }

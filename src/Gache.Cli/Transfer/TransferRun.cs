@@ -34,7 +34,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     public void ExportRdb(RespEndpoint from, Action<ReadOnlySpan<byte>> write)
     {
         using RespSession source = RespSession.Open(from, clock);
-        if (ServerLibraries.Read(source).Count > 0) report.Warn("the file cannot hold functions: use FUNCTION DUMP and FUNCTION RESTORE");
+        if (ServerLibraries.Read(source) is [_, ..]) report.Warn("the file cannot hold functions: use FUNCTION DUMP and FUNCTION RESTORE");
         RdbExport.Write(KeysOf(source), write, report, clock);
     }
 
@@ -75,8 +75,8 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         using RespSession target = RespSession.Open(to, clock);
         try
         {
-            using var run = new FollowRun(from, source, target, selection, mayRemove: confirm is not null, report, clock);
-            run.Run(LimitsOf(target));
+            using var run = new FollowRun(from, source, target, selection, LimitsOf(target), mayRemove: confirm is not null, report, clock);
+            run.Run();
         }
         catch (ImportEndedException)
         {
@@ -85,14 +85,16 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     }
 
     /// <summary>Moves the keys of a file to a server, or compares them.</summary>
-    /// <param name="file">The file.</param>
+    /// <param name="path">The file or folder; <c>-</c> is stdin.</param>
+    /// <param name="stdin">The standard input.</param>
     /// <param name="leaseTtl">The time to live for keys with a lease of etcd; null leaves them out.</param>
     /// <param name="countsDowntime">True if the time since a backup counts against each time to live.</param>
     /// <param name="to">The server.</param>
-    public void Move(Stream file, TimeSpan? leaseTtl, bool countsDowntime, RespEndpoint to)
+    public void Move(string path, Stream stdin, TimeSpan? leaseTtl, bool countsDowntime, RespEndpoint to)
     {
+        using InputFiles input = InputFiles.Open(path, stdin, report);
         using RespSession target = RespSession.Open(to, clock);
-        var reader = new KeyFile(file, report, clock)
+        var reader = new KeyFile(input, report, clock)
         {
             LeaseExpiresAt = (clock.GetUtcNow() + leaseTtl)?.ToUnixTimeMilliseconds(),
             CountsDowntime = countsDowntime,
@@ -104,10 +106,9 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
 
     private void MoveLibraries(RespSession source, RespSession target)
     {
-        List<byte[]> libraries = ServerLibraries.Read(source);
-        if (libraries.Count > 0 && !target.IsGache && target.FindShards().Length > 1)
-            report.Warn("each primary of a Redis Cluster needs the functions: use FUNCTION DUMP and FUNCTION RESTORE");
-        else ServerLibraries.Deliver(libraries, target, mode, overwrites || report.IsMirror, report);
+        if (ServerLibraries.Read(source) is not { } libraries) return;
+        ServerLibraries.Deliver(libraries, target, mode, overwrites || report.IsMirror, report);
+        if (!target.IsGache || report.IsMirror) ServerLibraries.NameOthers(libraries, target, report);
     }
 
     private IEnumerable<SourceKey> KeysOf(RespSession source) =>
@@ -160,7 +161,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         if (target.IsGache) keys = keys.Select(LimitsOf(target).Check);
         if (mode == TransferMode.Verify)
         {
-            var comparison = new KeyComparison(target, clock, report);
+            var comparison = new KeyComparison(target, clock, report) { MayFollowRedis = target.IsGache && source?.IsGache is not true };
             IEnumerable<KeyDigest> digests = keys.Select(DigestOf).OfType<KeyDigest>();
             foreach (List<KeyDigest> batch in ReadAhead.InBatches(digests, static digest => digest.Key.Name.Length))
                 comparison.Compare(batch);

@@ -82,6 +82,56 @@ public sealed class DumpAndBackupTests
         Assert.Equal(":7", await target.Client.AskLineAsync("FCALL f 0"));
     }
 
+    [Theory]
+    [InlineData("l", "", "the target has other code", 0)]
+    [InlineData("l", "--dry-run", "the target has other code", 0)]
+    [InlineData("l", "--overwrite", null, 1)]
+    [InlineData("other", "--overwrite", "name=other\" is only in the target", 1)]
+    public async Task An_export_does_not_end_well_while_Redis_has_old_functions(string old, string option, string? error, int loads)
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        await rig.Client.AskAsync("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 7 end)");
+        string listed = ScriptedRedis.ArrayOf(ScriptedRedis.ArrayOf("+library_code", ScriptedRedis.Bulk($"#!lua name={old}\n--old")));
+        using var redis = new ScriptedRedis();
+        redis.Replace = line => line.Split(' ') switch
+        {
+            ["FUNCTION", "LIST", ..] => listed,
+            ["FUNCTION", "LOAD", "REPLACE", ..] => $":{Interlocked.Decrement(ref loads)}",
+            _ => null,
+        };
+
+        string[] options = ["--to", $"127.0.0.1:{redis.Port}", .. option.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
+        TransferResult export = await rig.ExportAsync(options);
+        Assert.Contains(error ?? "", export.Errors, StringComparison.Ordinal);
+        Assert.Equal((error is null ? 0 : 1, 0), (export.ExitCode, loads));
+    }
+
+    [Fact]
+    public async Task A_comparison_accepts_only_those_differences_of_consumers_that_Redis_does_not_replicate()
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        await rig.Client.AskLinesAsync("XADD x 1-1 f v", "XGROUP CREATE x g 0", "XREADGROUP GROUP g one STREAMS x >");
+        string file = (await rig.ExportAsync()).Lines;
+        await rig.Client.AskLinesAsync("XGROUP CREATECONSUMER x g two", "XREADGROUP GROUP g one STREAMS x 0");
+        TransferResult idle = await rig.ImportAsync(file, "--verify");
+        Assert.Equal((0, "equal=1"), (idle.ExitCode, idle.Counts));
+        Assert.Contains("counts of deliveries", idle.Errors, StringComparison.Ordinal);
+
+        await rig.Client.AskLineAsync("XCLAIM x g two 0 1-1");
+        Assert.Equal("different=1", (await rig.ImportAsync(file, "--verify")).Counts);
+    }
+
+    [Theory]
+    [InlineData("volatile-ttl", "--evict volatile-lru: the source evicts by volatile-ttl")]
+    [InlineData("allkeys-lru", "--evict with the prefixes")]
+    public async Task A_dry_run_advises_the_eviction_that_fits_the_source(string policy, string advice)
+    {
+        await using TransferRig rig = await TransferRig.StartAsync();
+        using var redis = new ScriptedRedis { Status = () => $"maxmemory:1000 maxmemory_policy:{policy}" };
+        string[] args = ["import", "--from", $"127.0.0.1:{redis.Port}", "--dry-run", "--at", $"127.0.0.1:{rig.Port}"];
+        Assert.Contains(advice, (await TransferRig.RunAsync([], args)).Output, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_key_that_a_scan_repeats_is_in_the_file_once()
     {

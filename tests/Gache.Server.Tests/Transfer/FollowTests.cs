@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
+using Gache.Cli.Transfer.Follow;
 using Gache.EndToEnd.Harness;
 using Gache.Server.Tests.Redis;
 using Xunit;
@@ -88,6 +89,60 @@ public sealed class FollowTests
         await UntilAsync(following, async () => await client.AskLineAsync("EXISTS h") == ":1");
         Assert.Equal((0, 0), ((await ImportAsync(at, "--finish")).ExitCode, (await following).ExitCode));
         Assert.Equal([":-1", ":4000000000000", "\"v\""], await client.AskLinesAsync("TTL a", "PEXPIRETIME b", "HGET h f"));
+    }
+
+    [Fact]
+    public async Task Keys_over_a_limit_are_named_and_hold_up_the_end_only_while_they_exist_also_after_a_restart()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards, static old => old with { MaxValueBytes = 4_096 });
+        using RespClient client = await node.ConnectAsync();
+        string at = $"127.0.0.1:{node.Node.EndPoint.Port}", name = new('k', 70_000), half = new('v', 3_000), large = half + half;
+        string writes = Encode(
+            $"SET {name}1 1", $"DEL {name}1", $"SET {name}2 1", $"SET {name}3 v", $"RENAME {name}3 a", // the source has a and b
+            "MULTI", $"APPEND b {half}", $"APPEND b {half}", "INCR n", "EXEC", "SETRANGE b 0 x",
+            $"SET c {large}", "SET c 1 XX", "INCR c", $"RPUSH d {large}", "LPOP d", "SELECT 20", "SET e 1", "FLUSHDB");
+        string listed = $"{name}2";
+        using var redis = new ScriptedRedis { Status = () => $"master_replid:id master_repl_offset:{writes.Length}" };
+        redis.Replace = line => line.Split(' ') switch
+        {
+            ["REPLCONF", "ACK", _] => ScriptedRedis.Silence,
+            ["REPLCONF", ..] => "+OK",
+            ["PSYNC", "?", "-1"] => Snapshot + writes[..^2],
+            ["PSYNC", ..] => "+CONTINUE id",
+            ["SCAN", ..] => ScriptedRedis.ArrayOf("+0", ScriptedRedis.ArrayOf(ScriptedRedis.Bulk(Volatile.Read(ref listed)))),
+            _ => null,
+        };
+        string[] follow = ["--from", $"127.0.0.1:{redis.Port}", "--follow"];
+
+        Task<TransferResult> first = ImportAsync(at, follow);
+        await UntilAsync(first, async () => await client.AskLineAsync("GET c") == "\"2\"");
+        Assert.Contains("the key has 70001 bytes", (await ImportAsync(at, "--finish")).Errors, StringComparison.Ordinal);
+        Task<TransferResult> second = ImportAsync(at, follow);
+        Assert.Contains("key \"b\" in database 0 is left out", (await first).Errors, StringComparison.Ordinal);
+        await client.AskLinesAsync("DEL a", "DEL b"); // the first process has copied them, but they may have changed since
+        Assert.Contains("the key has 70001 bytes", (await ImportAsync(at, "--finish")).Errors, StringComparison.Ordinal);
+
+        Volatile.Write(ref listed, "a");
+        Assert.Equal((0, 0), ((await ImportAsync(at, "--finish")).ExitCode, (await second).ExitCode));
+        Assert.Equal(["[\"v\" \"v\" \"2\" \"1\"]", ":0"], await client.AskLinesAsync("MGET a b c n", "EXISTS d"));
+    }
+
+    [Fact]
+    public void A_note_with_too_many_lost_keys_asks_for_a_new_copy()
+    {
+        var note = new ImportNote("source", "keys", "layout") { Positions = { ["primary"] = new SourcePosition("id", 7, 0) } };
+        Lose(0, 10);
+        Assert.Equal((1, 10), Reread());
+        Lose(10, 200);
+        Assert.Equal((0, 0), Reread());
+
+        void Lose(int first, int count)
+        {
+            foreach (int i in Enumerable.Range(first, count))
+                note.Lost.Filter(SourceCommand.Removal(0, Encoding.ASCII.GetBytes($"{i,1000}"), "it is too large"), []);
+        }
+
+        (int, int) Reread() => ImportNote.Parse(note.Encode()) is { } read ? (read.Positions.Count, read.Lost.All.Count()) : (-1, -1);
     }
 
     [Theory]

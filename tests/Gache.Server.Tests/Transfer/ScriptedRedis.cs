@@ -54,7 +54,13 @@ internal sealed class ScriptedRedis : IDisposable
             while (await reader.ReadLineAsync() is { } head)
             {
                 string[] words = new string[int.Parse(head[1..], CultureInfo.InvariantCulture)];
-                for (int i = 0; i < 2 * words.Length; i++) words[i / 2] = (await reader.ReadLineAsync())!;
+                for (int i = 0; i < words.Length; i++)
+                {
+                    char[] word = new char[int.Parse((await reader.ReadLineAsync())![1..], CultureInfo.InvariantCulture) + 2];
+                    await reader.ReadBlockAsync(word);
+                    words[i] = new string(word)[..^2];
+                }
+
                 string reply = Replace(string.Join(' ', words)) ?? ReplyTo(words);
                 HasScanned |= words[0] == "SCAN";
                 if (reply.Length == 0) return;

@@ -6,7 +6,8 @@ namespace Gache.Cli.Transfer.Files;
 /// <summary>The first bytes of a file, which show its format, and all its bytes. Both are unpacked if the file has gzip.</summary>
 internal sealed record FileStart(byte[] Head, Stream Whole)
 {
-    private const int HeadBytes = 8;
+    /// <summary>Enough for the notes with which Redis begins an RDB file.</summary>
+    private const int HeadBytes = 128;
 
     /// <summary>Reads the start of a stream, which need not seek.</summary>
     public static FileStart Read(Stream file)

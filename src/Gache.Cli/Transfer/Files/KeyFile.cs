@@ -1,3 +1,4 @@
+using Gache.Cli.Transfer.Files.AppendOnly;
 using Gache.Cli.Transfer.Model;
 using Gache.Rdb;
 using Gache.Store.Backups;
@@ -5,10 +6,10 @@ using Gache.Store.Backups;
 namespace Gache.Cli.Transfer.Files;
 
 /// <summary>Finds out the format of a file, and reads its keys.</summary>
-/// <param name="file">The file or pipe.</param>
+/// <param name="input">The file or pipe, or the files of an append-only folder.</param>
 /// <param name="report">Gets warnings and bad lines.</param>
 /// <param name="clock">The clock for times to live.</param>
-internal sealed class KeyFile(Stream file, TransferReport report, TimeProvider clock)
+internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvider clock)
 {
     /// <summary>The message for <c>--count-downtime</c> with another source than a backup.</summary>
     public const string DowntimeNeedsBackup = "--count-downtime is for a backup of gache. Other sources have dates, which always count";
@@ -17,6 +18,8 @@ internal sealed class KeyFile(Stream file, TransferReport report, TimeProvider c
 
     /// <summary><c>redis-cli --rdb -</c> leaves the server's mark of so many hexadecimal digits behind the end.</summary>
     private const int EndMarkBytes = 40;
+
+    private readonly Stream file = input.All[0].Content;
 
     /// <summary>The expiry for keys with a lease of etcd, in milliseconds since 1970; null leaves them out.</summary>
     public long? LeaseExpiresAt { get; init; }
@@ -39,8 +42,9 @@ internal sealed class KeyFile(Stream file, TransferReport report, TimeProvider c
             FileStart start = FileStart.Read(file);
             if (BackupReader.Recognizes(start.Head)) return ReadBackup(file.CanSeek ? null : Spool(start.Whole), selection);
             if (CountsDowntime) throw new TransferException(DowntimeNeedsBackup, ToolExitCode.Usage);
-            IEnumerable<SourceKey> keys = RdbReader.Recognizes(start.Head)
-                ? ReadRdb(file.CanSeek ? CheckRdb() : start.Whole, selection)
+            bool isAppendOnly = input.Manifest is not null || AppendOnlyFile.Recognizes(start.Head);
+            IEnumerable<SourceKey> keys = isAppendOnly ? ReadAppendOnly(file.CanSeek ? null : Spool(start.Whole), selection)
+                : RdbReader.Recognizes(start.Head) ? ReadRdb(file.CanSeek ? CheckRdb() : start.Whole, selection)
                 : new KeyFileReader(TextBytes.Open(start), report, LeaseExpiresAt).ReadAll();
             return keys.Where(selection.Has);
         }
@@ -83,6 +87,15 @@ internal sealed class KeyFile(Stream file, TransferReport report, TimeProvider c
         foreach (SourceKey key in new BackupKeys(() => Rewind(copy), clock, CountsDowntime).Read(selection)) yield return Comparable(key);
     }
 
+    private IEnumerable<SourceKey> ReadAppendOnly(FileStream? copy, KeySelection selection)
+    {
+        using FileStream? owned = copy;
+        List<AppendOnlyFile> files = [.. input.All.Select((one, i) => new AppendOnlyFile(one.Name, (i == 0 ? copy : null) ?? one.Content))];
+        var keys = new AppendOnlyKeys(files, hasManifest: input.Manifest is not null, report, clock);
+        foreach (SourceKey key in keys.ReadAll()) yield return Comparable(key);
+        TakeLibraries(keys.Libraries, selection);
+    }
+
     /// <summary>Finds damage before any key is written: a further import would skip a wrong key. Returns the file from its start.</summary>
     private Stream CheckRdb()
     {
@@ -99,9 +112,13 @@ internal sealed class KeyFile(Stream file, TransferReport report, TimeProvider c
         var keys = new RdbKeys(whole, Name) { OnKeyCount = takesAll ? count => report.ExpectedKeys += count : null };
         foreach (SourceKey key in keys.ReadAll()) yield return Comparable(key);
         CheckEnd(keys);
-        if (keys.Notes.GetValueOrDefault("aof-base") == 1) report.Warn("this is the base of an append-only file, without later writes");
-        if (takesAll) Libraries = keys.Libraries;
-        else if (keys.Libraries.Count > 0) report.Warn("the file's functions are left out, because --prefix or --db chooses keys");
+        TakeLibraries(keys.Libraries, selection);
+    }
+
+    private void TakeLibraries(List<byte[]> libraries, KeySelection selection)
+    {
+        if (selection is { Prefix: [], Database: null }) Libraries = libraries;
+        else if (libraries.Count > 0) report.Warn("the file's functions are left out, because --prefix or --db chooses keys");
     }
 
     private void CheckEnd(RdbKeys keys)

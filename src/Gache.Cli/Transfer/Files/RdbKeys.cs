@@ -20,6 +20,9 @@ internal sealed class RdbKeys(Stream file, string name)
     /// <summary>Gets the number of keys that the file announces for each database.</summary>
     public Action<long>? OnKeyCount { get; init; }
 
+    /// <summary>The number of bytes that were decoded.</summary>
+    public long Offset => reader.Offset;
+
     /// <summary>Returns the keys. One of a type that gache lacks throws a <see cref="BadKeyException"/> from its items.</summary>
     /// <exception cref="TransferException">The rest cannot be read. The items of a key may throw this, too.</exception>
     public IEnumerable<SourceKey> ReadAll()

@@ -1,7 +1,6 @@
 using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
-using Gache.Cli.Transfer.Servers;
 
 namespace Gache.Cli.Transfer.Follow;
 
@@ -14,6 +13,9 @@ internal abstract record SourceEvent
     /// <summary>A part of a key in a snapshot, and the commands that write it.</summary>
     public sealed record SnapshotPart(KeyPart Part, List<SourceCommand> Commands) : SourceEvent;
 
+    /// <summary>A key in a snapshot that gache cannot store. Some of its parts may have come before.</summary>
+    public sealed record SnapshotLoss(SourceCommand Loss) : SourceEvent;
+
     /// <summary>Commands that take effect together, and the position after them. The first one of a history ends its snapshot.</summary>
     public sealed record Change(List<SourceCommand> Commands, SourcePosition Position) : SourceEvent;
 }
@@ -24,14 +26,13 @@ internal abstract record SourceEvent
 /// <param name="deliver">Gets the events in their order, some at a time. It may block.</param>
 internal sealed class ChangeReader(KeySelection selection, TargetLimits limits, Action<List<SourceEvent>> deliver)
 {
-    private const long MaxTransactionBytes = 1 << 30;
     private const int BytesOfEvent = 64;
 
     private List<SourceEvent> events = [];
     private long bytes;
 
     /// <summary>Reads a history until that is disposed.</summary>
-    /// <exception cref="TransferException">It holds something that cannot come over.</exception>
+    /// <exception cref="TransferException">It is damaged.</exception>
     public void Read(SourceHistory history)
     {
         try
@@ -45,12 +46,12 @@ internal sealed class ChangeReader(KeySelection selection, TargetLimits limits, 
         }
         catch (IOException failure)
         {
-            throw new TransferException($"the changes of the source cannot be read: {failure.Message}");
+            throw new TransferException($"the changes of the source cannot be read: {failure.Message}. {TargetShard.StartAnew}");
         }
     }
 
-    private static void Refuse(SourceKey key, string reason) =>
-        throw new TransferException($"key {TransferReport.Quote(key.Name)} in database {key.Database} cannot come over: {reason}");
+    private void Lose(SourceKey key, string reason) =>
+        Add(new SourceEvent.SnapshotLoss(SourceCommand.Removal(key.Database, key.Name, reason)), key.Name.Length);
 
     /// <summary>Delivers the keys, and returns the commands that load the functions.</summary>
     private List<SourceCommand> ReadSnapshot(Spool snapshot)
@@ -58,11 +59,8 @@ internal sealed class ChangeReader(KeySelection selection, TargetLimits limits, 
         Add(new SourceEvent.SnapshotBegins(), KeyPart.MaxBytes);
         var file = new RdbKeys(snapshot, "the snapshot of the source");
         IEnumerable<SourceKey> keys = file.ReadAll().Where(selection.Has).Select(limits.Check);
-        foreach (KeyPart part in keys.SelectMany(static key => KeyPart.Split(key, Refuse)))
-        {
-            List<SourceCommand> commands = [.. PartCommands.AsPlainCommands(part).Select(one => new SourceCommand(part.Key.Database, one))];
-            Add(new SourceEvent.SnapshotPart(part, commands), part.Bytes);
-        }
+        foreach (KeyPart part in keys.SelectMany(key => KeyPart.Split(key, Lose)))
+            Add(new SourceEvent.SnapshotPart(part, [.. SourceCommand.Writing(part)]), part.Bytes);
 
         return [.. file.Libraries.Select(static code => new SourceCommand(0, "FUNCTION"u8.ToArray(), "LOAD"u8.ToArray(), code))];
     }
@@ -71,23 +69,13 @@ internal sealed class ChangeReader(KeySelection selection, TargetLimits limits, 
     {
         history.Changes.BeforeWait = Deliver;
         using var input = new RespLink(history.Changes);
-        List<SourceCommand> commands = [];
-        (int database, bool isInTransaction, long size) = (history.Start.Database, false, 0);
+        var reader = new TransactionReader(input, history.Start.Database);
         while (true)
         {
-            RespValue value = input.ReadUnasked();
-            if (value.Error == RespValue.TooLarge || size > MaxTransactionBytes)
-                throw new TransferException($"a command or a transaction of the source is too large. {TargetShard.StartAnew}");
-            if (value.Items.Length == 0) throw new IOException("it has sent something that is no command");
-            var command = new SourceCommand(database, [.. value.Items.Select(static item => item.Bytes)]);
-            size += command.Bytes;
-            if (command.Name == "SELECT") database = (int)command.NumberAt(1);
-            else if (command.Name is "MULTI" or "EXEC") isInTransaction = command.Name == "MULTI";
-            else if (!command.IsWithoutEffect) commands.Add(command);
-            if (isInTransaction) continue;
+            List<SourceCommand> commands = reader.Read();
             SourcePosition start = history.Start;
-            Add(new SourceEvent.Change(commands, new SourcePosition(start.Id, start.Offset + input.ReadBytes, database)), size);
-            (commands, size) = ([], 0);
+            var position = new SourcePosition(start.Id, start.Offset + input.ReadBytes, reader.Database);
+            Add(new SourceEvent.Change(commands, position), reader.Bytes);
         }
     }
 

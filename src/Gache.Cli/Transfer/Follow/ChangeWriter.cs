@@ -10,15 +10,16 @@ namespace Gache.Cli.Transfer.Follow;
 /// <param name="target">gache.</param>
 /// <param name="shards">Its shards, which this process has taken over.</param>
 /// <param name="selection">The keys.</param>
+/// <param name="limits">Finds the commands that gache cannot take.</param>
 /// <param name="report">Counts the keys.</param>
 /// <param name="poll">Is called now and then during a long removal. It may commit.</param>
-internal sealed class ChangeWriter(RespSession target, List<TargetShard> shards, KeySelection selection, TransferReport report, Action poll)
+internal sealed class ChangeWriter(
+    RespSession target, List<TargetShard> shards, KeySelection selection, TargetLimits limits, TransferReport report, Action poll)
 {
     /// <summary>The message if a cluster has changed its shards.</summary>
     public const string SlotsMoved = "slots of the source have moved. When the move has ended, run the command again";
 
-    /// <summary>A batch of this size takes the leader some milliseconds, so it does not stop the shard.</summary>
-    private const int FullBatchBytes = 128 * 1024;
+    private const int MaxCommandBytes = 24 << 20;
 
     private long uncommittedKeys;
 
@@ -30,8 +31,9 @@ internal sealed class ChangeWriter(RespSession target, List<TargetShard> shards,
     {
         if (next is SourceEvent.Change change) AddChange(primary, change);
         else if (next is SourceEvent.SnapshotPart part) AddPart(primary, part);
+        else if (next is SourceEvent.SnapshotLoss(var loss)) ShardOf(primary, loss.Database, loss.Arguments[1]).Add(loss);
         else BeginSnapshot(primary);
-        if (shards.Exists(static shard => shard.BatchBytes >= FullBatchBytes)) Commit();
+        if (shards.Exists(static shard => shard.IsFull)) Commit();
     }
 
     /// <summary>Commits all batches.</summary>
@@ -91,24 +93,44 @@ internal sealed class ChangeWriter(RespSession target, List<TargetShard> shards,
         if (!reachesOtherDatabases && !HasDatabase(command.Database)) return false;
         if (command.IsFlush)
         {
-            if (reachesOtherDatabases) Remove(primary, selection, behind);
-            else if (command.Database < Databases.Count) Remove(primary, selection with { Database = command.Database }, behind);
+            Remove(primary, reachesOtherDatabases ? selection : selection with { Database = command.Database }, behind);
             return true;
         }
 
-        List<(int Database, byte[] Name, bool IsWritten)> keys = command.FindKeys();
+        List<CommandKey> keys = command.FindKeys();
         if (!keys.Exists(key => key.IsWritten && IsSelected(key))) return false;
-        bool hasPatterns = command.Name == "SORT" && Math.Max(command.Find(2, "BY"), command.Find(2, "GET")) > 0;
-        if (!keys.TrueForAll(IsSelected) || (hasPatterns && selection.Prefix is not []))
+        if (!keys.TrueForAll(IsSelected) || (command.HasPatterns && selection.Prefix is not []))
             throw command.Refusal("it also uses keys outside --prefix or --db");
-        if (keys.Exists(static key => key.Database is < 0 or >= Databases.Count)) throw command.Refusal("gache has no such database");
+        if (!command.IsRemoval && FindFault(command, keys) is { } fault)
+        {
+            foreach (SourceCommand removal in command.GiveUp(fault))
+                if (ShardOf(primary, removal.Database, removal.Arguments[1]) is var owner && behind.Contains(owner)) owner.Add(removal);
+
+            return true;
+        }
+
         TargetShard shard = ShardOf(primary, keys[0].Database, keys[0].Name);
         if (keys.Skip(1).Any(key => ShardOf(primary, key.Database, key.Name) != shard))
             throw command.Refusal("its keys belong to several shards of gache");
         if (behind.Contains(shard)) shard.Add(command);
         return true;
 
-        bool IsSelected((int Database, byte[] Name, bool IsWritten) key) => HasDatabase(key.Database) && selection.HasPrefix(key.Name);
+        bool IsSelected(CommandKey key) => HasDatabase(key.Database) && selection.HasPrefix(key.Name);
+    }
+
+    /// <summary>Returns the limit that a command surely breaks, or null. The shard finds the others, but each costs a batch.</summary>
+    private string? FindFault(SourceCommand command, List<CommandKey> keys)
+    {
+        foreach (CommandKey key in keys)
+        {
+            if (TargetLimits.FaultOfName(key.Database, key.Name) is { } fault)
+                return keys.Count == 1 ? fault : $"{command.Name} has used {LostKey.Of(key.Database, key.Name).Describe()}: {fault}";
+        }
+
+        if (command.SetsPackedString) return TargetLimits.PackedString;
+        if (command.Name != "RESTORE" && limits.FaultOfArgument(command.Arguments.Max(static one => one.Length)) is { } tooLarge)
+            return tooLarge;
+        return command.Bytes > MaxCommandBytes ? $"one {command.Name} has more than {MaxCommandBytes >> 20} MiB" : null;
     }
 
     /// <summary>Functions belong to no shard. So they are changed beside the batches, in a form that may be repeated.</summary>
@@ -129,12 +151,16 @@ internal sealed class ChangeWriter(RespSession target, List<TargetShard> shards,
     private void Remove(SourcePrimary primary, KeySelection keys, List<TargetShard> from)
     {
         Commit();
+        foreach (TargetShard shard in from)
+            shard.Note.Lost.Forget(key => primary.Slots.Contains(key.Slot) && (keys.Database ?? key.Database) == key.Database);
+
+        if (keys.Database >= Databases.Count) return;
         foreach (KeyPage page in new KeyScanner(target).Scan(keys))
         {
             foreach (byte[] name in page.Names.Where(one => primary.Slots.Contains(Slot.Of(one))))
             {
                 TargetShard shard = ShardOf(primary, page.Place.Database, name);
-                if (from.Contains(shard)) shard.Add(new SourceCommand(page.Place.Database, "DEL"u8.ToArray(), name));
+                if (from.Contains(shard)) shard.Add(SourceCommand.Removal(page.Place.Database, name));
             }
 
             Commit();
@@ -147,7 +173,7 @@ internal sealed class ChangeWriter(RespSession target, List<TargetShard> shards,
     private TargetShard ShardOf(SourcePrimary primary, int database, byte[] name)
     {
         if (!primary.Slots.Contains(Slot.Of(name))) throw new TransferException(SlotsMoved);
-        int slot = Databases.SlotOf(database, name);
+        int slot = Databases.SlotOf(database is >= 0 and < Databases.Count ? database : 0, name);
         return shards.Find(shard => shard.Slots.Contains(slot))!;
     }
 }

@@ -14,6 +14,7 @@ internal sealed class FollowRun : IDisposable
     private const int MaxStoredSamples = 128;
 
     private const int MaxWaitingDeliveries = 8;
+    private const int MaxNamedLosses = 100;
 
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan StatusPeriod = TimeSpan.FromSeconds(1);
@@ -26,12 +27,14 @@ internal sealed class FollowRun : IDisposable
     private readonly TaskCompletionSource failure = new();
     private readonly RespSession source;
     private readonly KeySelection selection;
+    private readonly TargetLimits limits;
     private readonly TransferReport report;
     private readonly TimeProvider clock;
     private readonly List<SourcePrimary> primaries;
     private readonly List<TargetShard> shards;
     private readonly ChangeWriter writer;
     private readonly int slotChanges;
+    private long losses;
     private long polledAt;
     private long statusAt;
     private bool hasCaughtUp;
@@ -39,22 +42,24 @@ internal sealed class FollowRun : IDisposable
 
     /// <summary>Begins the import, or takes it over. A new one removes the keys that gache has, if it may.</summary>
     public FollowRun(
-        RespEndpoint from, RespSession source, RespSession target, KeySelection selection, bool mayRemove, TransferReport report,
-        TimeProvider clock)
+        RespEndpoint from, RespSession source, RespSession target, KeySelection selection, TargetLimits limits, bool mayRemove,
+        TransferReport report, TimeProvider clock)
     {
+        this.limits = limits;
         (this.source, this.selection, this.report, this.clock, slotChanges) = (source, selection, report, clock, source.SlotChanges);
         var start = new ImportStart(source, target, selection, report);
         primaries = start.FindPrimaries(from, clock);
         shards = start.TakeOver(primaries, mayRemove);
         foreach (SourcePrimary primary in primaries) primary.InheritSamples(shards[0].Note.Samples);
-        writer = new ChangeWriter(target, shards, selection, report, KeepAlive);
+        writer = new ChangeWriter(target, shards, selection, limits, report, KeepAlive);
+        foreach (TargetShard shard in shards) shard.OnLoss = NameLoss;
     }
 
     /// <summary>Applies the source's changes until the import is finished.</summary>
     /// <exception cref="TransferException">It cannot go on, or was given up.</exception>
-    public void Run(TargetLimits limits)
+    public void Run()
     {
-        foreach (SourcePrimary primary in primaries) StartReceiving(primary, limits);
+        foreach (SourcePrimary primary in primaries) StartReceiving(primary);
         try
         {
             while (true)
@@ -78,7 +83,7 @@ internal sealed class FollowRun : IDisposable
         deliveries.Dispose();
     }
 
-    private void StartReceiving(SourcePrimary primary, TargetLimits limits)
+    private void StartReceiving(SourcePrimary primary)
     {
         CancellationToken cancel = stop.Token;
         SourcePosition[] known = [.. shards.Select(shard => shard.Note.Positions.GetValueOrDefault(primary.Name)).OfType<SourcePosition>()];
@@ -115,6 +120,12 @@ internal sealed class FollowRun : IDisposable
 
         writer.Commit();
         foreach (SourcePrimary primary in advanced) primary.Link.Acknowledge(primary.Position);
+    }
+
+    private void NameLoss(LostKey key, string reason)
+    {
+        if (++losses <= MaxNamedLosses) report.Warn($"{key.Describe()} is left out: {reason}. --finish looks at it again");
+        else if (losses == MaxNamedLosses + 1) report.Warn("further keys that are left out are not named");
     }
 
     /// <summary>Looks for a request to finish. All batches are committed when it is called.</summary>
@@ -173,8 +184,11 @@ internal sealed class FollowRun : IDisposable
         if (clock.GetElapsedTime(check.BeganAt) < QuietTime) return;
         check.To ??= PollSource();
         if (!primaries.Zip(check.To).All(static one => one.First.HasReached(one.Second) && !one.First.Status.IsReplica)) return;
-        shards[0].Note.AnsweredRequest = request;
-        shards[0].Note.IsComplete = primaries.Zip(check.From).All(static one => one.First.LastWriteOffset <= one.Second.Offset);
+        bool isQuiet = primaries.Zip(check.From).All(static one => one.First.LastWriteOffset <= one.Second.Offset);
+        ImportNote note = shards[0].Note;
+        note.IsComplete = false;
+        note.Obstacle = isQuiet ? new LostKeyCopier(source, limits, clock, KeepAlive).Copy(shards) : "";
+        (note.AnsweredRequest, note.IsComplete) = (request, isQuiet && note.Obstacle.Length == 0);
         shards[0].Commit();
     }
 

@@ -49,9 +49,10 @@ internal static class ImportEnd
             if (!mark.Exists) throw new TransferException("another command has ended the import meanwhile");
             (idle, last) = (mark == last ? idle + 1 : 0, mark);
             if (ImportNote.Parse(mark.Note) is not { } note || note.AnsweredRequest < request) continue;
-            return note.IsComplete
-                ? mark
-                : throw new TransferException($"clients still write to {note.Source}. Stop them, and run the command again");
+            if (note.IsComplete) return mark;
+            throw new TransferException(note.Obstacle.Length == 0
+                ? $"clients still write to {note.Source}. Stop them, and run the command again"
+                : $"keys of {note.Source} cannot come over: {note.Obstacle}. Remove or change them there, and run the command again");
         }
 
         throw new TransferException("gache import --follow does not answer. Start it again, or give the import up with --abort");

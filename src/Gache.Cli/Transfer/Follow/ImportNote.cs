@@ -19,11 +19,19 @@ internal readonly record struct OffsetSample(string Id, long Offset, long Date);
 /// <param name="Layout">A digest of the slots of all shards of the target.</param>
 internal sealed record ImportNote(string Source, string Selection, string Layout)
 {
+    private const char ObstacleMark = '!';
+
     /// <summary>The last request to finish that the tool has answered; 0 for none.</summary>
     public long AnsweredRequest { get; set; }
 
-    /// <summary>The answer: true if all shards have all changes, false if clients still write.</summary>
+    /// <summary>The answer: true if all shards have all changes, false if clients still write or keys are missing.</summary>
     public bool IsComplete { get; set; }
+
+    /// <summary>One line with the keys that were missing at the last answer; empty if none was.</summary>
+    public string Obstacle { get; set; } = "";
+
+    /// <summary>The keys that the shard lacks, although it has all changes up to its positions.</summary>
+    public LostKeys Lost { get; set; } = new();
 
     /// <summary>The changes that the shard has, by the digest of their primary's slots. A missing primary needs a new copy.</summary>
     public Dictionary<string, SourcePosition> Positions { get; } = [];
@@ -40,8 +48,15 @@ internal sealed record ImportNote(string Source, string Selection, string Layout
         if (text.Split('\n') is not [var source, var selection, var layout, var answered, var complete, .. var positions]) return null;
         if (NumberOf(answered) is not { } request) return null;
         var note = new ImportNote(source, selection, layout) { AnsweredRequest = request, IsComplete = complete == bool.TrueString };
-        foreach (string[] parts in positions.Select(static line => line.Split(' ')))
+        foreach (string line in positions.Where(line => !note.Lost.TryAddLine(line)))
         {
+            if (line is [ObstacleMark, .. var obstacle])
+            {
+                note.Obstacle = obstacle;
+                continue;
+            }
+
+            string[] parts = line.Split(' ');
             if (parts is [var id, _, _] && NumberOf(parts[1]) is { } reached && NumberOf(parts[2]) is { } date)
             {
                 note.Samples.Add(new OffsetSample(id, reached, date));
@@ -57,8 +72,12 @@ internal sealed record ImportNote(string Source, string Selection, string Layout
         static long? NumberOf(string digits) => long.TryParse(digits, CultureInfo.InvariantCulture, out long number) ? number : null;
     }
 
-    /// <summary>Returns the text.</summary>
+    /// <summary>Returns the text. With too many lost keys it has no positions, so that the next process copies all keys anew.</summary>
     public string Encode() => $"{Source}\n{Selection}\n{Layout}\n{AnsweredRequest}\n{IsComplete}"
-        + string.Concat(Positions.Select(static one => $"\n{one.Key} {one.Value.Id} {one.Value.Offset} {one.Value.Database}"))
+        + (Obstacle.Length > 0 ? $"\n{ObstacleMark}{Obstacle}" : "")
+        + (Lost.Encode() is { } lost ? lost + EncodePositions() : "")
         + string.Concat(Samples.Select(static one => $"\n{one.Id} {one.Offset} {one.Date}"));
+
+    private string EncodePositions() =>
+        string.Concat(Positions.Select(static one => $"\n{one.Key} {one.Value.Id} {one.Value.Offset} {one.Value.Database}"));
 }

@@ -56,7 +56,7 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
             // Only now has the last owner stopped.
             ImportNote? earlier = resumes ? ImportNote.Parse(shard.Mark.Note) : null;
             Dictionary<string, SourcePosition> known = earlier?.Positions ?? [];
-            shard.Note.Samples = earlier?.Samples ?? [];
+            (shard.Note.Samples, shard.Note.Lost) = (earlier?.Samples ?? [], earlier?.Lost ?? new LostKeys());
             foreach (SourcePrimary primary in primaries.Where(one => known.ContainsKey(one.Name)))
                 shard.Note.Positions[primary.Name] = known[primary.Name];
             if (shard.Mark.Note.Length > 0) primaries.ForEach(static primary => primary.CopiedKeys = 0);

@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Text;
 using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Servers;
 using Gache.Commands;
 using Gache.Commands.Scripts;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Follow;
 
@@ -25,6 +27,35 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
 
     /// <summary>True if the command empties databases.</summary>
     public bool IsFlush => Name is "FLUSHDB" or "FLUSHALL";
+
+    /// <summary>True if the command removes one whole key.</summary>
+    public bool IsRemoval => Name is "DEL" or "UNLINK" && Arguments.Length == 2;
+
+    /// <summary>True if the key's earlier value and expiry do not matter to the result.</summary>
+    public bool ReplacesKey => Name == "RESTORE" || (Name == "SET" && Find(3, "KEEPTTL") < 0);
+
+    /// <summary>True if the command sets a string that gache would take for a hash or a list.</summary>
+    public bool SetsPackedString => Name == "SET" && Arguments.Length > 2 && PackedValue.Is(Arguments[2]);
+
+    /// <summary>True if the command also reads keys that it names only by a pattern.</summary>
+    public bool HasPatterns => Name == "SORT" && Math.Max(Find(2, "BY"), Find(2, "GET")) > 0;
+
+    /// <summary>True if the command may have to compare many long members of a sorted set.</summary>
+    public bool ChoosesMembers => Name is "ZPOPMIN" or "ZPOPMAX" or "ZMPOP" or "ZREMRANGEBYRANK" or "ZREMRANGEBYLEX" or "ZRANGESTORE";
+
+    /// <summary>For a removal: why gache loses a key that the source still has. Null if the key is gone there, too.</summary>
+    public string? LossReason { get; private init; }
+
+    /// <summary>True if the command writes a new copy of a lost key, and is no change of the source.</summary>
+    public bool IsCopy { get; init; }
+
+    /// <summary>Returns the command that removes a key, with its <see cref="LossReason"/>.</summary>
+    public static SourceCommand Removal(int database, byte[] name, string? lossReason = null) =>
+        new(database, "DEL"u8.ToArray(), name) { LossReason = lossReason };
+
+    /// <summary>Returns the commands that add a part to its key. They must run once, and the first part needs a free name.</summary>
+    public static IEnumerable<SourceCommand> Writing(KeyPart part) =>
+        PartCommands.AsPlainCommands(part).Select(one => new SourceCommand(part.Key.Database, one));
 
     /// <summary>Returns true if an argument exists and equals a word, in upper or lower case.</summary>
     public bool Has(int index, string word) => index < Arguments.Length && Ascii.EqualsIgnoreCase(Arguments[index], word);
@@ -67,40 +98,58 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
         // IFEQ and its kin. gache lacks some of them, and the value behind one may look like an option.
         static bool IsComparison(byte[] option) => option.Length > 2 && Ascii.EqualsIgnoreCase(option.AsSpan(0, 2), "IF");
 
-        static bool IsNoCondition(byte[] option) => !Ascii.EqualsIgnoreCase(option, "NX") && !Ascii.EqualsIgnoreCase(option, "XX");
-
         byte[] DateOf(int index, bool isSeconds) =>
             KeyItem.Digits(long.CreateSaturating(date + ((Int128)NumberAt(index) * (isSeconds ? 1_000 : 1))));
     }
 
-    /// <summary>Returns the keys that the command uses, and for each whether it may change.</summary>
-    /// <exception cref="TransferException">gache cannot replay the command.</exception>
-    public List<(int Database, byte[] Name, bool IsWritten)> FindKeys()
-    {
-        if (CallableCommands.Find(Arguments[0]) is not { IsWrite: true } row || !row.Takes(Arguments.Length))
+    /// <summary>Returns why gache cannot replay any command of this kind, or null.</summary>
+    public string? FindUnknown() => CallableCommands.Find(Arguments[0]) is { IsWrite: true } row && row.Takes(Arguments.Length)
+        ? null
+        : Name switch
         {
-            throw Refusal(Name switch
-            {
-                "EVAL" or "EVALSHA" => "the source must send the effects of scripts, as Redis 5 does with lua-replicate-commands yes",
-                "RESTORE-ASKING" => "slots of the source are moving",
-                _ => "gache does not have this command",
-            });
-        }
+            "EVAL" or "EVALSHA" => "the source must send the effects of scripts, as Redis 5 does with lua-replicate-commands yes",
+            "RESTORE-ASKING" => "slots of the source are moving",
+            _ => "gache does not have this command",
+        };
 
-        var args = RespArgs.Of([.. Arguments.Select(static one => (ReadOnlyMemory<byte>)one)]);
-        List<(int, byte[], bool)> keys = [];
+    /// <summary>Returns the keys that the command uses.</summary>
+    /// <exception cref="TransferException">gache cannot replay the command.</exception>
+    public List<CommandKey> FindKeys()
+    {
+        if (FindUnknown() is { } reason) throw Refusal(reason);
+        CommandRow row = CallableCommands.Find(Arguments[0])!;
+        RespArgs args = ToArgs();
+        List<CommandKey> keys = [];
         foreach (int i in row.Keys.In(args))
         {
             int database = Name == "COPY" && i == 2 && Find(3, "DB") is > 0 and int at ? (int)NumberAt(at + 1) : Database;
-            keys.Add((database, Arguments[i], row.AccessToKey(args, i).HasFlag(KeyAccess.Write)));
+            keys.Add(new CommandKey(database, Arguments[i], i, row.AccessToKey(args, i).HasFlag(KeyAccess.Write)));
         }
 
-        if (Name == "MOVE") keys.Add(((int)NumberAt(2), Arguments[1], true));
+        if (Name == "MOVE") keys.Add(new CommandKey((int)NumberAt(2), Arguments[1], 1, IsWritten: true));
         return keys.Count > 0 ? keys : throw Refusal("gache finds no key in it");
     }
 
+    /// <summary>Returns the arguments as the functions of commands take them.</summary>
+    public RespArgs ToArgs() => RespArgs.Of([.. Arguments.Select(static one => (ReadOnlyMemory<byte>)one)]);
+
+    /// <summary>Returns the removals that stand for a command which gache cannot apply. Each key that it writes is lost, or gone.</summary>
+    public IEnumerable<SourceCommand> GiveUp(string reason)
+    {
+        List<CommandKey> keys = FindKeys();
+        bool movesKey = Name is "RENAME" or "RENAMENX" or "MOVE"; // the source sends these only if they have succeeded
+        return keys.Where(static key => key.IsWritten)
+            .Select((key, i) => Removal(key.Database, key.Name, movesKey && i == 0 ? null : reason));
+    }
+
+    /// <summary>Returns a <c>SET</c> without <c>NX</c> and <c>XX</c>, and any other command as it is.</summary>
+    public SourceCommand WithoutConditions() =>
+        Name == "SET" ? With(Name, [Arguments[1], Arguments[2], .. Arguments.Skip(3).Where(IsNoCondition)]) : this;
+
     /// <summary>Returns the index of the first argument from an index on that equals a word, or -1.</summary>
     public int Find(int from, string word) => Array.FindIndex(Arguments, from, one => Ascii.EqualsIgnoreCase(one, word));
+
+    private static bool IsNoCondition(byte[] option) => !Ascii.EqualsIgnoreCase(option, "NX") && !Ascii.EqualsIgnoreCase(option, "XX");
 
     private SourceCommand With(string name, params ReadOnlySpan<byte[]> rest) => new(Database, [Encoding.ASCII.GetBytes(name), .. rest]);
 
@@ -116,3 +165,10 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
         return -1;
     }
 }
+
+/// <summary>A key that a command uses.</summary>
+/// <param name="Database">Its database.</param>
+/// <param name="Name">Its name.</param>
+/// <param name="Index">Its place among the arguments.</param>
+/// <param name="IsWritten">True if the command may change it.</param>
+internal readonly record struct CommandKey(int Database, byte[] Name, int Index, bool IsWritten);

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Commands;
@@ -16,9 +17,16 @@ internal sealed class TargetShard
     /// <summary>A node does not repeat a long batch whose leaders were lost. The batch might be the cause, so this is bounded.</summary>
     private const int MaxRepeatsAfterLostLeader = 3;
 
+    /// <summary>A batch of this size takes the leader some milliseconds, so it does not stop the shard.</summary>
+    private const int FullBatchBytes = 128 * 1024;
+
+    /// <summary>A choice among many long members takes the leader some time, so a batch has fewer such commands.</summary>
+    private const int BytesOfChoice = 1024;
+
     private readonly RespSession session;
     private readonly int slot;
-    private readonly List<RespArgument> batch = [];
+    private readonly List<SourceCommand> batch = [];
+    private long batchBytes;
 
     private TargetShard(RespSession session, int slot)
     {
@@ -38,8 +46,11 @@ internal sealed class TargetShard
     /// <summary>The note of the next batch. <see cref="TakeOver"/> sets it.</summary>
     public ImportNote Note { get; private set; } = null!;
 
-    /// <summary>About the size of the next batch, in bytes.</summary>
-    public long BatchBytes { get; private set; }
+    /// <summary>True if the next batch should be committed at the end of the present transaction.</summary>
+    public bool IsFull => batchBytes >= FullBatchBytes;
+
+    /// <summary>Gets each key that a committed batch has lost, and the reason.</summary>
+    public Action<LostKey, string>? OnLoss { get; set; }
 
     /// <summary>True if the next batch would change something.</summary>
     public bool HasChanges => batch.Count > 0 || Note.Encode() != Mark.Note;
@@ -64,17 +75,19 @@ internal sealed class TargetShard
     /// <summary>Adds a command to the next batch.</summary>
     public void Add(SourceCommand command)
     {
-        batch.AddRange(command.Database, command.Arguments.Length);
-        foreach (byte[] argument in command.Arguments) batch.Add(argument);
-        BatchBytes += command.Bytes;
+        batch.Add(command);
+        batchBytes += command.Bytes + (command.ChoosesMembers ? BytesOfChoice : 0);
     }
 
     /// <summary>Commits the batch together with the note.</summary>
     public void Commit()
     {
-        Mark = Ask("APPLY", [Mark.Owner, Mark.Batch + 1, Note.Encode(), .. batch]).Mark;
+        LostKeys before = Note.Lost;
+        do Note.Lost = before.Copy();
+        while (!TryCommit());
         batch.Clear();
-        BatchBytes = 0;
+        batchBytes = 0;
+        foreach ((LostKey key, string reason) in Note.Lost.Added) OnLoss?.Invoke(key, reason);
     }
 
     /// <summary>Reads the present mark, and leaves <see cref="Mark"/> as it is.</summary>
@@ -86,13 +99,53 @@ internal sealed class TargetShard
     /// <summary>Removes the mark, if it has this owner. Null stands for any.</summary>
     public void End(string? owner) => _ = owner is null ? Ask("END") : Ask("END", owner);
 
-    private (ImportMark Mark, string Slots) Ask(string operation, params ReadOnlySpan<RespArgument> rest)
+    /// <summary>Returns false if the shard has refused the batch because of one command. The batch then has that given up.</summary>
+    private bool TryCommit()
+    {
+        List<SourceCommand> passed = [];
+        List<int> origins = [];
+        for (int i = 0; i < batch.Count; i++)
+        {
+            Note.Lost.Filter(batch[i], passed);
+            while (origins.Count < passed.Count) origins.Add(i);
+        }
+
+        List<RespArgument> arguments = [Mark.Owner, Mark.Batch + 1, Note.Encode()];
+        foreach (SourceCommand command in passed)
+        {
+            arguments.AddRange(command.Database, command.Arguments.Length);
+            foreach (byte[] argument in command.Arguments) arguments.Add(argument);
+        }
+
+        RespValue reply = Send("APPLY", [.. arguments]);
+        if (reply.Error?.Split(' ', 3) is [Imports.NoReplay, var digits, var reason]
+            && int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int index)
+            && passed.ElementAtOrDefault(index) is { IsCopy: false, IsRemoval: false } refused)
+        {
+            batch.RemoveAt(origins[index]);
+            batch.InsertRange(origins[index], refused.GiveUp(reason));
+            return false;
+        }
+
+        Mark = Parse("APPLY", reply).Mark;
+        return true;
+    }
+
+    private (ImportMark Mark, string Slots) Ask(string operation, params ReadOnlySpan<RespArgument> rest) =>
+        Parse(operation, Send(operation, rest));
+
+    private RespValue Send(string operation, ReadOnlySpan<RespArgument> rest)
     {
         var command = new RespCommand(null, ["IMPORT", operation, slot, .. rest]);
         RespValue reply = session.Run(command);
         for (int i = 0; i < MaxRepeatsAfterLostLeader && RespErrors.KindOf(reply.Error) == ErrorKind.EndedLeader; i++)
             reply = session.Run(command);
 
+        return reply;
+    }
+
+    private (ImportMark Mark, string Slots) Parse(string operation, RespValue reply)
+    {
         if (reply.Items is [var mark, var slots]) return (ImportMark.Parse(mark.Bytes), slots.Text);
         ErrorKind? kind = RespErrors.KindOf(reply.Error);
         if (kind == ErrorKind.ImportEnded && operation == "APPLY") throw new ImportEndedException();

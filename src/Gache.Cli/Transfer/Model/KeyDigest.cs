@@ -21,6 +21,12 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
 
     private long LastItemEndsAt { get; init; } = long.MaxValue;
 
+    /// <summary>True if <see cref="DifferenceTo"/> does not compare <see cref="UnreplicatedSum"/>.</summary>
+    public bool IgnoresUnreplicated { get; init; }
+
+    /// <summary>The sum of the hashes of a stream's consumers and counts of deliveries. Redis replicates only some of them.</summary>
+    public UInt128 UnreplicatedSum { get; private init; }
+
     /// <summary>The dates of a hash's fields, added up by one byte of their hashes. A hash of a date would allow no tolerance.</summary>
     private Dictionary<byte, (long Fields, double Sum)>? FieldDates { get; init; }
 
@@ -29,7 +35,7 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
     public static KeyDigest Of(SourceKey key)
     {
         if (key.Type == KeyType.String) return OfString(key);
-        (long count, UInt128 sum, UInt128 lastId, long endsAt) = (0, 0, 0, 0);
+        (long count, UInt128 sum, UInt128 unreplicated, UInt128 lastId, long endsAt) = (0, 0, 0, 0, 0);
         Dictionary<byte, (long Fields, double Sum)>? dates = null;
         foreach (KeyItem item in key.Items)
         {
@@ -45,10 +51,17 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
             }
 
             if (item.Kind is KeyItemKind.Entry or KeyItemKind.Counters) lastId = EntryId.Parse(item.Values[0]);
-            if (item.Kind != KeyItemKind.Counters) sum += HashOf(item, key.Type == KeyType.List ? count : (long)item.Kind);
+            if (item.Kind == KeyItemKind.Counters) continue;
+            UInt128 ofItem = HashOf(item, key.Type == KeyType.List ? count : (long)item.Kind);
+            if (item.Kind == KeyItemKind.Consumer) unreplicated += ofItem;
+            else sum += ofItem;
+            if (item.Kind == KeyItemKind.Pending) unreplicated += XxHash128.HashToUInt128(item.Values[4], (long)(ulong)ofItem);
         }
 
-        return new KeyDigest(key with { Items = [] }, count, sum + lastId) { FieldDates = dates, LastItemEndsAt = endsAt };
+        return new KeyDigest(key with { Items = [] }, count, sum + lastId)
+        {
+            FieldDates = dates, LastItemEndsAt = endsAt, UnreplicatedSum = unreplicated,
+        };
     }
 
     /// <summary>Returns how the target's key differs from this one, or null.</summary>
@@ -58,6 +71,7 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
         _ when Sum != target.Sum && Count != target.Count => $"it has {Count} items in the source, and {target.Count} in the target",
         _ when Sum != target.Sum && (FieldDates ?? target.FieldDates) is not null => "its content or the expiry of a field differs",
         _ when Sum != target.Sum => "its content differs",
+        _ when !IgnoresUnreplicated && UnreplicatedSum != target.UnreplicatedSum => "its consumers or their counts of deliveries differ",
         _ when !Key.IsExpiryAssumed && !HasFieldDatesOf(target) => "the expiry of a field differs",
         (null, not null) => "it expires only in the target",
         (not null, null) => "it expires only in the source",
@@ -98,7 +112,8 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
         for (int i = 0; i < item.Values.Length; i++)
         {
             // Servers estimate a group's count of read entries, and a delivery's date may come from an idle time.
-            if ((item.Kind, i) is (KeyItemKind.Group, 2) or (KeyItemKind.Pending, 3)) continue;
+            // The count of deliveries has a sum of its own.
+            if ((item.Kind, i) is (KeyItemKind.Group, 2) or (KeyItemKind.Pending, 3 or 4)) continue;
             hash = XxHash128.HashToUInt128(item.Values[i], (long)(ulong)hash);
         }
 

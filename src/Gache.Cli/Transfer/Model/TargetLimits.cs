@@ -6,24 +6,33 @@ namespace Gache.Cli.Transfer.Model;
 /// <param name="maxValueBytes">The cluster's <c>--max-value</c>.</param>
 internal sealed class TargetLimits(long maxValueBytes)
 {
+    /// <summary>The reason why gache cannot store a string for which <see cref="PackedValue.Is"/> holds.</summary>
+    public const string PackedString = "the string has the form in which gache packs a hash or a list";
+
     /// <summary>A script passes fewer than 8,000 arguments to a command.</summary>
     private const int MaxEntryFields = 3_990;
 
     /// <summary>Returns the key with items that throw a <see cref="BadKeyException"/> where the key breaks a limit.</summary>
     public SourceKey Check(SourceKey key) => key with { Items = CheckedItems(key) };
 
-    private static string? FaultOfName(SourceKey key) => key switch
+    /// <summary>Returns why gache can have no key with this name, or null.</summary>
+    public static string? FaultOfName(int database, byte[] name) => database switch
     {
-        { Database: >= Databases.Count } => $"gache has only the databases 0 to {Databases.Count - 1}",
-        _ when key.Name.Length > Databases.MaxNameBytes(key.Database) =>
-            $"the key has {key.Name.Length} bytes, and gache takes at most {Databases.MaxNameBytes(key.Database)}",
-        { Database: 0 } when ReservedKeys.IsReserved(key.Name) => "gache keeps its own data under this prefix",
+        < 0 or >= Databases.Count => $"gache has only the databases 0 to {Databases.Count - 1}",
+        _ when name.Length > Databases.MaxNameBytes(database) =>
+            $"the key has {name.Length} bytes, and gache takes at most {Databases.MaxNameBytes(database)}",
+        0 when ReservedKeys.IsReserved(name) => "gache keeps its own data under this prefix",
         _ => null,
     };
 
+    /// <summary>Returns why an argument of this length can be neither a key nor a value, or null.</summary>
+    public string? FaultOfArgument(int bytes) => bytes > Math.Max(maxValueBytes, StoreLimits.MaxKeyBytes)
+        ? $"a value has {bytes} bytes, and the cluster takes at most {maxValueBytes} at once"
+        : null;
+
     private IEnumerable<KeyItem> CheckedItems(SourceKey key)
     {
-        if (FaultOfName(key) is { } fault) throw new BadKeyException(fault);
+        if (FaultOfName(key.Database, key.Name) is { } fault) throw new BadKeyException(fault);
         bool isString = key.Type == KeyType.String;
         long maxBytes = isString && maxValueBytes == StoreLimits.MaxValueBytes ? StoreLimits.MaxStringBytes : maxValueBytes;
         long stringBytes = 0;
@@ -43,8 +52,7 @@ internal sealed class TargetLimits(long maxValueBytes)
                     $"a value has {bytes} bytes{(isFirst ? "" : " or more")}, and the cluster takes at most {maxBytes}: {advice}");
             }
 
-            if (isString && isFirst && PackedValue.Is(item.Values[0]))
-                throw new BadKeyException("the string has the form in which gache packs a hash or a list");
+            if (isString && isFirst && PackedValue.Is(item.Values[0])) throw new BadKeyException(PackedString);
             yield return item;
         }
     }

@@ -64,11 +64,18 @@ internal sealed class RespLink(Stream stream) : IDisposable
         return new RespValue(RespValue.TooLarge);
     }
 
-    /// <summary>Reads a value that the server has sent by itself.</summary>
-    public RespValue ReadUnasked()
+    /// <summary>Reads a value that the server has sent by itself. A larger one is <see cref="RespValue.TooLarge"/>.</summary>
+    public RespValue ReadUnasked(long maxBytes)
     {
-        freeBytes = MaxReplyBytes;
+        freeBytes = maxBytes;
         return Read();
+    }
+
+    /// <summary>Returns the next byte, and leaves it unread.</summary>
+    public byte Peek()
+    {
+        if (start == end) Fill();
+        return input[start];
     }
 
     /// <summary>Reads a line, without the bare line feeds with which a primary shows its replica that it lives.</summary>
@@ -173,6 +180,6 @@ internal sealed class RespLink(Stream stream) : IDisposable
         if (end == input.Length) throw NotResp();
         int count = stream.Read(input, end, input.Length - end);
         receivedBytes += count;
-        end += count > 0 ? count : throw new IOException("it has closed the connection");
+        end += count > 0 ? count : throw new EndOfStreamException("it has closed the connection");
     }
 }

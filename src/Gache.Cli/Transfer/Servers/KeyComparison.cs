@@ -11,21 +11,16 @@ internal sealed class KeyComparison(RespSession target, TimeProvider clock, Tran
 {
     private const string Missing = "it is missing in the target";
 
+    private const string Unreplicated = "streams differ in consumers without pending entries, or in counts of deliveries. "
+        + "Redis does not tell its replicas all of these, so they count as equal. --mirror copies them";
+
     private readonly KeyReader reader = new(target, clock);
 
+    /// <summary>True if the target may have got its keys as a replica of Redis does. Then it may lack what Redis does not send.</summary>
+    public bool MayFollowRedis { get; init; }
+
     /// <summary>Returns how a stored key differs from the source's one, or null. It reads the stored key's items.</summary>
-    public static string? Compare(KeyDigest source, SourceKey? stored)
-    {
-        try
-        {
-            KeyDigest? digest = stored is null ? null : KeyDigest.Of(stored with { ReadAt = source.Key.ReadAt });
-            return digest is { Count: > 0 } ? source.DifferenceTo(digest) : Missing;
-        }
-        catch (BadKeyException bad)
-        {
-            return $"in the target {bad.Message}";
-        }
-    }
+    public static string? Compare(KeyDigest source, SourceKey? stored) => Compare(source, stored, out _);
 
     /// <summary>Compares the next keys of the source.</summary>
     public void Compare(List<KeyDigest> digests)
@@ -35,7 +30,8 @@ internal sealed class KeyComparison(RespSession target, TimeProvider clock, Tran
             IEnumerable<SourceKey?> found = reader.Read(ofDatabase.Key, [.. ofDatabase.Select(static digest => digest.Key.Name)]);
             foreach ((KeyDigest digest, SourceKey? stored) in ofDatabase.Zip(found))
             {
-                string? difference = Compare(digest, stored);
+                string? difference = Compare(digest with { IgnoresUnreplicated = MayFollowRedis }, stored, out KeyDigest? ofTarget);
+                if (difference is null && digest.UnreplicatedSum != ofTarget?.UnreplicatedSum) report.Warn(Unreplicated);
                 if (difference is null) report.Count(KeyOutcome.Equal);
                 else if (difference != Missing) report.Name(KeyOutcome.Different, digest.Key, difference);
                 else if (digest.EndsAt <= clock.GetUtcNow().ToUnixTimeMilliseconds()) report.Count(KeyOutcome.Expired);
@@ -64,6 +60,20 @@ internal sealed class KeyComparison(RespSession target, TimeProvider clock, Tran
             source.Run(questions);
             foreach (RespCommand exists in questions.Where(static exists => exists.Reply.Number != 1))
                 report.Name(KeyOutcome.Extra, new SourceKey(database, exists.Key!, default, null, []), "it is only in the target");
+        }
+    }
+
+    private static string? Compare(KeyDigest source, SourceKey? stored, out KeyDigest? digest)
+    {
+        try
+        {
+            digest = stored is null ? null : KeyDigest.Of(stored with { ReadAt = source.Key.ReadAt });
+            return digest is { Count: > 0 } ? source.DifferenceTo(digest) : Missing;
+        }
+        catch (BadKeyException bad)
+        {
+            digest = null;
+            return $"in the target {bad.Message}";
         }
     }
 }

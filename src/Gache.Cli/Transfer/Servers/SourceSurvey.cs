@@ -111,7 +111,13 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
         if (calls.ContainsKey("flushall") || calls.ContainsKey("flushdb")) yield return "--redis-flush, if clients flush database 0";
         var status = new ShardStatus(source, slot: 0); // managed services forbid CONFIG, but not INFO
         if ((status["maxmemory_policy"] ?? SettingOf("maxmemory-policy")) is { } policy and not "noeviction" && status["maxmemory"] != "0")
-            yield return $"--evict with the prefixes or databases of the cache: the source evicts by {policy}";
+        {
+            yield return policy.StartsWith("volatile-", StringComparison.Ordinal)
+                ? $"--evict volatile-lru: the source evicts by {policy}, so keys without an expiry must stay. "
+                    + "Alone it can take locks, as in Redis; add the prefixes or databases of the cache to spare them"
+                : $"--evict with the prefixes or databases of the cache: the source evicts by {policy}";
+        }
+
         if (SettingOf("notify-keyspace-events") is { Length: > 0 } events) yield return $"CONFIG SET notify-keyspace-events {events}";
         RespValue sentinels = source.Run(new RespCommand(null, "PUBSUB", "NUMSUB", "__sentinel__:hello"));
         if (sentinels.Error is { } error) unseen.Add($"whether it has Sentinels (PUBSUB NUMSUB): {error}");
