@@ -15,20 +15,8 @@ internal static partial class ClusterLog
     [LoggerMessage(EventId = 603, Level = LogLevel.Information, Message = "{Words}")]
     public static partial void WaitsToFound(this ILogger log, string words);
 
-    [LoggerMessage(EventId = 604, Level = LogLevel.Warning, Message = "{Words}")]
-    public static partial void MovesStandStill(this ILogger log, string words);
-
     [LoggerMessage(EventId = 605, Level = LogLevel.Error, Message = "moving a slot failed because of a fault in this program. This node tries again")]
     public static partial void MoveFault(this ILogger log, Exception fault);
-
-    [LoggerMessage(EventId = 606, Level = LogLevel.Warning, Message = "{Words}")]
-    public static partial void TwoOwners(this ILogger log, string words);
-
-    [LoggerMessage(EventId = 607, Level = LogLevel.Warning, Message = "{Words}")]
-    public static partial void StrangersCall(this ILogger log, string words);
-
-    [LoggerMessage(EventId = 608, Level = LogLevel.Warning, Message = "{Words}")]
-    public static partial void WrongMembers(this ILogger log, string words);
 
     [LoggerMessage(EventId = 609, Level = LogLevel.Warning, Message = "slot {Slot} had moved from shard {Shard} to the lost shard, and the recovered data may lack its last keys. This shard serves the slot with the keys that it has")]
     public static partial void TookOverImport(this ILogger log, int slot, ShardId shard);

@@ -36,6 +36,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     private readonly SlotClaims claims;
     private readonly Strangers strangers;
     private readonly PasswordCheck password;
+    private readonly RecentAlarms ofGossip = new();
     private volatile Gossiper gossip;
     private NodeId gossipsAs;
     private readonly ContestedSlots contested = new();
@@ -52,7 +53,6 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     private readonly bool knewOthers; // when this node started
     private volatile GossipView view;
     private volatile StrangerCall? stranger;
-    private string toldOfMembers = "";
     private volatile int quietTicks = 1;
     private volatile bool isRoused;
 
@@ -64,7 +64,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         gossipsAs = status.Node;
         password = new PasswordCheck(options);
         own = new OwnRecord(options, gate, TellSlots, () => hasCompared);
-        gossip = options.Gossip(own.Describe(status), Wake);
+        gossip = CreateGossip(status);
         view = gossip.View;
         map = former = next = new SlotMap(view);
         awaitsOthers = knewOthers = gossip.AwaitsOthers;
@@ -79,7 +79,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         });
         claims = new SlotClaims(options.Replica, options.HasGivenWay, source.ForgetAnswers, options.Calls, Recall, options.ClusterAddress);
         grants = new GrantKeeper(options.Replica, () => view, options.Logger);
-        strangers = new Strangers(options.ClusterAddress, options.Logger);
+        strangers = new Strangers(options.ClusterAddress);
     }
 
     /// <summary>The watches at this node.</summary>
@@ -144,12 +144,20 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     /// <inheritdoc cref="PasswordCheck.IsAdmitted"/>
     public bool IsAdmitted => password.IsAdmitted;
 
-    /// <summary>Warnings for the operator: moves that stand still, slots with two owners, and other clusters.</summary>
-    public IReadOnlyList<string> Warnings =>
-    [
-        .. source.Troubles, .. contested.Words, .. new[] { WrongMembers }.Where(words => words.Length > 0),
-        .. strangers.Words(view.Cluster, Interlocked.Read(ref tick)), .. password.Alarms.Select(alarm => alarm.Text),
-    ];
+    /// <summary>The alarms: moves that stand still, slots with two owners, other clusters, passwords, and the problems of gossip.</summary>
+    public IReadOnlyList<Alarm> Alarms
+    {
+        get
+        {
+            long now = Interlocked.Read(ref tick);
+            Alarm[] ofMembers = WrongMembers is { Length: > 0 } text ? [new Alarm(AlarmCode.OtherCluster, text)] : [];
+            return
+            [
+                .. source.Troubles, .. contested.Alarms, .. ofMembers, .. strangers.Alarms(view.Cluster, now), .. password.Alarms,
+                .. ofGossip.At(now),
+            ];
+        }
+    }
 
     /// <summary>
     /// Problems with <c>--cluster-members</c>, for the operator: why this node has not found its cluster, or which member belongs to another cluster.
@@ -308,7 +316,6 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         if (HasPassed(LookForOwnersEveryTicks))
         {
             (former, next) = (next, map);
-            TellOfOtherClusters();
         }
 
         // Do this outside the gate. A thread that asks a replica may have to run its step, and then also the code that waits for its answers.
@@ -339,7 +346,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         bool isBehind = status.AppliedIndex < status.ShardCommitIndexSecondAgo;
         bool isReady = status.Shard.IsNone || (status is { IsLeaderHeard: true, HasCaughtUp: true } && !isBehind && (own.HasReadSlots || options.Replica() is null));
         if (!isReady || own.IsNewLeader(status)) return;
-        contested.Look(status.Shard, own.Slots, Serves, RecallMap(), options.Logger, former, mayLack);
+        contested.Look(status.Shard, own.Slots, Serves, RecallMap(), former, mayLack);
         if (status.Shard.IsNone) return;
         (comparesSoon, hasComparedAsVoter) = (mayLack, true);
         if (hasCompared) return;
@@ -408,12 +415,11 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     /// <summary>Describes the members that belong to another cluster than this node. Empty if there are none.</summary>
     private string WrongMembers => view.Cluster.IsNone ? "" : MemberSubcommands;
 
-    private void TellOfOtherClusters()
+    private Gossiper CreateGossip(ReplicaStatus status)
     {
-        strangers.Look(view.Cluster, tick);
-        string words = WrongMembers;
-        if (words.Length > 0 && words != toldOfMembers) options.Logger.WrongMembers(words);
-        toldOfMembers = words;
+        Gossiper created = options.Gossip(own.Describe(status), Wake);
+        created.AlarmRaised += alarm => ofGossip.Note(alarm, Interlocked.Read(ref tick));
+        return created;
     }
 
     private void Wake()
@@ -504,7 +510,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     {
         (gossipsAs, hasComparedAsVoter) = (status.Node, false);
         own.Forget();
-        gossip = options.Gossip(own.Describe(status), Wake);
+        gossip = CreateGossip(status);
     }
 
     private void TellSlots()

@@ -100,6 +100,9 @@ public sealed class CommandCall
     /// <summary>The number of leaders that were lost while they had this call as a long request.</summary>
     public int LostLeaders { get; set; }
 
+    /// <summary>How long the call has held its shard, in its longest try. The wait for disks and other nodes does not count.</summary>
+    public long RunMicroseconds { get; set; }
+
     /// <summary>The address of the client of a long request, for the log; null if it is not known.</summary>
     public string? Client { get; set; }
 

@@ -46,6 +46,17 @@ public static class ByteSize
         return text.Contains('.') || text.Contains(',') ? "; it is a whole number: take the next smaller unit" : "";
     }
 
+    /// <summary>Writes a size for people, rounded down to at most three digits: <c>1.5 GiB</c>.</summary>
+    /// <param name="bytes">The size, 0 or more.</param>
+    public static string Describe(double bytes)
+    {
+        string[] units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+        int unit = 0;
+        for (; bytes >= 1000 && unit < units.Length - 1; unit++) bytes /= 1024;
+        double shown = bytes < 10 ? Math.Floor(bytes * 10) / 10 : Math.Floor(bytes);
+        return string.Create(CultureInfo.InvariantCulture, $"{shown} {units[unit]}");
+    }
+
     /// <summary>Writes a size with the largest unit that gives a whole number.</summary>
     /// <param name="bytes">The size, 0 or more.</param>
     public static string Format(long bytes)

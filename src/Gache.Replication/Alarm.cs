@@ -1,9 +1,35 @@
+using System.Text.Json;
+
 namespace Gache.Replication;
 
 /// <summary>A reason why a node does not serve, or another problem that an operator should know.</summary>
 /// <param name="Code">The kind of problem. Code and tests compare this.</param>
 /// <param name="Text">One line for people: what happened, then what to do.</param>
-public sealed record Alarm(AlarmCode Code, string Text);
+public sealed record Alarm(AlarmCode Code, string Text)
+{
+    /// <summary>Tells alarms of one code apart, as by a member or a file. It stays the same while figures in the text change.</summary>
+    public string Subject { get; init; } = "";
+}
+
+/// <summary>Properties of the kinds of alarms.</summary>
+public static class AlarmCodes
+{
+    /// <summary>Returns the name that operators see, such as <c>memory-full</c>.</summary>
+    public static string Name(this AlarmCode code) => JsonNamingPolicy.KebabCaseLower.ConvertName(code.ToString());
+
+    /// <summary>Returns true if writes of new data are refused during this alarm, although the node is ready.</summary>
+    public static bool RefusesWrites(this AlarmCode code) =>
+        code is AlarmCode.MemoryFull or AlarmCode.DiskFull or AlarmCode.ShardSuperseded or AlarmCode.FileDeleted
+            or AlarmCode.LeaderReadOnly;
+
+    /// <summary>Returns the alarm that takes the place of this one when its cause gets worse; null if there is none.</summary>
+    public static AlarmCode? Worse(this AlarmCode code) => code switch
+    {
+        AlarmCode.MemoryLow => AlarmCode.MemoryFull,
+        AlarmCode.IdempotencyLow => AlarmCode.IdempotencyFull,
+        _ => null,
+    };
+}
 
 /// <summary>The kinds of alarms. <c>/metrics</c> shows these names in lower case with hyphens, so a name must not change.</summary>
 public enum AlarmCode
@@ -47,7 +73,7 @@ public enum AlarmCode
     /// <summary>Another member has acknowledged writes that the shard lacks.</summary>
     MemberLogConflict,
 
-    /// <summary>Another member lost acknowledged data, and the shard is replacing it.</summary>
+    /// <summary>Another member lost acknowledged data, and the shard replaces it. The alarm lasts a minute longer.</summary>
     MemberDataLost,
 
     /// <summary>Another member has not answered for over a minute.</summary>
@@ -82,6 +108,39 @@ public enum AlarmCode
 
     /// <summary>One command holds the store and cannot be stopped. The node does not serve.</summary>
     StoreBlocked,
+
+    /// <summary>The leader of this member refuses all writes.</summary>
+    LeaderReadOnly,
+
+    /// <summary>Slots that move to another shard make no progress.</summary>
+    MoveStalled,
+
+    /// <summary>Another shard owns slots of this shard at a later epoch (P9).</summary>
+    SlotsContested,
+
+    /// <summary>This node meets nodes of another cluster.</summary>
+    OtherCluster,
+
+    /// <summary>Another live process uses this node's id.</summary>
+    IdInUse,
+
+    /// <summary>Gossip could not save a new generation of this node.</summary>
+    GenerationNotSaved,
+
+    /// <summary>An option or the mode of a file lets others in.</summary>
+    Insecure,
+
+    /// <summary>The cluster's key or the API's certificate cannot be read, is not valid, or expires soon.</summary>
+    Certificate,
+
+    /// <summary>The memory of the process is too small for its options.</summary>
+    MemoryTooSmall,
+
+    /// <summary>The shard that keeps the rights does not answer, so this node uses an old copy (P13).</summary>
+    RightsOutdated,
+
+    /// <summary>The stored rights were signed with another key, and do not count.</summary>
+    RightsForeign,
 
     /// <summary>Another member has another value of an option that must be equal.</summary>
     OptionsDiffer,

@@ -23,32 +23,14 @@ internal static partial class Events
     [LoggerMessage(EventId = 107, Level = LogLevel.Information, Message = "learner {Learner} has caught up and becomes a voter")]
     public static partial void Promotes(this ILogger log, NodeId learner);
 
-    [LoggerMessage(EventId = 108, Level = LogLevel.Warning, Message = "this node is slow, and hands leadership over: {Why}")]
-    public static partial void HandsOverSlow(this ILogger log, string why);
-
     [LoggerMessage(EventId = 160, Level = LogLevel.Warning, Message = "this node leads, but {Condition}")]
     public static partial void CommitsNothing(this ILogger log, string condition);
-
-    [LoggerMessage(EventId = 169, Level = LogLevel.Error, Message = "this node cannot serve: {Why}")]
-    public static partial void StoreBlocked(this ILogger log, string why);
 
     [LoggerMessage(EventId = 146, Level = LogLevel.Information, Message = "the shard may use commands of level {Level} from now on, because an operator wants it and all members know them. Earlier versions of gache cannot run its members any more")]
     public static partial void SwitchesLevel(this ILogger log, uint level);
 
-    [LoggerMessage(EventId = 109, Level = LogLevel.Error, Message = "member {Member} lost data: {How}. It must not vote, and the shard replaces it")]
-    public static partial void MemberLostData(this ILogger log, NodeId member, string how);
-
-    [LoggerMessage(EventId = 110, Level = LogLevel.Error, Message = "this node {Node} lost data that it had acknowledged. It stays silent until the other members have replaced it")]
-    public static partial void BecameMute(this ILogger log, NodeId node);
-
     [LoggerMessage(EventId = 111, Level = LogLevel.Error, Message = "member {Member} and this node have different states at index {Index}")]
     public static partial void StatesDiffer(this ILogger log, NodeId member, ulong index);
-
-    [LoggerMessage(EventId = 112, Level = LogLevel.Warning, Message = "disk space is low on a voter. The shard refuses puts; reads and deletes still work")]
-    public static partial void SpaceIsLow(this ILogger log);
-
-    [LoggerMessage(EventId = 190, Level = LogLevel.Warning, Message = "{Warning}")]
-    public static partial void AnswersRunShort(this ILogger log, string warning);
 
     [LoggerMessage(EventId = 113, Level = LogLevel.Critical, Message = "the node cannot continue")]
     public static partial void NodeFails(this ILogger log, Exception failure);
@@ -80,9 +62,6 @@ internal static partial class Events
     [LoggerMessage(EventId = 132, Message = "{How}")]
     public static partial void StillJoining(this ILogger log, LogLevel level, string how);
 
-    [LoggerMessage(EventId = 133, Level = LogLevel.Error, Message = "{Words}")]
-    public static partial void AddressBelongsToAnotherShard(this ILogger log, string words);
-
     [LoggerMessage(EventId = 134, Level = LogLevel.Warning, Message = "{Why}. This node keeps its old data in {Folder} and joins again without it")]
     public static partial void BeginsAnew(this ILogger log, string why, string folder);
 
@@ -91,9 +70,6 @@ internal static partial class Events
 
     [LoggerMessage(EventId = 136, Level = LogLevel.Information, Message = "agreed that node {Founder} at {Address} founds shard {Shard}. This node agrees to no other founding")]
     public static partial void Agreed(this ILogger log, NodeId founder, string address, ShardId shard);
-
-    [LoggerMessage(EventId = 137, Level = LogLevel.Warning, Message = "{Words}")]
-    public static partial void NotKnownYet(this ILogger log, string words);
 
     [LoggerMessage(EventId = 138, Level = LogLevel.Warning, Message = "--raft-join lists nodes of other shards, and this member of shard {Shard} does not ask them: {Strangers}")]
     public static partial void StrangersListed(this ILogger log, ShardId shard, string strangers);
@@ -104,18 +80,6 @@ internal static partial class Events
     [LoggerMessage(EventId = 124, Level = LogLevel.Warning, Message = "sends the snapshot at index {Index} to {Follower}, although no majority confirmed its checksum. Without this snapshot the shard cannot commit")]
     public static partial void SendsUnconfirmed(this ILogger log, ulong index, NodeId follower);
 
-    [LoggerMessage(EventId = 126, Level = LogLevel.Error, Message = "{What}. Nothing is lost while this node has the data in memory or in another file, and it will write a new snapshot. Have the disk checked")]
-    public static partial void FileDamaged(this ILogger log, string what);
-
-    [LoggerMessage(EventId = 127, Level = LogLevel.Critical, Message = "{File} was deleted while the node runs. The node acknowledges no more writes")]
-    public static partial void FileMissing(this ILogger log, string file);
-
-    [LoggerMessage(EventId = 128, Level = LogLevel.Error, Message = "{Why}. This member stays silent until the other members have replaced it. Then it joins again without data")]
-    public static partial void StartsSilent(this ILogger log, string why);
-
-    [LoggerMessage(EventId = 149, Level = LogLevel.Information, Message = "no other shard looks for a member at this address any more, so this node serves again")]
-    public static partial void ServesAgain(this ILogger log);
-
     [LoggerMessage(EventId = 191, Level = LogLevel.Information,
         Message = "the store has reached 80 % of --max-memory, so the least recently used keys of {Keys} are evicted (--evict)")]
     public static partial void Evicts(this ILogger log, CacheKeys keys);
@@ -123,7 +87,4 @@ internal static partial class Events
     [LoggerMessage(EventId = 192, Level = LogLevel.Warning,
         Message = "memory is short, but --evict needs feature level 3. Run gache cluster upgrade")]
     public static partial void CannotEvict(this ILogger log);
-
-    [LoggerMessage(EventId = 147, Level = LogLevel.Critical, Message = "{Words}")]
-    public static partial void StandsApart(this ILogger log, string words);
 }

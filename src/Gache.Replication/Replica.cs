@@ -140,7 +140,7 @@ public sealed class Replica : ITransportEvents
             LastSizeBytes = parts.SnapshotBytes, MaxPreimageBytes = parts.Options.MaxPreimageBytes,
         };
         sender = new SnapshotSender(parts.Snapshots, parts.Background, parts.Transport, Post, parts.Identity.Node);
-        files = new KeptFiles(parts.Snapshots, parts.Log, parts.Background, Post, ReplicaOptions.InTicks(parts.Options.CheckFilesEvery), parts.Logger.FileDamaged);
+        files = new KeptFiles(parts.Snapshots, parts.Log, parts.Background, Post, ReplicaOptions.InTicks(parts.Options.CheckFilesEvery));
         foreach (LogDamage damage in parts.Damages) files.Note(damage);
         comparison = new StateComparison(state, members);
         space = new SpaceWatch(state, taker, History, parts.FreeDiskBytes);
@@ -451,11 +451,10 @@ public sealed class Replica : ITransportEvents
 
     /// <summary>Refuses all key requests for ten seconds if this replica is the only voter, as in a shard that was just founded.</summary>
     /// <param name="why">The text of the refusals.</param>
-    /// <param name="told">Called in the step if the replica begins to refuse because of this call.</param>
-    public void StandBackIfAlone(string why, Action told) => Post(() =>
+    public void StandBackIfAlone(string why) => Post(() =>
     {
         if (core.Configuration is not { IsJoint: false, Voters: [var only] } || only != parts.Identity.Node) return;
-        if (members.Own.StandBack(why, state.NowTick)) told();
+        members.Own.StandBack(why, state.NowTick);
         Status = status.Describe(); // backups and counts of keys go by it
     });
 
@@ -816,6 +815,7 @@ public sealed class Replica : ITransportEvents
         if (members.Own.IsMute || !members.Lost.MayBeHeard(message, order, state.NowTick)) return;
         if (message.Kind is MessageKind.Append or MessageKind.Heartbeat) state.Clock.Hear(message.Term, arrived.StoreTimeMilliseconds);
         if (message.Kind == MessageKind.Heartbeat) stall.Hear(message.Term, arrived.Condition);
+        if (message.Kind == MessageKind.Heartbeat) status.Hear(message.Term, arrived.Space);
         bool isAnswer = message.Kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;
         if (isAnswer && state.IsLeader && message.Term == core.Term)
         {
@@ -859,7 +859,8 @@ public sealed class Replica : ITransportEvents
         if (!members.Own.IsMute) parts.RememberMute(notice.Term); // first: after a restart it must be silent as well
         members.Own.BecomeMute(notice.Term);
         outgoing.Clear(); // a vote that waits for the disk must not be sent any more
-        if (notice.IsRemoved) End(new NodeEnd(NodeEndReason.Rejoin, "this node lost data that it had acknowledged, and was replaced") { ApiAddresses = notice.ApiAddresses });
+        if (notice.IsRemoved)
+            End(new NodeEnd(NodeEndReason.Rejoin, $"{members.Own.Loss}. This node was replaced") { ApiAddresses = notice.ApiAddresses });
     }
 
     private void TakeDurableWrites()
@@ -971,7 +972,7 @@ public sealed class Replica : ITransportEvents
         }
 
         if (state.IsLeader) (outgoing.StoreTimeMilliseconds, outgoing.ShardCommitIndex) = (state.Clock.Now(), core.HasCommittedInTerm ? core.CommitIndex : 0);
-        outgoing.Condition = stall.Leader;
+        (outgoing.Condition, outgoing.Space) = (stall.Leader, status.OwnSpace);
         if (members.Own.IsMute) outputs.Messages.Clear();
         foreach (Message message in outputs.Messages) outgoing.Add(message, core.DurableWrite);
         foreach (ConfirmedReads confirmed in outputs.Reads) reads.Confirm(confirmed);

@@ -34,6 +34,8 @@ internal sealed class StatusSource(
         AlarmCode.ImportUnfinished,
         "an import is unfinished: keys may be missing, and none expires at its date. Type gache import --finish, or --abort");
 
+    private static readonly Alarm DiskFull = new(AlarmCode.DiskFull, Refusals.DiskFull.Detail);
+
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly HashSet<NodeId> connectedPeers = [];
@@ -41,6 +43,17 @@ internal sealed class StatusSource(
     private (ulong Revision, long Keys, long ExpiringKeys, long Bytes, uint Level) figures;
     private IReadOnlyList<DatabaseSize> databases = [];
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
+    private bool isMemoryFull;
+    private (ulong Term, ShardSpace Space) heard;
+
+    /// <summary>The space of the shard as this node sees it by itself.</summary>
+    public ShardSpace OwnSpace => new(space.MemoryBoundBytes, isMemoryFull, space.IsLow);
+
+    /// <summary>Records what the leader of a term says of the shard's space. Only the leader knows the limits of all voters.</summary>
+    public void Hear(ulong term, ShardSpace ofLeader)
+    {
+        if (term >= heard.Term) heard = (term, ofLeader);
+    }
 
     /// <summary>Records that a peer has connected.</summary>
     public void Connected(NodeId peer) => connectedPeers.Add(peer);
@@ -55,6 +68,7 @@ internal sealed class StatusSource(
         {
             totals = (store.ExpiredKeys, Math.Max(totals.PeakBytes, store.Bytes));
             figures = (store.Revision, store.KeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
+            isMemoryFull = space.IsFull;
             databases = store.DatabaseSizes();
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
         }
@@ -173,10 +187,11 @@ internal sealed class StatusSource(
         }
 
         foreach (Alarm damage in files.Alarms) yield return damage;
-        if (space.IsLow) yield return new Alarm(AlarmCode.DiskFull, Refusals.DiskFull.Detail);
+        ShardSpace shard = !state.IsLeader && heard.Term == core.Term && heard.Space.LimitBytes > 0 ? heard.Space : OwnSpace;
+        if (shard.IsDiskLow || space.IsLow) yield return DiskFull;
         if (comparison.IsUndecided) yield return ChecksumsDiffer;
         if (store.HasImportMark) yield return ImportUnfinished;
-        if (DescribeMemory(figures.Bytes, space.MemoryBoundBytes) is { } memory) yield return memory;
+        if (DescribeMemory(figures.Bytes, shard) is { } memory) yield return memory;
         if (space.Answers.Alarm is { } answers) yield return answers;
         foreach (Member member in core.Configuration.Members)
         {
@@ -191,24 +206,33 @@ internal sealed class StatusSource(
         string differences = string.Join("; ", own.DifferencesFrom(peer.Options));
         return differences.Length == 0 ? null : new Alarm(
             AlarmCode.OptionsDiffer,
-            $"the member at {member.ApiAddress} has other options: {differences}. Give all nodes the same values");
+            $"the member at {member.ApiAddress} has other options: {differences}. Give all nodes the same values")
+        {
+            Subject = member.ApiAddress,
+        };
     }
 
     private Alarm Missing(Member member) => new(
         AlarmCode.MemberMissing,
         $"member {member.Id} at {member.ApiAddress} has not answered for over a minute"
         + (core.Configuration.IsVoter(member.Id) ? ", but still counts for the majority" : "")
-        + $". Start it again. If it is gone for good, type gache cluster remove {member.ApiAddress} --at {state.Identity.ApiAddress}");
-
-    private static Alarm? DescribeMemory(long usedBytes, long limitBytes)
+        + $". Start it again. If it is gone for good, type gache cluster remove {member.ApiAddress} --at {state.Identity.ApiAddress}")
     {
-        if (usedBytes < limitBytes / 100 * 85) return null;
-        return usedBytes >= limitBytes
+        Subject = member.ApiAddress,
+    };
+
+    private static Alarm? DescribeMemory(long usedBytes, ShardSpace shard)
+    {
+        if (!shard.IsMemoryFull && usedBytes < shard.LimitBytes / 100 * 85) return null;
+        string limit = ByteSize.Describe(shard.LimitBytes);
+        return shard.IsMemoryFull
             ? new Alarm(
                 AlarmCode.MemoryFull,
-                $"the store has reached its memory limit of {limitBytes} bytes, so puts are refused. Delete keys, or raise --max-memory")
+                $"writes are refused now: the store has reached its memory limit of {limit}. "
+                + "Reads and deletes still work. Delete keys, or raise --max-memory")
             : new Alarm(
                 AlarmCode.MemoryLow,
-                $"the store uses {usedBytes} bytes, over 85 % of its limit of {limitBytes}. At the limit, puts are refused");
+                $"the store uses {ByteSize.Describe(usedBytes)}, over 85 % of its memory limit of {limit}. "
+                + "Writes will fail at the limit. Delete keys, or raise --max-memory");
     }
 }

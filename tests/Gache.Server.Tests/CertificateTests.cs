@@ -73,7 +73,7 @@ public sealed class CertificateTests : IDisposable
         Write("api.pem", whole[..^100]);
         files.Look();
         Assert.Single(certificates.Of(null, null).IntermediateCertificates);
-        Assert.Contains("cut off", Assert.Single(files.Warnings), StringComparison.Ordinal);
+        Assert.Contains("cut off", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -85,17 +85,17 @@ public sealed class CertificateTests : IDisposable
         Write("api.pem", Pem(next));
         files.Look();
         Assert.Equal(present.Thumbprint, Shown().Thumbprint);
-        Assert.Contains("is not valid before", Assert.Single(files.Warnings), StringComparison.Ordinal);
+        Assert.Contains("is not valid before", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
 
         clock.Now += TimeSpan.FromDays(11);
         files.Look();
         Assert.Equal(next.Thumbprint, Shown().Thumbprint);
-        Assert.Empty(files.Warnings);
+        Assert.Empty(files.Alarms);
 
         clock.Now += TimeSpan.FromDays(90);
         files.Look();
         Assert.StartsWith("CN=gache cluster", Shown().Issuer, StringComparison.Ordinal);
-        Assert.Contains("has expired", Assert.Single(files.Warnings), StringComparison.Ordinal);
+        Assert.Contains("has expired", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
 
         X509Certificate2 Shown() => certificates.Of("db1.lan", null).TargetCertificate;
     }
@@ -106,7 +106,7 @@ public sealed class CertificateTests : IDisposable
         X509Certificate2 middle = Make("middle", Make("root", null), to: 5);
         string chain = Pem(Make("db1.lan", middle, isAuthority: false)) + middle.ExportCertificatePem();
         (SecurityFiles files, _) = Open(ClusterKey.Create().ToSecretPem(), chain);
-        Assert.Contains("expires in 4 days", Assert.Single(files.Warnings), StringComparison.Ordinal);
+        Assert.Contains("expires in 4 days", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -133,7 +133,7 @@ public sealed class CertificateTests : IDisposable
     {
         (SecurityFiles files, ServerCertificates certificates) = Open(Pem(Make("ours", null, from, to, hasUsage: hasUsage)), null);
 
-        Assert.Contains(words, Assert.Single(files.Warnings), StringComparison.Ordinal);
+        Assert.Contains(words, Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
         Assert.Equal("CN=ours", certificates.Of(null, null).TargetCertificate.Issuer); // the client can name the reason
     }
 

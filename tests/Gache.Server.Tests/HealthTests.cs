@@ -94,8 +94,8 @@ public sealed class HealthTests
     public async Task Warnings_for_operators_do_not_make_a_node_unready()
     {
         Assert.Equal(
-            (200, "ready\nwarning: clocks disagree\nwarning: memory: 850000 of 1000000 bytes; puts are refused at the bound (--max-memory)\n"),
-            await ReadyAsync(status => status with { Alarms = [new(AlarmCode.SlowLeader, "clocks disagree")], StoreBytes = 850_000 }));
+            (200, "ready\nwarning: clocks disagree\n"),
+            await ReadyAsync(status => status with { Alarms = [new(AlarmCode.SlowLeader, "clocks disagree")] }));
     }
 
     [Fact]

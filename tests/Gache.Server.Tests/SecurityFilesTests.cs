@@ -30,16 +30,16 @@ public sealed class SecurityFilesTests : IDisposable
         (SecurityFiles files, ApiSecurity security) = Open();
         using (files)
         {
-            Assert.Empty(files.Warnings);
+            Assert.Empty(files.Alarms);
             ClusterKey both = first.WithNewPair();
             Write(both.ToSecretPem()[..^40]);
             files.Look();
-            Assert.Contains("keeps the key that it has", Assert.Single(files.Warnings), StringComparison.Ordinal);
+            Assert.Contains("keeps the key that it has", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
             Assert.Equal(first.Digits, security.Keys.Current.Digits);
 
             Write(both.ToSecretPem());
             files.Look();
-            Assert.Empty(files.Warnings);
+            Assert.Empty(files.Alarms);
             Assert.Equal(both.Digits, security.Keys.Current.Digits);
         }
     }
@@ -58,7 +58,7 @@ public sealed class SecurityFilesTests : IDisposable
         using SecurityFiles files = await Fifo.RunAsync(
             () => new SecurityFiles(options, security, NullLogger.Instance, TimeProvider.System));
 
-        Assert.Contains("expires in 9 days", Assert.Single(files.Warnings), StringComparison.Ordinal);
+        Assert.Contains("expires in 9 days", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class SecurityFilesTests : IDisposable
         if (OperatingSystem.IsWindows()) return; // it has other permissions
         File.SetUnixFileMode(KeyFile, UnixFileMode.UserRead | UnixFileMode.OtherRead);
         (SecurityFiles files, _) = Open();
-        using (files) Assert.Contains("chmod o=", Assert.Single(files.Warnings), StringComparison.Ordinal);
+        using (files) Assert.Contains("chmod o=", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -95,12 +95,12 @@ public sealed class SecurityFilesTests : IDisposable
         using (files)
         {
             Assert.Equal("CN=db1.lan", security.Certificates.Own!.Context.TargetCertificate.Subject);
-            if (words is null) Assert.Empty(files.Warnings);
-            else Assert.Contains(words, Assert.Single(files.Warnings), StringComparison.Ordinal);
+            if (words is null) Assert.Empty(files.Alarms);
+            else Assert.Contains(words, Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
 
             File.WriteAllText(CertificateFile, Certificate(90));
             files.Look();
-            Assert.Empty(files.Warnings);
+            Assert.Empty(files.Alarms);
             Assert.True(security.Certificates.Own!.Ends > DateTimeOffset.UtcNow.AddDays(80));
         }
     }

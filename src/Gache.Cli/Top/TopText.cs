@@ -1,6 +1,9 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.View;
+using Gache.Cli.Terminals;
 using Gache.Cli.Values;
 using Gache.Node.Json;
 using Spectre.Console;
@@ -15,6 +18,7 @@ internal sealed class TopText
     private static readonly string[] Units = ["B", "KiB", "MiB", "GiB", "TiB"];
 
     private readonly List<string> summary = [];
+    private readonly string[] alarms;
     private readonly string[][] tables; // the first line of each is its heading
 
     /// <summary>Reads the answer. It throws what <see cref="JsonText.Read"/> catches.</summary>
@@ -28,6 +32,9 @@ internal sealed class TopText
         if (Rows("missing") is [_, ..] missing) summary.Add($"No figures from {string.Join(", ", missing.Select(Escape))}.");
         if (!HasAllSizes) summary.Add($"The sizes cover {measured} % of the slots so far.");
         if (!report.GetProperty("allKeys").GetBoolean()) summary.Add("Keys that you may not read are left out.");
+        alarms = report.TryGetProperty("alarms", out JsonElement raised)
+            ? [.. raised.Deserialize(Wire.Default.AlarmJsonArray)!.Select(LineOf)]
+            : [AlarmText.TooOld];
         tables =
         [
             Table("hotKeys", ["READS/S", "WRITES/S", "DB", "HOT KEY"], static row =>
@@ -62,7 +69,7 @@ internal sealed class TopText
     public bool HasAllSizes { get; }
 
     /// <summary>Returns all lines in their full length.</summary>
-    public IEnumerable<string> Lines() => summary.Concat(tables.SelectMany(static table => table.Prepend("")));
+    public IEnumerable<string> Lines() => summary.Concat(alarms).Concat(tables.SelectMany(static table => table.Prepend("")));
 
     /// <summary>Returns the lines for a screen. Each table gets an equal share, and a wide screen has two side by side.</summary>
     /// <param name="width">The columns of the screen.</param>
@@ -71,7 +78,10 @@ internal sealed class TopText
     /// <param name="warning">A first line, or null.</param>
     public IEnumerable<string> Fit(int width, int height, bool hasColour, string? warning)
     {
-        List<string> lines = [.. summary.Prepend(warning).OfType<string>().Select(line => Cut(line, width - 1))];
+        int most = Math.Max(1, height / 5); // the tables must stay in sight
+        string[] shown = alarms.Length <= most + 1 ? alarms
+            : [.. alarms.Take(most), $"and {Number(alarms.Length - most)} more alarms: type gache cluster show"];
+        List<string> lines = [.. summary.Concat(shown).Prepend(warning).OfType<string>().Select(line => Cut(line, width - 1))];
         int across = width >= 2 * LeastColumnWidth ? 2 : 1;
         foreach ((int index, string[][] band) in tables.Chunk(across).Index())
         {
@@ -109,6 +119,8 @@ internal sealed class TopText
 
     private static string Join(JsonElement row, params string[] fields) =>
         string.Join(' ', fields.Select(field => Cell(row, field)).Where(static text => text.Length > 0));
+
+    private static string LineOf(AlarmJson alarm) => $"{AlarmText.Heading(alarm)}: {Printable.Line(alarm.Text)}";
 
     private static string ClientOf(JsonElement row) => Join(row, "host", "user", "name") + Note(Join(row, "protocol", "library"));
 

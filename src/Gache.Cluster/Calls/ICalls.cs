@@ -77,7 +77,7 @@ public readonly record struct Caller(NodeId Node, ClusterId Cluster, ulong Proce
     /// <summary>The node that it expected when it dialled. None if any node will do.</summary>
     public NodeId Expected { get; init; }
 
-    /// <summary>True for a release up to 0.2.0. It cannot read the codes of refusals, nor the kinds of errors in answers.</summary>
+    /// <summary>True for a release up to 0.2.0. It cannot read the codes of refusals, nor error kinds and run times in answers.</summary>
     public bool ReadsErrorsAsText { get; init; }
 }
 

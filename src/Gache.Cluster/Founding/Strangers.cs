@@ -1,11 +1,11 @@
 using Gache.Cluster.Calls;
 using Gache.Primitives;
-using Microsoft.Extensions.Logging;
+using Gache.Replication;
 
 namespace Gache.Cluster.Founding;
 
 /// <summary>Other clusters whose nodes call this one, mostly because one of their nodes was at this address before. Any thread may report a call.</summary>
-internal sealed class Strangers(string ownAddress, ILogger logger)
+internal sealed class Strangers(string ownAddress)
 {
     /// <summary>A cluster is forgotten after this many ticks (a minute) without a call.</summary>
     private const long ForgetTicks = 1_200;
@@ -36,27 +36,20 @@ internal sealed class Strangers(string ownAddress, ILogger logger)
         }
     }
 
-    /// <summary>Logs each cluster once, and forgets those that no longer call.</summary>
-    public void Look(ClusterId own, long tick)
-    {
-        foreach (string words in Words(own, tick, onlyNew: true)) logger.StrangersCall(words);
-    }
-
-    /// <summary>Returns warnings for the operator, a sentence or two for each cluster.</summary>
-    public IReadOnlyList<string> Words(ClusterId own, long tick, bool onlyNew = false)
+    /// <summary>Returns an alarm for each cluster, and forgets those that no longer call.</summary>
+    public IReadOnlyList<Alarm> Alarms(ClusterId own, long tick)
     {
         lock (gate)
         {
-            List<string> words = [];
+            List<Alarm> alarms = [];
             foreach ((ClusterId cluster, Calls calls) in clusters)
             {
                 if (cluster == own || tick - calls.LastTick > ForgetTicks) clusters.Remove(cluster);
-                else if ((own.IsNone && tick - calls.FirstTick < DoubtTicks) || (onlyNew && calls.IsLogged)) continue;
-                else words.Add(Describe(calls.Last, calls.Lost, own));
-                calls.IsLogged |= onlyNew;
+                else if (own.IsNone && tick - calls.FirstTick < DoubtTicks) continue;
+                else alarms.Add(new Alarm(AlarmCode.OtherCluster, Describe(calls.Last, calls.Lost, own)) { Subject = cluster.ToString() });
             }
 
-            return words;
+            return alarms;
         }
     }
 
@@ -78,7 +71,5 @@ internal sealed class Strangers(string ownAddress, ILogger logger)
 
         /// <summary>The node that they expect at this address. None if they did not say.</summary>
         public NodeId Lost { get; set; }
-
-        public bool IsLogged { get; set; }
     }
 }

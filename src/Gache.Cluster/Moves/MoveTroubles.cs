@@ -1,19 +1,16 @@
 using System.Globalization;
 using Gache.Primitives;
-using Microsoft.Extensions.Logging;
+using Gache.Replication;
 
 namespace Gache.Cluster.Moves;
 
-/// <summary>Moves that stand still, by target. Each target is logged once a minute, and reported to anybody who asks whether the node is well.</summary>
+/// <summary>Moves that stand still, by target.</summary>
 internal sealed class MoveTroubles(int troubleTicks)
 {
-    private const long TellEveryTicks = 1_200;
-
     private readonly Dictionary<ShardId, (int Slots, int Handed, long Ticks, string Why)> found = [];
-    private readonly Dictionary<ShardId, long> tellAt = [];
 
-    /// <summary>One sentence for each target. Any thread may read it.</summary>
-    public IReadOnlyList<string> Words { get; private set; } = [];
+    /// <summary>An alarm for each target. Any thread may read it.</summary>
+    public IReadOnlyList<Alarm> Alarms { get; private set; } = [];
 
     /// <summary>Starts a new look.</summary>
     public void Begin() => found.Clear();
@@ -31,8 +28,8 @@ internal sealed class MoveTroubles(int troubleTicks)
         found[target] = (otherSlots + slots, otherHanded + handed, Math.Max(ticks, longest), ticks >= longest ? why : words);
     }
 
-    /// <summary>Ends the look. Publishes and logs what was found.</summary>
-    public void End(long tick, ILogger logger)
+    /// <summary>Ends the look. Publishes what was found.</summary>
+    public void End()
     {
         if (found.Count == 0)
         {
@@ -40,25 +37,21 @@ internal sealed class MoveTroubles(int troubleTicks)
             return;
         }
 
-        var words = new List<string>(found.Count);
+        var alarms = new List<Alarm>(found.Count);
         foreach ((ShardId target, (int Slots, int Handed, long Ticks, string Why) trouble) in found.OrderBy(pair => pair.Key))
         {
             double seconds = trouble.Ticks * ClusterTimes.Tick.TotalSeconds;
             string unserved = trouble.Handed == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", and no shard serves {trouble.Handed} of them");
             string one = string.Create(CultureInfo.InvariantCulture, $"{trouble.Slots} slots that move to shard {target} have made no progress for {seconds:0} s{unserved}: {trouble.Why}");
-            words.Add(one);
-            if (tellAt.GetValueOrDefault(target) > tick) continue;
-            tellAt[target] = tick + TellEveryTicks;
-            logger.MovesStandStill(one);
+            alarms.Add(new Alarm(AlarmCode.MoveStalled, one) { Subject = target.ToString() });
         }
 
-        Words = words;
+        Alarms = alarms;
     }
 
     /// <summary>Forgets everything, because nothing moves or another node leads.</summary>
     public void Clear()
     {
-        if (Words.Count > 0) Words = [];
-        tellAt.Clear();
+        if (Alarms.Count > 0) Alarms = [];
     }
 }

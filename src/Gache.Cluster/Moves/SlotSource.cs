@@ -78,7 +78,7 @@ internal sealed class SlotSource
     public void Hold(TimeSpan time) => sender.Hold(time);
 
     /// <summary>The moves that stand still, and why, for an operator.</summary>
-    public IReadOnlyList<string> Troubles => troubles.Words;
+    public IReadOnlyList<Alarm> Troubles => troubles.Alarms;
 
     /// <summary>The slots, with their epochs, that this shard handed over and still has, because their new owner may lack the last writes. Only an operator ends that.</summary>
     public IReadOnlyList<(int Slot, ulong Epoch)> KeptCopies => copies.All;
@@ -218,7 +218,7 @@ internal sealed class SlotSource
         foreach ((ShardId target, Waiting waiting) in work.Leaderless)
             troubles.Add(target, waiting.Slots, waiting.Handed, partners.LeaderlessFor(target), "no live leader of that shard is known");
         foreach (Setback setback in setbacks.Values) troubles.Add(setback.Target, 1, setback.IsHanded ? 1 : 0, clock.Now - setback.Since, setback.Why);
-        troubles.End(clock.Now, logger);
+        troubles.End();
     }
 
     private async Task RunAsync(Replica own, int slot, SlotState state, ulong leadingTerm, ulong stream, long run)

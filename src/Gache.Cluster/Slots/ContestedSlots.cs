@@ -1,8 +1,8 @@
 using Gache.Cluster.Gossip.Records;
 using Gache.Primitives;
+using Gache.Replication;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
-using Microsoft.Extensions.Logging;
 
 namespace Gache.Cluster.Slots;
 
@@ -20,11 +20,10 @@ internal sealed class ContestedSlots
     private IReadOnlyList<SlotRange>? seenSlots;
     private int looks;
     private bool wasCalm; // there was a moment at which no slot had two owners
-    private bool isTold;
     private volatile SlotSet? outdated;
 
-    /// <summary>One sentence for each other owner. Empty while there is none. Any thread may read it.</summary>
-    public IReadOnlyList<string> Words { get; private set; } = [];
+    /// <summary>An alarm for each other owner. Empty while there is none. Any thread may read it.</summary>
+    public IReadOnlyList<Alarm> Alarms { get; private set; } = [];
 
     /// <summary>The slots that this shard must not serve, although its log says so; null if there are none. Any thread may read it.</summary>
     public SlotSet? Outdated => outdated;
@@ -34,10 +33,10 @@ internal sealed class ContestedSlots
     /// <param name="slots">The slots that this node announces. Some of them may be handed over already.</param>
     /// <param name="serves">Returns true if this shard still serves a slot.</param>
     /// <param name="map">The reports of all nodes.</param>
-    /// <param name="logger">Is told once.</param>
     /// <param name="former">See <see cref="ClusterNode.Former"/>.</param>
     /// <param name="mayLack">True if the node has just started, and not all others were heard yet.</param>
-    public void Look(ShardId own, IReadOnlyList<SlotRange> slots, Func<int, bool> serves, SlotMap map, ILogger logger, SlotMap? former = null, bool mayLack = false)
+    public void Look(
+        ShardId own, IReadOnlyList<SlotRange> slots, Func<int, bool> serves, SlotMap map, SlotMap? former = null, bool mayLack = false)
     {
         if (looks == 0 && ReferenceEquals(map, seenMap) && ReferenceEquals(slots, seenSlots)) return;
         (seenMap, seenSlots) = (map, slots);
@@ -63,23 +62,26 @@ internal sealed class ContestedSlots
         outdated = all.Count == 0 ? null : all;
         if (looks < CertainAfterLooks)
         {
-            (Words, isTold) = ([], false);
+            Alarms = [];
             return;
         }
 
-        Words =
+        Alarms =
         [
-            .. handed.Select(pair => $"this shard was started from old data: it handed slots {pair.Value} over to shard {pair.Key} later, so clients are sent there. What it acknowledged for these slots meanwhile is only here. "
-                + "To end this state, recover the shard from its newest folder (gache cluster recover --help)"),
-            .. others.Select(pair => $"this shard serves slots {pair.Value}, but shard {pair.Key} owns them too, at a later epoch. Both take writes, and the nodes of other shards send clients there. "
-                + "Compare the data of both shards before you remove the members of one of them: the other shard may have been recovered from older data"),
+            .. handed.Select(pair => Of(
+                pair.Key,
+                $"this shard was started from old data: it handed slots {pair.Value} over to shard {pair.Key} later, "
+                + "so clients are sent there. What it acknowledged for these slots meanwhile is only here. "
+                + "To end this state, recover the shard from its newest folder (gache cluster recover --help)")),
+            .. others.Select(pair => Of(
+                pair.Key,
+                $"this shard serves slots {pair.Value}, but shard {pair.Key} owns them too, at a later epoch. "
+                + "Both take writes, and the nodes of other shards send clients there. "
+                + "Compare the data of both shards before you remove the members of one of them: "
+                + "the other shard may have been recovered from older data")),
         ];
-        if (!isTold)
-        {
-            foreach (string words in Words) logger.TwoOwners(words);
-        }
 
-        isTold = true;
+        static Alarm Of(ShardId owner, string text) => new(AlarmCode.SlotsContested, text) { Subject = owner.ToString() };
     }
 
     /// <summary>Returns true if the later epoch comes from moves alone: each adds a little. After a recovery or an adoption, nobody can tell whose data is newer.</summary>

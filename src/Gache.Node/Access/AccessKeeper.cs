@@ -4,6 +4,7 @@ using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Replication;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Access;
@@ -100,11 +101,16 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         rules is null ? "this node does not know yet who may do what: the shard that keeps the rights has not answered" : null;
 
     /// <summary>A warning for operators; null if all is well.</summary>
-    public string? Warning => rules is null || Age < Old
-        ? foreignWarning
-        : string.Create(
-            CultureInfo.InvariantCulture,
-            $"the shard that keeps the rights has not answered for {(long)Age.TotalSeconds} s: this node uses the copy that it has");
+    public Alarm? Alarm
+    {
+        get
+        {
+            if (rules is null || Age < Old) return foreignWarning is { } text ? new Alarm(AlarmCode.RightsForeign, text) : null;
+            return new Alarm(AlarmCode.RightsOutdated, string.Create(
+                CultureInfo.InvariantCulture,
+                $"the shard that keeps the rights has not answered for {(long)Age.TotalSeconds} s: this node uses the copy that it has"));
+        }
+    }
 
     private static AccessDocument OpenAtFirst =>
         AccessDocument.Empty.With(AccessDocument.Anyone, new AccessUser { Read = [[]], Write = [[]], Roles = Rights.Admin });
@@ -294,7 +300,6 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         {
             if (foreignSince == 0) foreignSince = time.GetTimestamp();
             foreignWarning = WarningOfForeign(AccessDocument.SignersOf(bytes));
-            LogForeign(log);
             if (rules is null) TakeSaved();
             if (rules is null) Use(null); // a document with a wrong signature counts as none
         }
@@ -387,10 +392,6 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         ulong.TryParse(
             answer.Headers.FirstOrDefault(header => header.Key == ForwardedAnswer.RevisionHeader).Value, NumberStyles.None,
             CultureInfo.InvariantCulture, out ulong revision) ? revision : 0;
-
-    [LoggerMessage(EventId = 410, Level = LogLevel.Warning,
-        Message = "the stored rights were not signed with the present key of this cluster, so they do not count")]
-    private static partial void LogForeign(ILogger log);
 
     [LoggerMessage(EventId = 411, Level = LogLevel.Warning,
         Message =

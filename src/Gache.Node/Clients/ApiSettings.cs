@@ -4,6 +4,7 @@ using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Replication;
 using Gache.Store;
 using Gache.Store.Eviction;
 using Gache.Store.Settings;
@@ -104,7 +105,7 @@ internal sealed record ApiSettings
     /// <summary>True if clients of the Redis protocol may empty database 0.</summary>
     public bool AllowsRedisFlush { get; init; }
 
-    /// <summary>The options that the cluster's settings override. That of the slow log is <see cref="SlowRequest"/>.</summary>
+    /// <summary>The options that the cluster's settings override.</summary>
     public SettingValues Defaults { get; init; } = new();
 
     /// <summary>The Sentinel port; null if there is none.</summary>
@@ -152,8 +153,8 @@ internal sealed record ApiSettings
     /// <summary>How log lines about requests show a key.</summary>
     public LoggedKeys LoggedKeys { get; init; }
 
-    /// <summary>Returns what <c>/readyz</c> warns of because of the node's options and key files.</summary>
-    public Func<IReadOnlyList<string>> Warnings { get; init; } = static () => [];
+    /// <summary>Returns the alarms that the node's options and key files cause.</summary>
+    public Func<IReadOnlyList<Alarm>> Alarms { get; init; } = static () => [];
 
     /// <summary>Creates a file without a name in a member's folder, for a backup that is read slowly; null without a disk.</summary>
     public Func<NodeId, IFile>? CreateSpoolFile { get; init; }

@@ -11,9 +11,7 @@ internal sealed class RequestTimer(ApiSettings settings, Action countSlow, Func<
 
     private const long Second = 1_000_000; // microseconds
 
-    private static readonly Func<long> Coarse = static () => Environment.TickCount64 * 1_000;
-
-    private Func<long> clock = microseconds ?? (settings.IsAccessLogged ? Exact : Coarse);
+    private readonly Func<long> clock = microseconds ?? (settings.IsAccessLogged ? Exact : Coarse);
 
     private readonly long slowMicroseconds =
         settings.SlowRequest == TimeSpan.Zero ? long.MaxValue : (long)settings.SlowRequest.TotalMicroseconds;
@@ -32,16 +30,11 @@ internal sealed class RequestTimer(ApiSettings settings, Action countSlow, Func<
     /// <summary>The time in microseconds.</summary>
     public long Now => clock();
 
+    /// <summary>A clock in microseconds that is never coarse. It measures run times for the slow log.</summary>
+    public Func<long> ExactClock { get; } = microseconds ?? Exact;
+
     /// <summary>Returns true if a request that took so many microseconds is slow.</summary>
     public bool IsSlow(long took) => took >= slowMicroseconds;
-
-    /// <summary>Changes to an exact clock for good, because times of a few milliseconds matter. The time does not jump.</summary>
-    public void BecomeExact()
-    {
-        if (clock != Coarse) return;
-        long offset = Coarse() - Exact();
-        clock = () => Exact() + offset;
-    }
 
     /// <summary>Counts a slow request.</summary>
     /// <param name="others">The end of its line, which counts the requests that got none; empty if there were none.</param>
@@ -65,6 +58,8 @@ internal sealed class RequestTimer(ApiSettings settings, Action countSlow, Func<
             return true;
         }
     }
+
+    private static long Coarse() => Environment.TickCount64 * 1_000;
 
     private static long Exact() => (long)(TimeProvider.System.GetTimestamp() * (1e6 / TimeProvider.System.TimestampFrequency));
 }

@@ -38,6 +38,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>The measured limits of commands; null if only their work is counted.</summary>
     public CommandLimits? Limits { get; set; }
 
+    /// <summary>The clock in microseconds that measures <see cref="Gache.Commands.CommandCall.RunMicroseconds"/>.</summary>
+    public Func<long> Clock { get; init; } = static () => 0;
+
     /// <summary>Stops the long script that runs at this node.</summary>
     public ScriptKill LongScript { get; } = new();
 

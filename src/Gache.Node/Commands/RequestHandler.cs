@@ -141,6 +141,6 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         await request.RunAsync(own, Grant.Forwarded).ConfigureAwait(false);
         ShardResult[] ends = request.End();
         if (share.Bytes > 0) await router.Yield();
-        answer(RequestWire.Encode(ends, tellsKinds));
+        answer(RequestWire.Encode(ends, tellsKinds, timed: tellsKinds ? forwarded.Calls : null));
     }
 }

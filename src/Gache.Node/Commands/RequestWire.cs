@@ -33,7 +33,8 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
 /// of its arguments (4), and a blob for each. A script is named by its hash. In <see cref="CallKind.LongCommands"/> a call's
 /// number 65,535 is followed by the real one (4). The hash of a function's library follows the arguments, as a blob.
 /// Answers and receipts have for each call the kind of its result (1). A reply follows with flags (1) and a blob, and a refusal with its
-/// code (1) and a blob. A reply may end with <see cref="ReplyKinds"/>, unless a released node sends or reads it.
+/// code (1) and a blob. A reply may end with <see cref="ReplyKinds"/>, and an answer with each call's run time in microseconds (4),
+/// unless a released node sends or reads it.
 /// </remarks>
 internal static class RequestWire
 {
@@ -157,8 +158,9 @@ internal static class RequestWire
     /// <summary>Encodes the results of calls as an answer.</summary>
     /// <param name="ends">The results.</param>
     /// <param name="tellsKinds">False if a released node reads the answer.</param>
-    public static ReadOnlyMemory<byte> Encode(ShardResult[] ends, bool tellsKinds = true) =>
-        Encode(ends, int.MaxValue, int.MaxValue, tellsKinds);
+    /// <param name="timed">The calls, if their run times go along. A released node cannot read these either.</param>
+    public static ReadOnlyMemory<byte> Encode(ShardResult[] ends, bool tellsKinds = true, IReadOnlyList<CommandCall>? timed = null) =>
+        Encode(ends, int.MaxValue, int.MaxValue, tellsKinds, timed ?? []);
 
     /// <summary>Encodes the results of calls for the log. Replies that do not fit are left out, and so are long ones of reads.</summary>
     /// <remarks>A call that runs again must not pass a later one (P14). So the reads behind a missing one are left out, too.</remarks>
@@ -166,11 +168,12 @@ internal static class RequestWire
     /// <param name="capacity">The most bytes; at least <see cref="LeastBytesOfEnds"/>.</param>
     /// <param name="tellsKinds">False if a released node has sent the calls. No other node reads their receipt.</param>
     public static ReadOnlyMemory<byte> EncodeReceipt(ShardResult[] ends, int capacity, bool tellsKinds = true) =>
-        Encode(ends, capacity, MaxReceiptBytesOfReads, tellsKinds);
+        Encode(ends, capacity, MaxReceiptBytesOfReads, tellsKinds, timed: []);
 
-    private static ReadOnlyMemory<byte> Encode(ShardResult[] ends, int capacity, int capacityOfReads, bool tellsKinds)
+    private static ReadOnlyMemory<byte> Encode(
+        ShardResult[] ends, int capacity, int capacityOfReads, bool tellsKinds, IReadOnlyList<CommandCall> timed)
     {
-        var writer = new ByteWriter(Math.Min(ends.Sum(SizeOf), capacityOfReads));
+        var writer = new ByteWriter(Math.Min(ends.Sum(SizeOf), capacityOfReads) + (timed.Count * sizeof(uint)));
         int free = capacity - LeastBytesOfEnds(ends.Length);
         int lastChange = Array.FindLastIndex(ends, static end => end.HasChanged);
         for (int i = 0; i < ends.Length; i++)
@@ -199,6 +202,7 @@ internal static class RequestWire
             }
         }
 
+        for (int i = 0; i < timed.Count; i++) writer.WriteUInt32((uint)Math.Min(timed[i].RunMicroseconds, uint.MaxValue));
         return writer.WrittenMemory;
 
         static int SizeOf(ShardResult end) => BytesOfEnd + end.Value.Length + (end.Kinds?.Bytes ?? 0)
@@ -208,7 +212,7 @@ internal static class RequestWire
     /// <summary>Encodes the refusal of a whole request, whose calls are not known.</summary>
     public static ReadOnlyMemory<byte> Encode(Refusal refusal) => Encode([ShardResult.Refused(refusal)]);
 
-    /// <summary>Reads the results of calls. Returns null if they are malformed.</summary>
+    /// <summary>Reads the results of calls, and gives the calls their run times. Returns null if the bytes are malformed.</summary>
     public static ShardResult[]? ReadEnds(ReadOnlyMemory<byte> bytes, IReadOnlyList<CommandCall> calls)
     {
         var reader = new ByteReader(bytes.Span);
@@ -238,6 +242,10 @@ internal static class RequestWire
             if (ends[i].Value.Span.SequenceEqual(Queued.Value.Span) && calls[i].Commands is [{ Row.Blocking: not null }])
                 ends[i] = new ShardResult(ShardResultKind.MustQueue); // a script may give any reply, but a blocking command cannot
         }
+
+        bool hasRunTimes = reader.Remaining == calls.Count * sizeof(uint);
+        for (int i = 0; hasRunTimes && i < calls.Count; i++)
+            calls[i].RunMicroseconds = Math.Max(calls[i].RunMicroseconds, reader.ReadUInt32());
 
         return reader.IsValid && reader.Remaining == 0 ? ends : null;
     }

@@ -120,6 +120,7 @@ internal sealed class ShardRequest : StoreRequest
         receipts?.ReserveReceipt(RequestWire.LeastBytesOfEnds(calls.Count));
         int count = 0, bytesOfReads = 0, bytesOfReports = 0;
         bool goesOn = true;
+        long now = Parts.Clock();
         while (goesOn && count < calls.Count && (count == 0 || !(keys.IsFull || replies.Length + bytesOfReports >= EnoughReplyBytes)))
         {
             // A read cannot run again after a later write (P14). So the write waits for the next request, unless the receipt has the read.
@@ -127,6 +128,8 @@ internal sealed class ShardRequest : StoreRequest
             KeyReport? report =
                 calls[count].Options.ReportsKeys ? new(keys.Revision, context.ReadByScripts = new(), keys.Changed = new()) : null;
             ends[count] = Execute(calls[count], keys, context, replies, noSpace);
+            (long began, now) = (now, Parts.Clock());
+            calls[count].RunMicroseconds = Math.Max(calls[count].RunMicroseconds, now - began);
             if (report is not null)
             {
                 (context.ReadByScripts, keys.Changed, bytesOfReports) = (null, null, bytesOfReports + report.Bytes);

@@ -50,6 +50,8 @@ internal static class SplitCall
             .ConfigureAwait(false);
         await runner.Router.Yield(); // the last answer may have gone to a socket loop, and the others may be large
 
+        call.RunMicroseconds = operations.Max(static one => one.Call!.RunMicroseconds);
+
         // If there are several errors, the client must get the one that says that the command may have had an effect.
         RespError? error =
             operations.Select(one => one.IsDone ? one.Error : stopped ?? RedisErrors.Late).OfType<RespError>().FirstOrDefault()

@@ -186,7 +186,6 @@ internal sealed class Announcement(
             : $"the shard does not know yet that this member is at {request.RaftAddress} (API {request.ApiAddress}): {why}. "
                 + "This node keeps telling it. "
                 + "If most members have moved, start each with --raft-join and the new addresses (-p) of the others";
-        if (now is not null && now != alarm?.Text) logger.NotKnownYet(now);
         alarm = now is null ? null : new Alarm(AlarmCode.AddressNotAnnounced, now);
     }
 }

@@ -118,15 +118,10 @@ internal sealed partial class ClusterLink
             Cluster = folder.ReadIdentity()?.Cluster ?? default, // the same while a new shard is made from the folder's data
             Wake = wake,
         };
-        var gossip = new Gossiper(first, gossipOptions, options.Calls, NodeOptions.Time, NodeOptions.Random, saved);
-        gossip.AlarmRaised += alarm => LogAlarm(logger, alarm);
-        return gossip;
+        return new Gossiper(first, gossipOptions, options.Calls, NodeOptions.Time, NodeOptions.Random, saved);
     }
 
     [LoggerMessage(EventId = 520, Level = LogLevel.Warning, Message =
         "could not save the list of known nodes ({Why}); after a restart this node finds the cluster only through --cluster-members")]
     private static partial void LogPeersNotSaved(ILogger log, string why);
-
-    [LoggerMessage(EventId = 521, Level = LogLevel.Warning, Message = "gossip: {Alarm}")]
-    private static partial void LogAlarm(ILogger log, GossipAlarm alarm);
 }

@@ -156,8 +156,7 @@ internal sealed class NodeLife : IAsyncDisposable
 
         Seeker.Meet(dialler);
         if (options.JoinAddresses.Count > 0) return; // the seeker creates no shard now, and asks the caller's address as well
-        string advice = ClaimOf(dialler);
-        if (states.TryNoteClaim(advice)) logger.AddressBelongsToAnotherShard(advice);
+        states.TryNoteClaim(ClaimOf(dialler));
     }
 
     /// <summary>Cancels the work of the present state, and stops a running member in good order.</summary>
@@ -305,7 +304,7 @@ internal sealed class NodeLife : IAsyncDisposable
         await AwakeDelay.WaitAsync(ShardSeeker.Listen, options.Time, stopping.Token).ConfigureAwait(false);
     }
 
-    private ShardLineage CreateLineage(FolderIdentity who) => new(options, Folder, who, Identity.Nonce, Waiting.Report, logger);
+    private ShardLineage CreateLineage(FolderIdentity who) => new(options, Folder, who, Identity.Nonce, Waiting.Report);
 
     private RunningMember Open(FolderIdentity who)
     {
@@ -393,7 +392,6 @@ internal sealed class NodeLife : IAsyncDisposable
             + "That folder may have data that no other node has. "
             + $"To see it, stop this node and run gache cluster recover --raft-dir {Folder.Location} --apart NEW";
         states.EnterRetired(successor, advice);
-        logger.WasSucceeded(advice);
     }
 
     /// <summary>
@@ -443,11 +441,7 @@ internal sealed class NodeLife : IAsyncDisposable
         Run(JoinAsync(joining, member.Who.Shard));
     }
 
-    private void FenceIfAlone(RunningMember member, PeerIdentity dialler)
-    {
-        string advice = ClaimOf(dialler);
-        member.Replica.StandBackIfAlone(advice, () => logger.AddressBelongsToAnotherShard(advice));
-    }
+    private void FenceIfAlone(RunningMember member, PeerIdentity dialler) => member.Replica.StandBackIfAlone(ClaimOf(dialler));
 
     private string ClaimOf(PeerIdentity dialler) =>
         $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}: "

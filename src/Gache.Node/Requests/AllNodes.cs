@@ -30,6 +30,9 @@ internal enum NodeQuestion : byte
     /// <summary>Returns hot and large keys, commands and clients, and keeps the node sampling.</summary>
     Top = 20,
 
+    /// <summary>Returns the alarms that are raised.</summary>
+    Alarms = 21,
+
     /// <summary>Returns the members of the node's shard, if the node leads it.</summary>
     ListMembers = 36,
 
@@ -45,6 +48,9 @@ internal readonly record struct NodeReply(string Node, ReadOnlyMemory<byte> Body
 {
     /// <summary>True if the node has not replied, and the reason is neither its version nor a lack of memory.</summary>
     public bool IsUnreachable { get; init; }
+
+    /// <summary>True if the node runs a version that does not know the question.</summary>
+    public bool IsTooOld { get; init; }
 }
 
 /// <summary>Asks all living nodes at once, and replies to their questions (<see cref="CallKind.Question"/>).</summary>
@@ -77,6 +83,13 @@ internal sealed class AllNodes(Router router, string ownAddress) : ICallHandler
             .Select(static one => new ClusterPeer(one.Record.Node, one.Record.ApiAddress, one.Record.ClusterAddress)))
         .DistinctBy(static peer => peer.Node);
 
+    /// <summary>Returns the API addresses of the nodes that were asked, and of the dead ones that gossip still knows.</summary>
+    public SortedSet<string> AddressesWith(IEnumerable<NodeReply> replies)
+    {
+        IEnumerable<string> known = (router.Cluster?.View.Nodes ?? []).Select(static one => one.Record.ApiAddress);
+        return new SortedSet<string>(known.Concat(replies.Select(static one => one.Node)), StringComparer.Ordinal);
+    }
+
     /// <summary>Asks this node and all others. Returns a reply for each, with that of this node first.</summary>
     /// <param name="question">The question.</param>
     /// <param name="body">Its details.</param>
@@ -96,12 +109,12 @@ internal sealed class AllNodes(Router router, string ownAddress) : ICallHandler
             .CallAsync(peer, Router.NoSlot, CallKind.Question, request, isRead: false, CancellationToken.None, timeout)
             .ConfigureAwait(false);
         bool isAnswered = result.Outcome == CallOutcome.Answered;
-        return isAnswered && result.Body.Span is [1, ..]
-            ? new NodeReply(peer.ApiAddress, result.Body[1..])
-            : new NodeReply(peer.ApiAddress, default, isAnswered || result.IsOfUnknownKind ? "it runs an earlier version" : result.Detail)
-            {
-                IsUnreachable = !isAnswered && !result.IsOfUnknownKind && !result.IsOverBound,
-            };
+        if (isAnswered && result.Body.Span is [1, ..]) return new NodeReply(peer.ApiAddress, result.Body[1..]);
+        bool isTooOld = isAnswered || result.IsOfUnknownKind;
+        return new NodeReply(peer.ApiAddress, default, isTooOld ? "it runs an earlier version" : result.Detail)
+        {
+            IsTooOld = isTooOld, IsUnreachable = !isTooOld && !result.IsOverBound,
+        };
     }
 
     /// <inheritdoc/>

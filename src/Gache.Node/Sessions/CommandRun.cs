@@ -315,6 +315,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     private void EndNext(in CommandOutcome outcome, long began)
     {
         (RedisCommand? command, CommandOperation? operation, _) = NextCommand;
+        session.RunMicroseconds = operation?.Call?.RunMicroseconds ?? 0;
         session.End(command, session.Arrived[session.Next], outcome, host.Timer.Now - began);
         if (operation is { Call.Watched.Count: > 0 } && (operation.Result.HasWatchedChanged || outcome.Kind == CommandOutcomeKind.Unknown))
             session.Watch.Break();

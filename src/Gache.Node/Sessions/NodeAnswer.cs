@@ -36,7 +36,7 @@ internal static class NodeAnswer
         if (command.IsSubscription && args.Count > RedisLogin.MaxUnmeteredArguments) error ??= ReserveChannels(session, args.Count);
         bool isUnknown = false, isQueued = session.Queue is not null && !command.IsNeverQueued;
         if (error is null && isQueued) error = session.Queue!.Add(invocation, reply);
-        else if (error is null && command.AnswersAtOnce(args)) command.Answer!(session, args, reply);
+        else if (error is null && command.AnswersAtOnce(args)) AnswerNow(session, command, args);
         else if (error is null) isUnknown = await AnswerLaterAsync(session, command, args, permit).ConfigureAwait(false);
 
         if (error is not null)
@@ -67,6 +67,13 @@ internal static class NodeAnswer
             session.ShowToMonitors(command, args, session.Database);
             session.End(command, args, outcome, microseconds: 0);
         }
+    }
+
+    private static void AnswerNow(RedisSession session, RedisCommand command, in RespArgs args)
+    {
+        long began = session.Host.Timer.ExactClock();
+        command.Answer!(session, args, session.Reply);
+        session.RunMicroseconds = session.Host.Timer.ExactClock() - began;
     }
 
     /// <summary>Reserves memory for a subscription with very many channels (P10). Returns the error, or null.</summary>
@@ -100,7 +107,9 @@ internal static class NodeAnswer
             : (session.Queue?.Needs ?? Rights.None) | (session.Watch.Count > 0 ? Rights.Read : Rights.None);
         session.Deadline.Start();
         session.Deadline.Arm(commands: 1);
+        long began = session.Host.Timer.ExactClock();
         await command.Later!(session, args, apart).ConfigureAwait(false);
+        if (command.RunsInParts) session.RunMicroseconds = session.Host.Timer.ExactClock() - began;
         if (!await session.Deadline.DisarmAsync().ConfigureAwait(false))
         {
             session.IsEnding |= isSubscription; // the client does not know its subscriptions

@@ -47,6 +47,9 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>The row that replaces this one for a client that <see cref="RedisSession.IsRedirected"/>; null if there is none.</summary>
     public RedisCommand? IfRedirected { get; init; }
 
+    /// <summary>True if the slow log counts all the time of <see cref="Later"/>, because the command works in many small parts.</summary>
+    public bool RunsInParts { get; init; }
+
     /// <summary>The names of the subcommands, such as <c>SLOWLOG|GET</c>.</summary>
     public string[] SubcommandNames { get; init; } = [];
 

@@ -67,6 +67,9 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <remarks>It asks each master and adds the answers up, so this node speaks only for itself and its shard.</remarks>
     public bool IsRedirected => host.Settings.MovesRedisClients && login.Identify(out Grant grant) is null && SeesCluster(grant);
 
+    /// <summary>The run time of the command that is about to end, for the slow log. Plain commands are not measured.</summary>
+    public long RunMicroseconds { get; set; }
+
     /// <summary>True if the last command was refused for now, or if its outcome is unknown.</summary>
     public bool IsStalled { get; private set; }
 
@@ -150,6 +153,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         IsStalled = outcome.Kind is CommandOutcomeKind.Refused or CommandOutcomeKind.Unknown;
         if (outcome.Error?.Kind == ErrorKind.NoReplyMemory) host.FreeReplyMemory(); // so that the client's next try succeeds
         host.Ended(this, command, args, outcome, microseconds);
+        RunMicroseconds = 0;
     }
 
     /// <summary>Gives a command to MONITOR. Logins lose their arguments, and commands for operators are left out.</summary>
@@ -217,6 +221,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         if (host.Shard is not { } own) operation.End(ShardResult.Error(RedisErrors.Starting));
         else if (Deadline.MayStart()) await host.Runner.RunAsync(own, [operation], Deadline.MayStart, calls.Token).ConfigureAwait(false);
         if (!operation.IsDone) operation.FailAsLate();
+        RunMicroseconds += call.RunMicroseconds;
         return operation;
     }
 

@@ -1,3 +1,4 @@
+using Gache.Node.Alarms;
 using Gache.Node.Requests;
 
 namespace Gache.Node.Top;
@@ -10,14 +11,15 @@ internal sealed class ClusterTop
 
     private readonly Lock gate = new();
     private readonly NodeTop own;
+    private readonly ClusterAlarms alarms;
     private readonly AllNodes nodes;
     private readonly Router router;
     private Task<TopReport>? round;
 
     /// <summary>Creates it, and lets this node reply to the others.</summary>
-    public ClusterTop(NodeTop own, AllNodes nodes, Router router)
+    public ClusterTop(NodeTop own, ClusterAlarms alarms, AllNodes nodes, Router router)
     {
-        (this.own, this.nodes, this.router) = (own, nodes, router);
+        (this.own, this.alarms, this.nodes, this.router) = (own, alarms, nodes, router);
         nodes.ReplyTo(NodeQuestion.Top, _ => own.Report().Encode());
     }
 
@@ -30,6 +32,7 @@ internal sealed class ClusterTop
     private async Task<TopReport> RunRoundAsync()
     {
         Task<TopSlowCall[]> slow = own.ReadSlowLog();
+        Task<AlarmReport> raised = alarms.GatherAsync();
         TopReport report = await AskAsync().ConfigureAwait(false);
         if (report.Sampled < ShortestSample)
         {
@@ -37,7 +40,7 @@ internal sealed class ClusterTop
             report = await AskAsync().ConfigureAwait(false);
         }
 
-        return report with { SlowLog = await slow.ConfigureAwait(false) };
+        return report with { SlowLog = await slow.ConfigureAwait(false), Alarms = (await raised.ConfigureAwait(false)).Alarms };
     }
 
     private async Task<TopReport> AskAsync()
@@ -45,8 +48,7 @@ internal sealed class ClusterTop
         NodeReply[] replies = await nodes.AskAsync(NodeQuestion.Top).ConfigureAwait(false);
         await router.Yield(); // this thread reads from a peer
         var reports = new List<TopReport>();
-        IEnumerable<string> known = (router.Cluster?.View.Nodes ?? []).Select(static one => one.Record.ApiAddress); // also the dead
-        var missing = new SortedSet<string>(known.Concat(replies.Select(static one => one.Node)), StringComparer.Ordinal);
+        SortedSet<string> missing = nodes.AddressesWith(replies);
         foreach (NodeReply reply in replies)
         {
             if (TopReport.Parse(reply.Body.Span) is not { } report) continue;

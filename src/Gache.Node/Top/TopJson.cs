@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Gache.Node.Access;
+using Gache.Node.Alarms;
 using Gache.Node.Json;
 using Gache.Primitives;
 using Gache.Store;
@@ -25,6 +26,7 @@ internal static class TopJson
         json.WriteNumber("measuredPercent", report.MeasuredSlots * 100 / Slot.Count);
         json.WriteBoolean("allKeys", seesAll);
         json.WriteStrings("missing", report.Missing);
+        AlarmReport.Write(json, report.Alarms);
         WriteAll(json, "nodes", report.Nodes, WriteNode);
         WriteAll(json, "databases", report.Databases.OrderBy(static row => row.Name[0]), WriteDatabase);
         WriteAll(json, "hotKeys", report.HotKeys.Where(MayRead).Take(limit), WriteHotKey);

@@ -1,3 +1,4 @@
+using Gache.Node.Alarms;
 using Gache.Primitives;
 using Gache.Store.Slots;
 
@@ -53,6 +54,9 @@ internal sealed record TopReport
 
     /// <summary>The last slow commands of all nodes, the last minute first. They are not encoded.</summary>
     public TopSlowCall[] SlowLog { get; init; } = [];
+
+    /// <summary>The alarms of all nodes. They are not encoded.</summary>
+    public SharedAlarm[] Alarms { get; init; } = [];
 
     /// <summary>The API addresses of nodes that gave no report. They are not encoded.</summary>
     public string[] Missing { get; init; } = [];

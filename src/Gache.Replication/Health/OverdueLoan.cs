@@ -22,9 +22,7 @@ internal sealed class OverdueLoan(StepState state, StoreLoan loan)
     /// <summary>Counts ticks that have passed during a loan.</summary>
     public void Tick(long passed)
     {
-        bool wasOverdue = loan.Ticks >= LimitTicks;
         if (passed == 0 || (loan.Ticks += passed) < LimitTicks) return;
-        if (!wasOverdue) state.Logger.StoreBlocked(Describe());
         if (loan.Ticks >= EndFactor * LimitTicks) state.End(new NodeEnd(NodeEndReason.Broken, Describe()));
         else if (state.IsLeader) Resign();
     }

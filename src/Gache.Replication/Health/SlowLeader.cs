@@ -162,11 +162,8 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
             .FirstOrDefault().Node;
     }
 
-    private HandOver Begin(TimeSpan slowness, string why)
-    {
-        state.Logger.HandsOverSlow(why);
-        return new HandOver(state.NowTick, slowness, why, IsRepeated: last is not null, SlowTick: state.NowTick);
-    }
+    private HandOver Begin(TimeSpan slowness, string why) =>
+        new(state.NowTick, slowness, why, IsRepeated: last is not null, SlowTick: state.NowTick);
 
     private void Continue(HandOver begun)
     {

@@ -3,7 +3,6 @@ using Gache.Raft;
 using Gache.Raft.Membership;
 using Gache.Raft.Messages;
 using Gache.Replication.Transport;
-using Microsoft.Extensions.Logging;
 
 namespace Gache.Replication.Membership;
 
@@ -14,23 +13,26 @@ namespace Gache.Replication.Membership;
 /// <param name="identity">This node.</param>
 /// <param name="pace">Says when notices are due.</param>
 /// <param name="connect">Connects to a node that must be told something.</param>
-/// <param name="logger">The logger for events.</param>
-internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdentity identity, NoticePace pace, Action connect, ILogger logger)
+internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdentity identity, NoticePace pace, Action connect)
 {
     private const long NoticeForTicks = 6_000; // how long a removed member is told that it was removed
 
     private readonly Processes processes = new(core);
     private readonly Dictionary<NodeId, long> lost = []; // member → the last tick at which it is told so
+    private readonly Dictionary<NodeId, string> declared = []; // members that lost data → how that showed
     private readonly Dictionary<NodeId, string> removed = []; // members that an operator removed → the raft address at which they are told so
 
     /// <summary>The members that an operator removed, and the raft addresses at which they are told so.</summary>
     public IReadOnlyDictionary<NodeId, string> Removed => removed;
 
-    /// <summary>The warnings for operators.</summary>
-    public IEnumerable<Alarm> Alarms => lost.Keys
-        .Where(node => core.Configuration.Find(node) is not null)
-        .Select(node => new Alarm(
-            AlarmCode.MemberDataLost, $"member {node} lost data that it had acknowledged. The shard is replacing it"));
+    /// <summary>The warnings for operators. They outlast the replacement, which may take only milliseconds.</summary>
+    public IEnumerable<Alarm> Alarms => declared.Select(member => new Alarm(
+        AlarmCode.MemberDataLost,
+        $"member {member.Key} lost data that it had acknowledged: {member.Value}. "
+        + (core.Configuration.Find(member.Key) is null ? "The shard has replaced it" : "The shard is replacing it"))
+    {
+        Subject = member.Key.ToString(),
+    });
 
     /// <summary>Returns true if a node is told that it lost data or is no longer a member.</summary>
     public bool Contains(NodeId node) => lost.ContainsKey(node);
@@ -39,6 +41,7 @@ internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdent
     public void Clear()
     {
         lost.Clear();
+        declared.Clear();
         removed.Clear();
     }
 
@@ -62,7 +65,7 @@ internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdent
     public void Declare(NodeId member, long tick, string how)
     {
         if (!lost.TryAdd(member, tick + NoticeForTicks)) return;
-        logger.MemberLostData(member, how);
+        declared[member] = how;
         pace.Hurry(tick);
     }
 
@@ -135,6 +138,7 @@ internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdent
             if (isRemoved && tick > untilTick)
             {
                 lost.Remove(member);
+                declared.Remove(member);
                 removed.Remove(member);
                 continue;
             }

@@ -19,9 +19,9 @@ internal sealed class MemberKeeper
     {
         (this.core, this.identity, this.logger) = (core, identity, logger);
         var pace = new NoticePace();
-        Lost = new LostMembers(core, transport, identity, pace, () => Peers!.Connect(), logger);
+        Lost = new LostMembers(core, transport, identity, pace, () => Peers!.Connect());
         Peers = new KnownPeers(core, transport, identity, Lost, post);
-        Own = new OwnStanding(core, transport, identity, Peers, pace, logger);
+        Own = new OwnStanding(core, transport, identity, Peers, pace);
         Joins = new Joins(core, identity, Peers, slots, level);
         Removal = new MemberRemoval(core, identity, Peers, Lost, logger);
     }

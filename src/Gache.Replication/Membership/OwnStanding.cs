@@ -1,12 +1,11 @@
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Replication.Transport;
-using Microsoft.Extensions.Logging;
 
 namespace Gache.Replication.Membership;
 
 /// <summary>Whether this node may take part in its shard and serve requests (P7). Owned by the step.</summary>
-internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdentity identity, KnownPeers peers, NoticePace pace, ILogger logger)
+internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdentity identity, KnownPeers peers, NoticePace pace)
 {
     /// <summary>How long requests are refused after another shard has looked for a member at this address. Its members dial several times a second.</summary>
     private static readonly TimeSpan StandsBackFor = TimeSpan.FromSeconds(10);
@@ -17,6 +16,9 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
 
     /// <summary>True while this node must not take part, because it lost data and waits for its replacement (P7).</summary>
     public bool IsMute { get; private set; }
+
+    /// <summary>Describes the loss of data, if <see cref="IsMute"/>. It has no full stop at its end.</summary>
+    public string Loss { get; private set; } = "this node lost data that it had acknowledged";
 
     /// <summary>Why this node serves no key requests, or null if it does.</summary>
     public Refusal? NotServing => fence?.Refusal;
@@ -35,21 +37,16 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
     }
 
     /// <summary>Refuses all key requests for a while.</summary>
-    /// <returns>False if they are refused already.</returns>
-    public bool StandBack(string why, long tick)
+    public void StandBack(string why, long tick)
     {
-        bool begins = NotServing is null;
         if (fence is null or { Code: AlarmCode.AddressClaimed })
             StopServing(AlarmCode.AddressClaimed, why, tick + ReplicaOptions.InTicks(StandsBackFor));
-        return begins;
     }
 
     /// <summary>Serves again if the time of <see cref="StandBack"/> is over.</summary>
     public void Tick(long tick)
     {
-        if (fence is null || tick < fence.UntilTick) return;
-        fence = null;
-        logger.ServesAgain();
+        if (tick >= fence?.UntilTick) fence = null;
     }
 
     /// <summary>Makes this node silent, because it lost data. Another member said so, or the node noticed it itself.</summary>
@@ -57,12 +54,11 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
     /// <param name="found">The finding of that node, without a full stop at the end. Null if it was told.</param>
     public void BecomeMute(ulong term, string? found = null)
     {
-        if (found is not null) logger.StartsSilent(found);
-        else if (!IsMute) logger.BecameMute(identity.Node);
+        Loss = found ?? Loss;
         (IsMute, muteTerm) = (true, Math.Max(term, muteTerm));
         StopServing(
             AlarmCode.DataLost,
-            $"{found ?? "this node lost data that it had acknowledged"}. "
+            $"{Loss}. "
             + "This node stays silent until the other members have replaced it, and then joins again without data. "
             + "If too few other members are left for that, see gache cluster recover --help");
     }
@@ -77,7 +73,6 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
         Conflict = $"node {identity.Node} at {identity.ApiAddress} has acknowledged writes, from log entry {index} on, that its leader, node {leader}{at}, lacks. Most members were started from older copies of their data folders. "
             + $"Node {identity.Node} keeps its data, but takes no part in the shard. To look at its data, stop it and run gache cluster recover --raft-dir FOLDER --apart NEW on its machine. "
             + "To continue with its data, stop the other members and recover the shard from its data folder. To continue without its data, move its data folder away and start it with --raft-join";
-        logger.StandsApart(Conflict);
         StopServing(AlarmCode.LogConflict, Conflict);
         return true;
     }

@@ -8,7 +8,8 @@ namespace Gache.Replication.Snapshots;
 /// <summary>Checks that the files on disk can still be read, while there is another copy in memory or in an older file.</summary>
 /// <remarks>From time to time, all snapshots and the log are read again, slowly. A snapshot is also read before it is sent. The next snapshot repairs
 /// all damage: it is taken from memory, and is due at once. Owned by the step; the background thread reads the files.</remarks>
-internal sealed class KeptFiles(SnapshotFolder snapshots, WriteAheadLog log, IBackground background, Action<Action> post, long checkEveryTicks, Action<string> tell)
+internal sealed class KeptFiles(
+    SnapshotFolder snapshots, WriteAheadLog log, IBackground background, Action<Action> post, long checkEveryTicks)
 {
     private const int PieceBytes = 1 << 20;
     private const int PieceEveryTicks = 20; // 5 MiB a second
@@ -36,10 +37,10 @@ internal sealed class KeptFiles(SnapshotFolder snapshots, WriteAheadLog log, IBa
         ? new Alarm(
             AlarmCode.FileRepaired,
             $"{damage.What}. Nothing was lost: a new snapshot has all data. Check the disk. "
-            + "This message ends with the first restart after the file was deleted, which gache does by itself")
-        : new Alarm(AlarmCode.FileDamaged, $"{damage.What}. A new snapshot is being taken from memory"));
+            + "This message ends with the first restart after the file was deleted, which gache does by itself") { Subject = damage.File }
+        : new Alarm(AlarmCode.FileDamaged, $"{damage.What}. A new snapshot is being taken from memory") { Subject = damage.File });
 
-    /// <summary>Records damage, and reports it if the file is not known as damaged.</summary>
+    /// <summary>Records damage. A file has only one alarm.</summary>
     /// <param name="file">The file.</param>
     /// <param name="what">The damage, without a full stop at the end.</param>
     /// <param name="lastIndex">A snapshot at this index or a later one repairs the damage.</param>
@@ -52,7 +53,6 @@ internal sealed class KeptFiles(SnapshotFolder snapshots, WriteAheadLog log, IBa
         }
 
         damages.Add(new Damage(file, what, lastIndex));
-        tell(what);
     }
 
     /// <summary>Records damage of the log.</summary>

@@ -8,7 +8,7 @@ internal sealed class AnswerSpace(StepState state)
 {
     private const int SmallAnswerBytes = 96;
     private const int WarnPercent = 70;
-    private const int CalmPercent = 60; // lower, so that a count near the threshold does not fill the log
+    private const int CalmPercent = 60; // lower, so that a count near the threshold does not make the alarm flap
 
     private const string Remedy = "Let busy clients use Gache.Client 0.2 or numbered Idempotency-Keys, after gache cluster upgrade, "
         + "or let them write without an Idempotency-Key. If the store is nearly full, raise --max-memory";
@@ -52,7 +52,6 @@ internal sealed class AnswerSpace(StepState state)
         raised = Count * 100 >= Limit * fullPercent ? AlarmCode.IdempotencyFull
             : Count * 100 >= Limit * (before is null ? WarnPercent : CalmPercent) ? AlarmCode.IdempotencyLow
             : null;
-        if (raised is { } code && code != before && before != AlarmCode.IdempotencyFull) state.Logger.AnswersRunShort(Describe(code));
     }
 
     /// <summary>Returns the limit. Answers leave the last sixteenth of the memory to locks and other writes, unless they are few.</summary>

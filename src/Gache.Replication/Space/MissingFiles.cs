@@ -21,7 +21,7 @@ internal sealed class MissingFiles(
         if (!state.IsLoading) files.LookForSnapshot(state.Core.SnapshotIndex);
         if (find() is not { } missing) return;
         string what = $"{missing} was deleted while the node runs";
-        if (++looks == 1) state.Logger.FileMissing(missing);
+        looks++;
         if (state.HasOtherVoters && !state.IsLeader && state.Core.IsLeaderHeard)
         {
             state.End(new NodeEnd(NodeEndReason.DiskFailed, $"{what}, so this node acknowledges no more writes. Start it again with --raft-join: the other members then send it the data"));

@@ -80,7 +80,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         .Append(OwnMaxGroupBytes)
         .Min();
 
-    private bool IsFull => WritableBytes <= 0;
+    /// <summary>True if commands that need memory are refused.</summary>
+    public bool IsFull => WritableBytes <= 0;
 
     private long LeastHistoryBytes => Math.Min(history.Bytes, history.LeastBytes); // the history can shrink by the rest (ChangeHistory.Fit)
 
@@ -127,12 +128,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
             isLow |= report.IsSpaceLow && follower.SilentTicks < RecentTicks;
         }
 
-        if (isLow && !IsLow)
-        {
-            state.Logger.SpaceIsLow();
-            LowSinceTick = state.NowTick;
-        }
-
+        if (isLow && !IsLow) LowSinceTick = state.NowTick;
         (MemoryBoundBytes, IsLow) = (bound, isLow);
         if (!state.IsLoading) Answers.Look(store.Bytes + LeastHistoryBytes, bound);
     }

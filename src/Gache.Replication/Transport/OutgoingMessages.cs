@@ -1,5 +1,6 @@
 using Gache.Raft.Messages;
 using Gache.Replication.Health;
+using Gache.Replication.Space;
 
 namespace Gache.Replication.Transport;
 
@@ -19,6 +20,9 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
 
     /// <summary>The condition that a leader's heartbeats carry.</summary>
     public LeaderCondition Condition { get; set; }
+
+    /// <summary>The space that a leader's heartbeats carry.</summary>
+    public ShardSpace Space { get; set; }
 
     /// <summary>The report that a follower's answers carry.</summary>
     public MemberReport Report { get; set; }
@@ -68,6 +72,7 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
             Date = message.Kind == MessageKind.ReadIndexAnswer ? clock.Date : 0,
             ShardCommitIndex = isFromLeader ? ShardCommitIndex : 0,
             Condition = message.Kind == MessageKind.Heartbeat ? Condition : default,
+            Space = message.Kind == MessageKind.Heartbeat ? Space : default,
             Report = isAnswer ? Report : default,
         });
     }

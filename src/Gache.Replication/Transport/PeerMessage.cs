@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Raft.Messages;
 using Gache.Replication.Health;
+using Gache.Replication.Space;
 
 namespace Gache.Replication.Transport;
 
@@ -35,6 +36,9 @@ public sealed record CoreMessage : PeerMessage
 
     /// <summary>The leader's own view of its work; set in its heartbeats.</summary>
     public LeaderCondition Condition { get; init; }
+
+    /// <summary>The space of the shard; set in a leader's heartbeats.</summary>
+    public ShardSpace Space { get; init; }
 
     /// <summary>The report of a follower; set in its answers.</summary>
     public MemberReport Report { get; init; }

@@ -40,7 +40,8 @@ internal sealed class ApiHost : IAsyncDisposable
         this.joinClient = joinClient;
         this.clients = clients;
         this.meter = meter;
-        page.Histograms = new NodeMetrics(meter, settings.Version, () => Parts.Shard, () => ClusterFigures, counters).Histograms;
+        page.Histograms =
+            new NodeMetrics(meter, settings.Version, () => Parts.Shard, () => ClusterFigures, parts.Alarms, counters).Histograms;
         if (parts.AccessLog is { } log) AccessMetrics.AddTo(meter, parts.Access, log);
     }
 
@@ -179,6 +180,7 @@ internal sealed class ApiHost : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        Parts.Alarms.Dispose();
         if (Parts.Access is { } access) await access.DisposeAsync().ConfigureAwait(false);
         await app.DisposeAsync().ConfigureAwait(false);
         joinClient.Dispose();

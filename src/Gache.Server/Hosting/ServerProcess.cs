@@ -102,9 +102,8 @@ internal sealed partial class ServerProcess(
         ClusterKeys? keys = key is null ? null : new ClusterKeys(key);
         ApiSecurity? security = SecurityOf(options, keys, own);
         using var files = new SecurityFiles(options with { Passwords = passwords }, security, events, TimeProvider.System);
-        if (memory.Warning is not null) LogMemoryTooSmall(events, memory.Warning);
-        string[] warnings = memory.Warning is null ? [] : [memory.Warning];
-        ApiSettings settings = SettingsOf(options, keys, () => [.. warnings, .. files.Warnings]) with
+        Alarm[] ofMemory = memory.Warning is null ? [] : [new Alarm(AlarmCode.MemoryTooSmall, memory.Warning)];
+        ApiSettings settings = SettingsOf(options, keys, () => [.. ofMemory, .. files.Alarms]) with
         {
             Memory = new ByteBudget(memory.RequestBytes),
             BufferBytes = memory.BufferBytes,
@@ -179,6 +178,7 @@ internal sealed partial class ServerProcess(
         if (options.Sentinel is { } sentinel) LogSentinel(events, sentinel.Name, sentinel.Port, sentinel.Advertised);
         host.Serve(node);
         host.KeepAccess(new SavedAccess(node.Folder, events));
+        host.Parts.Alarms.Start();
         notices.TellReady(host.ReadyLine);
 
         await Task.WhenAny(stop, node.Ended).ConfigureAwait(false);
@@ -259,7 +259,7 @@ internal sealed partial class ServerProcess(
         return options.Sentinel is { } sentinel ? [.. names.Union([sentinel.Advertised.Host])] : names;
     }
 
-    private static ApiSettings SettingsOf(ServerOptions options, ClusterKeys? keys, Func<IReadOnlyList<string>> warnings) => new()
+    private static ApiSettings SettingsOf(ServerOptions options, ClusterKeys? keys, Func<IReadOnlyList<Alarm>> alarms) => new()
     {
         MaxValueBytes = options.MaxValueBytes ?? OptionTable.LeastDefaultMaxValueBytes,
         AdvertisedApi = options.AdvertisedApi.ToString(),
@@ -287,7 +287,7 @@ internal sealed partial class ServerProcess(
             IsOpenAtFirst = options.AllowsInsecureCluster && !options.HasPassword,
         },
         CreateSpoolFile = node => new DataFolder(RealFileSystem.Instance, options.RaftDir).CreateBackupSpool(node),
-        Warnings = warnings,
+        Alarms = alarms,
         Version = Version,
     };
 
@@ -311,7 +311,4 @@ internal sealed partial class ServerProcess(
 
     [LoggerMessage(EventId = 505, Level = LogLevel.Critical, Message = "this node must end ({Reason}): {Detail}")]
     private static partial void LogEnded(ILogger log, NodeEndReason reason, string detail);
-
-    [LoggerMessage(EventId = 530, Level = LogLevel.Warning, Message = "{Warning}")]
-    private static partial void LogMemoryTooSmall(ILogger log, string warning);
 }

@@ -81,7 +81,7 @@ internal sealed partial class Dispatcher
         backups = new BackupEndpoint(settings, new BackupRelay(peers, router), time => router.Cluster?.HoldMoves(time));
         operators = new OperatorEndpoints(new OperatorForwarding(router), router.Leaders);
         many = new ManyEndpoints(settings, router, node);
-        top = new TopPage(new ClusterTop(node.Top, node.AllNodes, node.Router), collections, node.Clients);
+        top = new TopPage(new ClusterTop(node.Top, node.ClusterAlarms, node.AllNodes, node.Router), collections, node.Clients);
         node.Top.Connections.Add(counters.Sampling.Connections);
         help = new HelpPage(settings);
         var watched = new WatchedValues(node.Router, settings.Memory.Part(ManyLimits.MaxAnswerBytes), node.Clients);
@@ -113,8 +113,7 @@ internal sealed partial class Dispatcher
         Readiness readiness = Readiness.Of(node.Shard?.Status, isStopping, router.Cluster, isOfCluster);
         if (node.Shard is not null && node.Access?.WhyNotReady is { } why)
             readiness = readiness with { Reasons = [.. readiness.Reasons, why] };
-        string[] warnings = node.Access?.Warning is { } warning ? [.. settings.Warnings(), warning] : [.. settings.Warnings()];
-        return warnings.Length == 0 ? readiness : readiness with { Warnings = [.. readiness.Warnings, .. warnings] };
+        return readiness with { Alarms = node.Alarms.Read() };
     }
 
     /// <summary>Answers a request.</summary>
@@ -200,6 +199,7 @@ internal sealed partial class Dispatcher
             case "/livez": return HealthPages.AnswerLiveAsync(context, node.Shard?.Status);
             case "/readyz": return HealthPages.AnswerReadyAsync(context, this, grant, target.Query);
             case "/cluster": return cluster.AnswerAsync(context, Judged(permit), node.Shard, router, target.Query);
+            case AlarmsPage.Path: return AlarmsPage.AnswerAsync(context, Judged(permit), node.ClusterAlarms, target.Query);
             case "/join" when context.Request.Method == HttpMethods.Get && OriginRule.CheckChangingGet(context) is { } refused: return refused;
             case "/join": return join.AnswerAsync(context, node.Shard, target.Query);
             case "/join/folder": return FolderPage.AnswerAsync(context, node.Shard);

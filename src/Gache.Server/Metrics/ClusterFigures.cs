@@ -26,7 +26,7 @@ internal sealed class ClusterFigures(ClusterNode cluster, CallCounters calls)
     public long SlotsMoved => cluster.SlotsMoved;
 
     /// <summary>The number of warnings for an operator, as in <c>/readyz</c>.</summary>
-    public int Warnings => cluster.Warnings.Count;
+    public int Warnings => cluster.Alarms.Count;
 
     /// <summary>Returns how many known nodes of the cluster are alive, or how many are not. This node counts, too.</summary>
     public int CountNodes(bool isAlive) => cluster.View.Nodes.Count(node => node.IsAlive == isAlive);

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Runtime.InteropServices;
-using System.Text.Json;
 using Gache.Cluster.Calls;
 using Gache.Log;
+using Gache.Node.Alarms;
 using Gache.Replication;
 using Gache.Replication.Health;
 using Gache.Replication.Node;
@@ -18,11 +18,13 @@ internal sealed class NodeMetrics
     private readonly Meter meter;
     private readonly Func<IShard?> shard;
     private readonly Func<ClusterFigures?> cluster;
+    private readonly NodeAlarms alarms;
 
     /// <summary>Registers the metrics. Those of the replica and of the cluster appear once there is one.</summary>
-    public NodeMetrics(Meter meter, string version, Func<IShard?> shard, Func<ClusterFigures?> cluster, HttpCounters http)
+    public NodeMetrics(
+        Meter meter, string version, Func<IShard?> shard, Func<ClusterFigures?> cluster, NodeAlarms alarms, HttpCounters http)
     {
-        (this.meter, this.shard, this.cluster) = (meter, shard, cluster);
+        (this.meter, this.shard, this.cluster, this.alarms) = (meter, shard, cluster, alarms);
         KeyValuePair<string, object?>[] build = [new("version", version), new("runtime", RuntimeInformation.FrameworkDescription), new("architecture", RuntimeInformation.ProcessArchitecture.ToString())];
         meter.CreateObservableGauge("gache.build_info", () => new Measurement<long>(1, build), null, "1, with version, runtime and architecture as labels");
         AddServer();
@@ -51,12 +53,10 @@ internal sealed class NodeMetrics
 
     private IEnumerable<Measurement<long>> MeasureAlarms()
     {
-        if (shard()?.Status is not { } status) yield break;
+        if (shard() is null) yield break;
+        HashSet<AlarmCode> raised = [.. alarms.Read().Select(static alarm => alarm.Code)];
         foreach (AlarmCode code in Enum.GetValues<AlarmCode>())
-        {
-            string name = JsonNamingPolicy.KebabCaseLower.ConvertName(code.ToString());
-            yield return new Measurement<long>(status.Has(code) ? 1 : 0, new KeyValuePair<string, object?>("code", name));
-        }
+            yield return new Measurement<long>(raised.Contains(code) ? 1 : 0, new KeyValuePair<string, object?>("code", code.Name()));
     }
 
     private void AddServer()
@@ -67,7 +67,8 @@ internal sealed class NodeMetrics
         Gauge("gache.server.is_leader", "1 if this node leads its shard", status => status.Role == ReplicaRole.Leader ? 1 : 0);
         Gauge("gache.server.is_learner", "1 if this node follows its shard without a vote", status => status.Role == ReplicaRole.Learner ? 1 : 0);
         Gauge("gache.server.may_serve", "0 while this node may not answer key requests", status => status.MayServe ? 1 : 0);
-        Gauge("gache.server.alarms", "warnings that an operator should look at, as in /readyz", status => status.Alarms.Count);
+        Gauge("gache.server.alarms", "warnings that an operator should look at, as in /readyz",
+            _ => alarms.Read().Count(static alarm => alarm.Code != AlarmCode.Insecure)); // an alert on a chosen option would never end
         meter.CreateObservableGauge("gache.server.alarm", MeasureAlarms, null, "1 while an alarm with this code is raised");
         Counter("gache.server.leader_changes_seen", "changes of the leader seen here", counters => counters.LeaderChanges);
         Counter("gache.server.elections_won", "times this node was elected", counters => counters.ElectionsWon);

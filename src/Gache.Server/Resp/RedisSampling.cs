@@ -22,7 +22,7 @@ internal static class RedisSampling
         };
     }
 
-    /// <summary>Keeps the slowest call of each command and minute. Otherwise the calls that waited for a slow one would hide it.</summary>
+    /// <summary>Keeps the slowest call of each command and minute. Otherwise one frequent command would hide the others.</summary>
     public static TopSlowCall[] Condense(IEnumerable<SlowCommand> entries) =>
     [
         .. entries.Select(Shorten).OrderByDescending(static call => (call.UnixSeconds / 60, call.Microseconds))

@@ -219,7 +219,7 @@ internal sealed class RedisServer : SessionHost
             RedisSampling.Count(sample, session, command, args, outcome.Error, microseconds);
 
         bool isSlow = Timer.IsSlow(microseconds);
-        if (SlowLog.Takes(microseconds) && command is not null) SlowLog.Add(session, command, args, microseconds);
+        if (SlowLog.Takes(session.RunMicroseconds) && command is not null) SlowLog.Add(session, command, args, session.RunMicroseconds);
         if (isSlow || Timer.LogsAll || AccessLog is not null) log.Ended(session, command, args, outcome.Error, microseconds);
     }
 

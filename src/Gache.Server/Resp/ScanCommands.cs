@@ -28,7 +28,7 @@ internal static class ScanCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("SCAN", "cursor [MATCH pattern] [COUNT keys] [TYPE type]", -2, "lists keys, page by page", ScanAsync),
-        Of("KEYS", "pattern", 2, "lists all keys that match", ListAsync, Dangerous),
+        Of("KEYS", "pattern", 2, "lists all keys that match", ListAsync, Dangerous) with { RunsInParts = true },
         Of("RANDOMKEY", "", 1, "returns some key", ChooseAsync),
         Of("DBSIZE", "", 1, "counts the keys", CountAsync, Fast) with { NeedsInManual = "`--observe` or `--read ''`" },
     ];

@@ -6,7 +6,7 @@ namespace Gache.Server.Resp;
 /// <summary>An entry of a node's slow log.</summary>
 /// <param name="Id">Rises with each entry.</param>
 /// <param name="UnixSeconds">When the command ended.</param>
-/// <param name="Microseconds">How long it took.</param>
+/// <param name="Microseconds">How long it ran.</param>
 /// <param name="Words">Its name and first arguments. Only a client that may read all keys may see more than the name (P13).</param>
 /// <param name="WordCount">The number of all its arguments, with the name.</param>
 /// <param name="Address">The address of the client.</param>

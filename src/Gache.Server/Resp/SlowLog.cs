@@ -8,7 +8,7 @@ using Gache.Store.Settings;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Keeps the last commands that took longer than <c>slowlog-log-slower-than</c>, and answers SLOWLOG.</summary>
+/// <summary>Keeps the last commands that ran longer than <c>slowlog-log-slower-than</c>, and answers SLOWLOG.</summary>
 /// <remarks>
 /// Only a client that may read all keys sees arguments (P13). A token is never kept: commands on the connection keep only their name, and
 /// unknown commands, such as a misspelt AUTH, are left out.
@@ -76,7 +76,7 @@ internal sealed class SlowLog
         }
     }
 
-    /// <summary>Returns true if a command that took so long belongs into the log.</summary>
+    /// <summary>Returns true if a command that ran so long belongs into the log.</summary>
     public bool Takes(long microseconds) => microseconds >= leastMicroseconds;
 
     /// <summary>Adds a slow command.</summary>

@@ -3,13 +3,14 @@ using System.Security.Cryptography.X509Certificates;
 using Gache.Node.Access;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
+using Gache.Replication;
 using Gache.Server.Options;
 
 namespace Gache.Server.Tls;
 
 /// <summary>
-/// Reads the files of the key and of the API's certificate again and again, so that both can change without a restart. Keeps the warnings for
-/// <c>/readyz</c>. A pipe has its text only once, so it is not read again.
+/// Reads the files of the key and of the API's certificate again and again, so that both can change without a restart. Keeps the
+/// alarms about them. A pipe has its text only once, so it is not read again.
 /// </summary>
 internal sealed partial class SecurityFiles : IDisposable
 {
@@ -27,7 +28,7 @@ internal sealed partial class SecurityFiles : IDisposable
     private readonly TimeProvider clock;
     private readonly ITimer? timer;
     private readonly string[] pipes;
-    private volatile string[] warnings = [];
+    private volatile Alarm[] alarms = [];
 
     /// <summary>Starts to read the files. Without a key there is no file to read.</summary>
     public SecurityFiles(ServerOptions options, ApiSecurity? security, ILogger log, TimeProvider clock)
@@ -38,8 +39,8 @@ internal sealed partial class SecurityFiles : IDisposable
         if (security is not null) timer = clock.CreateTimer(_ => Look(), null, Interval, Interval);
     }
 
-    /// <summary>The warnings for operators, one sentence each.</summary>
-    public IReadOnlyList<string> Warnings => warnings;
+    /// <summary>The alarms about the options and the files.</summary>
+    public IReadOnlyList<Alarm> Alarms => alarms;
 
     /// <inheritdoc/>
     public void Dispose() => timer?.Dispose();
@@ -47,17 +48,19 @@ internal sealed partial class SecurityFiles : IDisposable
     /// <summary>Reads the files, and uses a new key or certificate. A file that cannot be used changes nothing.</summary>
     internal void Look()
     {
-        List<string> found = [.. Exposure.WarningsOf(options)];
+        List<Alarm> found = [.. Exposure.WarningsOf(options).Select(static text => new Alarm(AlarmCode.Insecure, text) { Subject = text })];
         if (security is { } secure)
         {
-            if (LookAtKey(secure.Keys) is { } key) found.Add(key);
-            found.AddRange(WarningsOf(secure.Keys.Current));
-            if (options.ApiCertificateFile is { } file && LookAtCertificate(secure.Certificates, file) is { } certificate) found.Add(certificate);
+            if (LookAtKey(secure.Keys) is { } key) found.Add(AlarmOf("key", key));
+            found.AddRange(AlarmsOf(secure.Keys.Current));
+            if (options.ApiCertificateFile is { } file && LookAtCertificate(secure.Certificates, file) is { } certificate)
+                found.Add(AlarmOf("api", certificate));
         }
 
-        foreach (string warning in found.Except(warnings)) LogFound(log, warning);
-        warnings = [.. found];
+        alarms = [.. found];
     }
+
+    private static Alarm AlarmOf(string subject, string text) => new(AlarmCode.Certificate, text) { Subject = subject };
 
     private string? LookAtKey(ClusterKeys keys)
     {
@@ -92,16 +95,22 @@ internal sealed partial class SecurityFiles : IDisposable
     }
 
     /// <summary>Returns why clients may refuse what a pair of the key signs. Only a key from another program causes this.</summary>
-    private IEnumerable<string> WarningsOf(ClusterKey key)
+    private IEnumerable<Alarm> AlarmsOf(ClusterKey key)
     {
         foreach ((string digits, X509Certificate2 authority) in key.Digits.Zip(key.Authorities))
         {
             if (WordsOfDates(authority.NotBefore, authority.NotAfter) is { } dates)
-                yield return $"the certificate of the cluster's key {digits} {dates}; clients take only a valid one: {Rotate}";
+            {
+                yield return AlarmOf(
+                    $"dates {digits}", $"the certificate of the cluster's key {digits} {dates}; clients take only a valid one: {Rotate}");
+            }
+
             if (!IsStrictlyValid(authority.Extensions))
             {
-                yield return $"strict clients, such as Python 3.13, refuse the cluster's key {digits}, because its certificate lacks "
-                    + $"keyUsage, subjectKeyIdentifier or critical basicConstraints: {Rotate}";
+                yield return AlarmOf(
+                    $"extensions {digits}",
+                    $"strict clients, such as Python 3.13, refuse the cluster's key {digits}, because its certificate lacks "
+                    + $"keyUsage, subjectKeyIdentifier or critical basicConstraints: {Rotate}");
             }
         }
     }
@@ -121,9 +130,6 @@ internal sealed partial class SecurityFiles : IDisposable
         TimeSpan left = ends - now;
         return left > WarnBefore ? null : string.Create(CultureInfo.InvariantCulture, $"expires in {left.Days} days");
     }
-
-    [LoggerMessage(EventId = 507, Level = LogLevel.Warning, Message = "{Warning}")]
-    private static partial void LogFound(ILogger log, string warning);
 
     [LoggerMessage(EventId = 508, Level = LogLevel.Information, Message = "the cluster's key has changed; this node trusts {Digits}")]
     private static partial void LogKey(ILogger log, string digits);

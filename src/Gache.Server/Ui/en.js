@@ -23,7 +23,7 @@ export default {
   "well": "All is well: {shards} shards on {nodes} nodes serve all keys.",
   "well.shard": "All is well: {nodes} nodes serve all keys.",
   "well.node": "All is well: this node serves all keys.",
-  "warned": "All keys are served, but this node has a warning.",
+  "warned": "All keys are served, but an alarm is raised.",
   "down": "All keys are served, but {n} nodes do not answer: {nodes}.",
   "down.1": "All keys are served, but {nodes} does not answer.",
   "down.start": "Start it again: it catches up by itself.",
@@ -37,7 +37,7 @@ export default {
   "no-owner.do": "Start the nodes that had these slots.",
   "not-ready": "This node takes no requests at the moment.",
   "not-ready.do": "The reasons are below. Other nodes may be ready.",
-  "told": "The node says:",
+  "told": "The nodes say:",
 
   "token.needed": "This cluster asks who you are. Paste your password or token:",
   "token.more": "You see what everybody may see. To see more, paste your password or token:",

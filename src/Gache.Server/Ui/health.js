@@ -4,6 +4,7 @@ import { t } from './text.js';
 
 const ALL_SLOTS = 16_384;
 const NEWS = 15_000; // milliseconds for which a new leader is shown
+const NODES_SHOWN = 3; // of an alarm
 
 const leaders = new Map();
 
@@ -26,19 +27,31 @@ function newLeaders(shards) {
   return shards.filter(({ shard, leader }) => leader && now - leaders.get(shard).since < NEWS);
 }
 
+/** Returns the reasons in /readyz, and the alarms of all nodes. Those of this node are in both, and are shown once. */
+function linesToShow(lines, report) {
+  const own = lines.filter(line => line !== 'ready');
+  if (!report) return own;
+  const where = nodes => nodes.slice(0, NODES_SHOWN).join(', ')
+    + (nodes.length > NODES_SHOWN ? ` ${t('and-more', { n: nodes.length - NODES_SHOWN })}` : '');
+  return [
+    ...own.filter(line => !line.startsWith('warning: ') && !report.alarms.some(alarm => alarm.text === line)),
+    ...report.alarms.map(({ code, text, nodes }) => `${code} (${where(nodes)}): ${text}`),
+  ];
+}
+
 /**
  * Returns the health that follows from the node's answers.
  * @returns {{level: 'good'|'warning'|'bad'|'unknown', text: string, advice: {text: string, command?: string}[], told: string[]}}
- * 'told' has the node's own sentences.
+ * 'told' has the nodes' own sentences.
  */
-export function judge({ isSilent, isReady, lines, shards, at, login }) {
+export function judge({ isSilent, isReady, lines, alarms, shards, at, login }) {
   if (isSilent) return { level: 'bad', text: t('silent'), advice: [{ text: t('silent.do') }], told: [] };
   if (lines === null) return { level: 'unknown', text: t('asking'), advice: [], told: [] };
+  const told = linesToShow(lines, shards && alarms);
   if (!shards) {
-    return { level: isReady ? 'good' : 'bad', text: t(isReady ? 'ready' : 'not-ready'), advice: [], told: isReady ? [] : lines };
+    return { level: !isReady ? 'bad' : told.length > 0 ? 'warning' : 'good', text: t(isReady ? 'ready' : 'not-ready'), advice: [], told };
   }
 
-  const told = lines.filter(line => line !== 'ready');
   const members = shards.flatMap(shard => shard.members.map(member => ({ ...member, shard })));
   const down = members.filter(member => member.reachable === false);
   const leaderless = shards.filter(shard => !shard.leader && slotsOf(shard) > 0);

@@ -17,12 +17,13 @@ import { chooseMode, followValue, openItem, openKey, openValue, readValue, showW
 
 const LOOK = 800; // milliseconds between two questions about health
 const MOVES = 2_000;
+const ALARMS = 2_000;
 const UNWATCHED = 2_000; // between two reads of an open key that is not among those that are listed
 const NEXT_NODE = 1_000; // so that large clusters cost no more
 const PATIENCE = 4_000; // a node that takes longer counts as silent; one that has ended refuses at once
 
 const place = location.host;
-const state = { rights: null, isSilent: false, isReady: false, lines: null, shards: null, moves: null, refusal: '', self: place, selves: new Map(), lags: new Map(), heardAt: null };
+const state = { rights: null, isSilent: false, isReady: false, lines: null, shards: null, moves: null, alarms: null, refusal: '', self: place, selves: new Map(), lags: new Map(), heardAt: null };
 let prefix = '';
 let turn = 0; // which of the other nodes is asked next
 let isLeadersTurn = false;
@@ -96,6 +97,12 @@ async function lookAtNode() {
 async function lookAtMoves() {
   if (!state.rights.observe) return;
   state.moves = await (await ask('/cluster/moves')).json();
+}
+
+/** Asks for the alarms of all nodes. Without an answer the page shows those in this node's /readyz. */
+async function lookAtAlarms() {
+  state.alarms = state.rights.observe ? await ask('/cluster/alarms').then(answer => answer.json()).catch(() => null) : null;
+  draw();
 }
 
 /** Finds out what the user may do, and shows that. */
@@ -312,6 +319,7 @@ drawWords();
 await enter();
 repeat(LOOK, look);
 repeat(() => Math.max(MOVES, (state.shards?.length ?? 0) * 50), lookAtMoves); // this question goes to all shards
+repeat(() => Math.max(ALARMS, (state.shards?.length ?? 0) * 150), lookAtAlarms); // this one goes to all nodes
 repeat(UNWATCHED, async () => openKey() !== null && !isWatched(openKey()) && readValue());
 repeat(() => (isFirstRound ? 50 : NEXT_NODE), lookAtNode);
 repeat(2_000, async () => state.rights.observe && noteDatabases(await sample(ownLeader())) && redrawList());

@@ -28,8 +28,8 @@ public sealed record SettingValues
     /// <summary>How long one command may hold the store.</summary>
     public TimeSpan MaxCommandTime { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The slow log takes the commands that need at least this long; none if it is negative.</summary>
-    public long SlowLogMicroseconds { get; init; } = -1;
+    /// <summary>The slow log takes the commands that run at least this long; none if it is negative.</summary>
+    public long SlowLogMicroseconds { get; init; } = 10_000;
 
     /// <summary>The most entries of the slow log.</summary>
     public int SlowLogLength { get; init; } = 128;

@@ -18,6 +18,9 @@ public sealed partial class MemberTests : IDisposable
         // The command asks each member for what only that member knows. Here no member answers, so all that it shows comes from one page.
         string page = WithoutAddresses(ThreeShards).Replace("[[5001,10000]]", "[[5001,9998],[10000,10000]]", StringComparison.Ordinal);
         node.Answers("GET /cluster", 200, page).Answers("GET /cluster/moves", 200, Moves(3, (0, "leaving"), (1, "leaving"), (2, "handed")));
+        node.Answers("GET /cluster/alarms", 200, """
+            {"alarms":[{"code":"memory-low","text":"the store\u001b uses 28 MiB","nodes":["a:1","b:1","c:1","d:1"]}],"missing":["e:1"]}
+            """);
 
         Said said = await TypeAsync("show");
 
@@ -35,6 +38,9 @@ public sealed partial class MemberTests : IDisposable
               77770000  candidate  unknown
             slots without an owner: 9999 (1)
             moving slots: 3 (2 leaving, 1 handed)
+            alarm memory-low at a:1, b:1, c:1 and 1 more
+                  the store  uses 28 MiB
+            no answer about alarms from e:1
 
             """.ReplaceLineEndings("\n"),
             said.Output.ReplaceLineEndings("\n"));
@@ -101,6 +107,7 @@ public sealed partial class MemberTests : IDisposable
         full.Answers("GET /cluster", 200, Page(0, ""","storeBytes":536870911,"maxStoreBytes":536870912,"freeDiskBytes":42949672960,"late":false,"version":"0.1.0" """));
         slow.Answers("GET /cluster", 200, Page(1, ""","storeBytes":5368709,"maxStoreBytes":17179869184,"freeDiskBytes":999999999999,"late":true,"version":"0.1.0" """));
         old.Answers("GET /cluster", 200, Page(2, ""));
+        full.Answers("GET /cluster/alarms", 200, """{"alarms":[],"missing":["a:1"]}"""); // the node that is asked first is too old
         node.Answers("GET /cluster", 200, Page(2, "")).Answers("GET /cluster/moves", 200, NoMoves);
 
         string[] expected =
@@ -112,6 +119,7 @@ public sealed partial class MemberTests : IDisposable
             "      slow: over a second behind, behind by 600000 entries",
             $"  21110000  voter   {old.At}  unknown",
             "      behind by 1200000 entries",
+            "no answer about alarms from a:1",
         ];
 
         string[] lines = (await ShowAsync(expected)).TrimEnd('\n').Split('\n');

@@ -35,7 +35,10 @@ public sealed class KeptCopyTests : IShardFinder, ICalls, IDisposable
         var moves = new SlotSource(() => source.Replica, this, this, new MoveOptions(), static (_, _, _) => { }, NullLogger.Instance);
         Pass(moves, ticks: 400);
         Assert.Equal([(Moving, 2ul)], moves.KeptCopies);
-        Assert.Contains($"gache cluster move 0-16383 --drop-copy {source.Replica.Status.Shard}", Assert.Single(moves.Troubles), StringComparison.Ordinal);
+        Assert.Contains(
+            $"gache cluster move 0-16383 --drop-copy {source.Replica.Status.Shard}",
+            Assert.Single(moves.Troubles).Text,
+            StringComparison.Ordinal);
         Assert.Equal(keys, RecordCount());
         Assert.Equal(MoveAnswer.HasCopy, AskToReturn());
 

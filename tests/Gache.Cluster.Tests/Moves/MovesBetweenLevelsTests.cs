@@ -34,7 +34,7 @@ public sealed class MovesBetweenLevelsTests : IShardFinder, ICalls
         targetLevel = level;
         Pass(source, moves);
         Assert.Equal((0, SlotPhase.Leaving), (calls, source.Replica.SlotPhaseOf(Moving)));
-        Assert.Contains("gache cluster upgrade", Assert.Single(moves.Troubles), StringComparison.Ordinal);
+        Assert.Contains("gache cluster upgrade", Assert.Single(moves.Troubles).Text, StringComparison.Ordinal);
 
         targetLevel = own;
         Pass(source, moves);

@@ -28,7 +28,7 @@ public sealed class TakenBackSlotTests : IShardFinder, ICalls, IDisposable
         var moves = new SlotSource(() => source.Replica, this, this, new MoveOptions(), static (_, _, _) => { }, NullLogger.Instance);
         Pass(moves, ticks: 300);
         Assert.Equal(SlotPhase.Handed, source.Replica.SlotPhaseOf(Moving));
-        Assert.Contains("gache cluster upgrade", Assert.Single(moves.Troubles), StringComparison.Ordinal);
+        Assert.Contains("gache cluster upgrade", Assert.Single(moves.Troubles).Text, StringComparison.Ordinal);
 
         Task<LevelAnswer> upgraded = source.Replica.UpgradeAsync();
         Pass(moves, ticks: 300);

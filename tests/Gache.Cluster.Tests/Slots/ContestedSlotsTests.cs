@@ -4,7 +4,6 @@ using Gache.Cluster.Slots;
 using Gache.Primitives;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
-using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
 namespace Gache.Cluster.Tests.Slots;
@@ -21,17 +20,17 @@ public sealed class ContestedSlotsTests
         var contested = new ContestedSlots();
         SlotRange[] own = [new(0, 99, 5)];
         var map = new SlotMap(View(own, [new(90, 120, 6)]));
-        contested.Look(Own, own, Serves, map, NullLogger.Instance);
-        Assert.Empty(contested.Words); // the slot may be in the middle of a hand-over
-        for (int i = 0; i < 10; i++) contested.Look(Own, own, Serves, map, NullLogger.Instance);
+        contested.Look(Own, own, Serves, map);
+        Assert.Empty(contested.Alarms); // the slot may be in the middle of a hand-over
+        for (int i = 0; i < 10; i++) contested.Look(Own, own, Serves, map);
 
-        string words = Assert.Single(contested.Words);
+        string words = Assert.Single(contested.Alarms).Text;
         Assert.Contains("90-99", words, StringComparison.Ordinal);
         Assert.Contains(Other.ToString(), words, StringComparison.Ordinal);
 
         SlotRange[] less = [new(0, 89, 5)];
-        contested.Look(Own, less, Serves, map, NullLogger.Instance);
-        Assert.Empty(contested.Words);
+        contested.Look(Own, less, Serves, map);
+        Assert.Empty(contested.Alarms);
     }
 
     /// <summary>Nobody knows which data is newer if the other shard was recovered. But a move shows that this shard's log had been longer.</summary>
@@ -45,9 +44,9 @@ public sealed class ContestedSlotsTests
         var contested = new ContestedSlots();
         SlotRange[] own = [new(0, 99, 5)];
         var map = new SlotMap(View(own, [new(90, 120, epoch)]));
-        for (int i = 0; i < 10; i++) contested.Look(Own, own, Serves, map, NullLogger.Instance);
+        for (int i = 0; i < 10; i++) contested.Look(Own, own, Serves, map);
         Assert.Equal(isOutdated ? SlotSet.Of(90, 99) : null, contested.Outdated);
-        Assert.Single(contested.Words);
+        Assert.Single(contested.Alarms);
     }
 
     /// <summary>While a slot is handed over, its new owner is known a moment earlier. But a node that has just started hands none over.</summary>
@@ -59,8 +58,8 @@ public sealed class ContestedSlotsTests
     {
         var contested = new ContestedSlots();
         SlotRange[] own = [new(0, 99, 5)];
-        if (isLate) contested.Look(Own, own, Serves, new SlotMap(View(own, [new(100, 120, 6)])), NullLogger.Instance, mayLack: !isKnown);
-        contested.Look(Own, own, Serves, new SlotMap(View(own, [new(90, 120, 6)])), NullLogger.Instance);
+        if (isLate) contested.Look(Own, own, Serves, new SlotMap(View(own, [new(100, 120, 6)])), mayLack: !isKnown);
+        contested.Look(Own, own, Serves, new SlotMap(View(own, [new(90, 120, 6)])));
         Assert.Equal(!(isLate && isKnown), contested.Outdated is not null);
     }
 
@@ -71,8 +70,8 @@ public sealed class ContestedSlotsTests
         var contested = new ContestedSlots();
         SlotRange[] own = [new(0, 99, 5)];
         var owned = new SlotMap(View(own, [new(90, 120, 6)]));
-        for (int i = 0; i < 10; i++) contested.Look(Own, own, Serves, owned, NullLogger.Instance);
-        contested.Look(Own, own, Serves, new SlotMap(View(own, [])), NullLogger.Instance, former: owned);
+        for (int i = 0; i < 10; i++) contested.Look(Own, own, Serves, owned);
+        contested.Look(Own, own, Serves, new SlotMap(View(own, [])), former: owned);
         Assert.Equal(SlotSet.Of(90, 99), contested.Outdated);
     }
 
@@ -82,8 +81,8 @@ public sealed class ContestedSlotsTests
         var contested = new ContestedSlots();
         SlotRange[] own = [new(0, 99, 5)];
         var map = new SlotMap(View(own, [new(90, 120, 4)]));
-        for (int i = 0; i < 10; i++) contested.Look(Own, own, Serves, map, NullLogger.Instance);
-        Assert.Empty(contested.Words);
+        for (int i = 0; i < 10; i++) contested.Look(Own, own, Serves, map);
+        Assert.Empty(contested.Alarms);
     }
 
     /// <summary>The target of a move has the slots, and its last answer is late.</summary>
@@ -93,8 +92,8 @@ public sealed class ContestedSlotsTests
         var contested = new ContestedSlots();
         SlotRange[] own = [new(0, 99, 5)];
         var map = new SlotMap(View(own, [new(90, 90, 6)]));
-        for (int i = 0; i < 10; i++) contested.Look(Own, own, slot => slot != 90, map, NullLogger.Instance);
-        Assert.Empty(contested.Words);
+        for (int i = 0; i < 10; i++) contested.Look(Own, own, slot => slot != 90, map);
+        Assert.Empty(contested.Alarms);
     }
 
     private static bool Serves(int slot) => true;

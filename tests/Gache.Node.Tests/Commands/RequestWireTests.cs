@@ -84,6 +84,20 @@ public sealed class RequestWireTests
     }
 
     [Fact]
+    public void Run_times_follow_the_answer_that_released_versions_read()
+    {
+        ReadOnlyMemory<byte> request = RequestWire.Encode(RandomRequest(new Random(2)));
+        IReadOnlyList<CommandCall> atLeader = Read(request)!.Calls, atFollower = Read(request)!.Calls;
+        ShardResult[] ends = [.. atLeader.Select(static _ => RequestWire.NoEffect)];
+        atLeader[^1].RunMicroseconds = 12_345;
+        byte[] plain = RequestWire.Encode(ends).ToArray(), timed = RequestWire.Encode(ends, timed: atLeader).ToArray();
+
+        Assert.Equal(plain, timed[..^(sizeof(uint) * ends.Length)]);
+        Assert.NotNull(RequestWire.ReadEnds(timed, atFollower));
+        Assert.Equal(12_345, atFollower[^1].RunMicroseconds);
+    }
+
+    [Fact]
     public void Bytes_that_are_cut_or_go_on_are_refused()
     {
         byte[] request = RequestWire.Encode(RandomRequest(new Random(2))).ToArray(), answer = RequestWire.Encode(Ends).ToArray();

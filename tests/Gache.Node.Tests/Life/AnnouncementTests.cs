@@ -142,12 +142,11 @@ public sealed class AnnouncementTests
         world.Until(
             "it says so", () => world.Words(2).Contains($"at n2:7000 (API n2:8000): n1:8000: {Reason}", StringComparison.Ordinal));
         world.Pass(Long);
-        Assert.Equal(1, world.Said.Count($"n1:8000: {Reason}"));
+        Assert.True(world.Has(2, AlarmCode.AddressNotAnnounced));
 
         await world.CrashAsync(1);
         world.Until(
             "it says that nobody answers", () => world.Words(2).Contains("n1:8000: nobody answers", StringComparison.Ordinal));
-        Assert.Equal(1, world.Said.Count("that this member is at n2:7000 (API n2:8000): n1:8000: nobody answers"));
 
         world.Start(1, "n1:8000", "n2:8000");
         world.JoinAnswers = _ => null;
@@ -240,7 +239,6 @@ public sealed class AnnouncementTests
         world.Pass(Long);
 
         Assert.False(world.Has(1, AlarmCode.AddressNotAnnounced));
-        Assert.Equal(0, world.Said.Count("that this member is at n1:7000"));
     }
 
     /// <summary>Starts n1 and n2 in one shard and n3 in another, and stops n2.</summary>

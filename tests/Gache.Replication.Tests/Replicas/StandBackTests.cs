@@ -16,15 +16,14 @@ public sealed class StandBackTests
         Seat only = room.AddSeat();
         only.Found();
         room.Until("it leads", () => only.Leads && only.Core.HasCommittedInTerm);
-        int told = 0;
         for (int call = 0; call < 3; call++)
         {
-            only.Replica.StandBackIfAlone("this address belongs to another shard", () => told++);
+            only.Replica.StandBackIfAlone("this address belongs to another shard");
             room.Tick(TenSeconds * 9 / 10);
             Assert.Equal("this address belongs to another shard", Write().Refusal?.Detail);
         }
 
-        Assert.Equal(1, told);
+        Assert.True(only.Replica.Status.Has(AlarmCode.AddressClaimed));
         room.Tick(TenSeconds * 2 / 10);
         Assert.Null(Write().Refusal);
 

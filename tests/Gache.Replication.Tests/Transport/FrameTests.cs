@@ -182,7 +182,9 @@ public sealed class FrameTests
                 To = To,
                 StoreTimeMilliseconds = IsAnswer(kind) ? 0 : numbers[7],
                 ShardCommitIndex = numbers[8],
-                Report = report with { MaxGroupBytes = IsAnswer(kind) ? (long)numbers[7] : 0 },
+                Report = (MessageKind)kind == MessageKind.Heartbeat ? default
+                    : report with { MaxGroupBytes = IsAnswer(kind) ? (long)numbers[7] : 0 },
+                Space = (MessageKind)kind == MessageKind.Heartbeat ? new(report.MaxMemoryBytes, isTransfer, report.IsSpaceLow) : default,
                 Condition = (MessageKind)kind == MessageKind.Heartbeat ? (LeaderCondition)(numbers[2] % 4) : default,
                 Message = new Message
                 {

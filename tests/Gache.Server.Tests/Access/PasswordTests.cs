@@ -117,10 +117,8 @@ public sealed class PasswordTests
     [Fact]
     public async Task No_reply_shows_the_password()
     {
-        long now = 0;
         await using TestNode node = await TestNode.StartAsync(
-            settings => WithPassword(settings, hasKey: false) with { SlowRequest = TimeSpan.FromMilliseconds(10) },
-            microseconds: () => Interlocked.Add(ref now, 20_000));
+            settings => WithPassword(settings, hasKey: false) with { Defaults = new() { SlowLogMicroseconds = 0 } });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("AUTH", SecretBytes);
         string replies = string.Concat(await client.AskLinesAsync(

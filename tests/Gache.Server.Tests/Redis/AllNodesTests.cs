@@ -42,10 +42,10 @@ public sealed class AllNodesTests
         long now = 0, step = 2_000_000;
         await using PeerNodes nodes = await PeerNodes.StartAsync(microseconds: () => Interlocked.Add(ref now, step));
         using RespClient here = await nodes.ConnectAsync(0), there = await nodes.ConnectAsync(1);
-        await there.AskLineAsync("GET first");
-        await there.AskLineAsync("GET second");
-        await here.AskLineAsync("GET third");
-        await there.AskLineAsync("GET fourth");
+        await there.AskLineAsync("STRLEN first");
+        await there.AskLineAsync("STRLEN second");
+        await here.AskLineAsync("STRLEN third");
+        await there.AskLineAsync("STRLEN fourth");
         step = 0;
         Assert.Matches(@"fourth.*third.*second[^\[]*$", await here.AskLineAsync("SLOWLOG GET 3"));
         Assert.Equal([":4", "OK"], await here.AskLinesAsync("SLOWLOG LEN", "SLOWLOG RESET"));

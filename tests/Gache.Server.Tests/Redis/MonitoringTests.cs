@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
-using Gache.Node.Clients;
 using Gache.Server.Resp;
 using Gache.Server.Tests.Access;
 using Xunit;
@@ -116,7 +115,7 @@ public sealed partial class MonitoringTests
     public async Task The_slow_log_keeps_the_beginning_of_the_last_slow_commands()
     {
         long now = 0, step = 0;
-        await using TestNode node = await TestNode.StartAsync(WithSlowLog, microseconds: () => Interlocked.Add(ref now, step));
+        await using TestNode node = await TestNode.StartAsync(microseconds: () => Interlocked.Add(ref now, step));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal(["OK", "OK", ":0"], await client.AskLinesAsync("CLIENT SETNAME me", "SET a 1", "SLOWLOG LEN"));
         step = 20_000;
@@ -128,12 +127,12 @@ public sealed partial class MonitoringTests
             await client.AskLineAsync("SLOWLOG GET"));
 
         step = 20_000;
-        await client.AskLinesAsync([.. Enumerable.Range(1, 200).Select(static i => $"GET k{i}")]);
+        await client.AskLinesAsync([.. Enumerable.Range(1, 200).Select(static i => $"STRLEN k{i}")]);
         step = 0;
         Assert.Equal(":128", await client.AskLineAsync("SLOWLOG LEN"));
         Assert.Matches(@"^\[\[:200 .*""k200"".*\[:199 .*""k199""[^\[]*$", await client.AskLineAsync("SLOWLOG GET 2"));
-        Assert.Equal(10, (await client.AskLineAsync("SLOWLOG GET")).Split("\"GET\"").Length - 1);
-        Assert.Equal(128, (await client.AskLineAsync("SLOWLOG GET -1")).Split("\"GET\"").Length - 1);
+        Assert.Equal(10, (await client.AskLineAsync("SLOWLOG GET")).Split("\"STRLEN\"").Length - 1);
+        Assert.Equal(128, (await client.AskLineAsync("SLOWLOG GET -1")).Split("\"STRLEN\"").Length - 1);
         Assert.StartsWith("-ERR count should be", await client.AskLineAsync("SLOWLOG GET -2"), StringComparison.Ordinal);
         Assert.Equal(["OK", "[]"], await client.AskLinesAsync("SLOWLOG RESET", "SLOWLOG GET"));
         Assert.Equal("[\"slowlog-log-slower-than\" \"10000\"]", await client.AskLineAsync("CONFIG GET slowlog-log*"));
@@ -142,10 +141,8 @@ public sealed partial class MonitoringTests
     [Fact]
     public async Task The_slow_log_shows_no_token_and_arguments_only_to_a_reader_of_all_keys()
     {
-        long now = 0;
-        await using TestNode node = await TestNode.StartAsync(
-            settings => WithSlowLog(settings) with { Access = new AccessOptions(static () => SecuredNode.Key) },
-            microseconds: () => Interlocked.Add(ref now, 20_000));
+        await using TestNode node = await TestNode.StartAsync(static settings =>
+            settings with { Defaults = new() { SlowLogMicroseconds = 0 }, Access = new AccessOptions(static () => SecuredNode.Key) });
         await SecuredNode.StoreAsync(node, SecuredNode.With(
             ("root", new AccessUser { Roles = Rights.Admin }),
             ("observer", new AccessUser { Roles = Rights.Observe, Read = [[(byte)'a']] })));
@@ -233,8 +230,6 @@ public sealed partial class MonitoringTests
         Assert.True(await client.IsClosedAsync());
         Assert.Equal(0, node.Shard.Writes);
     }
-
-    private static ApiSettings WithSlowLog(ApiSettings settings) => settings with { SlowRequest = TimeSpan.FromMilliseconds(10) };
 
     private static string SectionsOf(string info) =>
         string.Join(' ', Heading().Matches(info).Select(static match => match.Groups[1].Value));

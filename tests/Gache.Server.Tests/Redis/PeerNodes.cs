@@ -1,8 +1,11 @@
 using Gache.Cluster.Calls;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Server.Http.Routing;
+using Microsoft.AspNetCore.Http;
 
 namespace Gache.Server.Tests.Redis;
 
@@ -16,6 +19,9 @@ internal sealed class PeerNodes(TestNode[] nodes) : ICalls, IAsyncDisposable
 
     /// <summary>If true, the two nodes do not reach each other.</summary>
     public bool IsCut { get; set; }
+
+    /// <summary>The <c>/readyz</c> of the member of an earlier version.</summary>
+    public string ReadyOfOldOne { get; set; } = "ready\n";
 
     public static async Task<PeerNodes> StartAsync(RedisMode mode = RedisMode.Standalone, Func<long>? microseconds = null)
     {
@@ -32,7 +38,7 @@ internal sealed class PeerNodes(TestNode[] nodes) : ICalls, IAsyncDisposable
 
         Task<TestNode> StartOneAsync() =>
             TestNode.StartAsync(
-                settings => settings with { IsJoinable = true, RedisMode = mode, SlowRequest = TimeSpan.FromSeconds(1) },
+                settings => settings with { IsJoinable = true, RedisMode = mode },
                 microseconds: microseconds);
     }
 
@@ -41,11 +47,15 @@ internal sealed class PeerNodes(TestNode[] nodes) : ICalls, IAsyncDisposable
     public void Call(
         string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done)
     {
-        if (address == "3") done(new(CallOutcome.Refused, default, $"this node does not know calls of kind {(int)kind}"));
+        if (address == "3" && kind == CallKind.Forward) _ = AnswerReadyAsync();
+        else if (address == "3") done(new(CallOutcome.Refused, default, $"this node does not know calls of kind {(int)kind}"));
         else if (address == "2" || IsCut) _ = FailAsync();
         else nodes[address[0] - '0'].Host.Parts.AllNodes.Handle(default, kind, body, Answer, CancellationToken.None);
 
         void Answer(ReadOnlyMemory<byte> answer) => done(new CallResult(CallOutcome.Answered, answer, ""));
+
+        Task AnswerReadyAsync() => new ForwardHandler(context => context.Response.WriteAsync(ReadyOfOldOne), new ByteBudget(1 << 20))
+            .AnswerAsync(ForwardedRequest.Parse(body)!, Answer);
 
         async Task FailAsync()
         {

@@ -15,6 +15,8 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
     /// <summary>Larger than the longest answer of a cluster whose slots are all moving.</summary>
     private const int MaxAnswerBytes = 16 * 1024 * 1024;
 
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(15);
+
     /// <summary>How long a node may take to ask another one.</summary>
     private static readonly TimeSpan RelayTimeout = TimeSpan.FromSeconds(2);
 
@@ -24,7 +26,7 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
     public string At => at;
 
     /// <summary>The longest wait for an answer. A node answers a change when it is committed, and gives up before the default.</summary>
-    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(15);
+    public TimeSpan Timeout { get; init; } = DefaultTimeout;
 
     /// <summary>Returns a client for the first of the addresses that answers, or for the last one.</summary>
     public static async Task<ClusterClient> OpenAsync(ClusterTarget target)
@@ -40,7 +42,7 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
     }
 
     /// <summary>Returns a client for another node, with the same login.</summary>
-    public ClusterClient To(string other) => new(other, login);
+    public ClusterClient To(string other, TimeSpan? timeout = null) => new(other, login) { Timeout = timeout ?? DefaultTimeout };
 
     /// <summary>Sends a GET request.</summary>
     public Task<Reply> GetAsync(string path, CancellationToken cancel) => SendAsync(new Request(HttpMethod.Get, path, []), cancel);

@@ -107,6 +107,15 @@ internal sealed record MovesJson([property: JsonRequired] MoveJson[] Moves, [pro
 /// <summary>A slot that is moving.</summary>
 internal sealed record MoveJson(int Slot, string From, string To, string State);
 
+/// <summary>The answer to <c>GET /cluster/alarms</c>.</summary>
+/// <param name="Alarms">The alarms of all nodes, each once.</param>
+/// <param name="Missing">The API addresses of the nodes that did not answer.</param>
+internal sealed record AlarmsJson([property: JsonRequired] AlarmJson[] Alarms, [property: JsonRequired] string[] Missing);
+
+/// <summary>An alarm, with the API addresses of the nodes that raise it.</summary>
+internal sealed record AlarmJson(
+    [property: JsonRequired] string Code, [property: JsonRequired] string Text, [property: JsonRequired] string[] Nodes);
+
 /// <summary>A problem as in RFC 9457, with gache's stable error code.</summary>
 internal sealed record ProblemJson(string? Title, string? Detail, string? Code);
 
@@ -200,6 +209,8 @@ internal sealed record TokenRequest(string? Ttl, string? Password = null);
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(ShardJson[]))]
 [JsonSerializable(typeof(MovesJson))]
+[JsonSerializable(typeof(AlarmsJson))]
+[JsonSerializable(typeof(AlarmJson[]))]
 [JsonSerializable(typeof(ProblemJson))]
 [JsonSerializable(typeof(MoveRequest))]
 [JsonSerializable(typeof(AbortRequest))]

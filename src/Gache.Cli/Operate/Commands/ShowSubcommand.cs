@@ -10,28 +10,57 @@ namespace Gache.Cli.Operate.Commands;
 /// <summary>The subcommand <c>gache cluster show</c>.</summary>
 internal static class ShowSubcommand
 {
+    private const string AlarmsPath = "/cluster/alarms";
+    private const int NotFound = 404;
+
+    private static readonly TimeSpan OtherNodeTimeout = TimeSpan.FromSeconds(4);
+
     public static Command Create(ClusterCommand common) => common.Looking(
-        "show", "Shows the shards with their slots and members, how full the members are, and which slots are moving",
+        "show", "Shows the shards with their slots and members, how full these are, moving slots, and the alarms of all nodes",
         async (client, view) =>
         {
-            if (common.Terminal.IsJson) return await WriteJsonAsync(client, common.Terminal).ConfigureAwait(false);
+            if (common.Terminal.IsJson) return await WriteJsonAsync(client, view, common.Terminal).ConfigureAwait(false);
+            Task<Reply> asking = AskForAlarmsAsync(client, view);
             MovesJson? under = await ClusterCommand.MovesAsync(client).ConfigureAwait(false);
             ClusterView whole = await MemberSight.AddAsync(client, view).ConfigureAwait(false);
-            foreach (string line in ClusterText.Lines(whole, under)) common.Terminal.Output.WriteLine(line);
+            Reply reply = await asking.ConfigureAwait(false);
+            AlarmsJson? alarms = reply.IsSuccess ? reply.Read(Wire.Default.AlarmsJson) : null;
+            IEnumerable<string> ofAlarms = alarms is not null ? AlarmText.Lines(alarms)
+                : [reply.Status == NotFound ? AlarmText.TooOld : Printable.Line($"alarms are not shown: {reply.Words}")];
+            foreach (string line in ClusterText.Lines(whole, under, alarms).Concat(ofAlarms)) common.Terminal.Output.WriteLine(line);
             return ToolExitCode.Done;
         }).WithExamples("gache cluster show", "gache cluster show --json | jq -r '.shards[].leader'");
 
     /// <summary>Writes the node's own answers, so that the fields are those of the HTTP API.</summary>
-    private static async Task<int> WriteJsonAsync(ClusterClient client, Terminal terminal)
+    private static async Task<int> WriteJsonAsync(ClusterClient client, ClusterView view, Terminal terminal)
     {
         Reply shards = await client.GetAsync("/cluster", CancellationToken.None).ConfigureAwait(false);
         if (!shards.IsSuccess) return terminal.Refuse(shards.ExitCode, shards.Words);
         Reply moves = await client.GetAsync("/cluster/moves", CancellationToken.None).ConfigureAwait(false);
+        Reply alarms = await AskForAlarmsAsync(client, view).ConfigureAwait(false);
         terminal.WriteJson(json =>
         {
             shards.WriteBody(json, "shards");
             if (moves.IsSuccess) moves.WriteBody(json, "moves");
+            if (alarms.IsSuccess) alarms.WriteBody(json, "alarms");
         });
         return ToolExitCode.Done;
+    }
+
+    /// <summary>Asks for the alarms of all nodes. If the node is too old for that, asks a member that runs another version.</summary>
+    private static async Task<Reply> AskForAlarmsAsync(ClusterClient client, ClusterView view)
+    {
+        Reply reply = await client.GetAsync(AlarmsPath, CancellationToken.None).ConfigureAwait(false);
+        if (reply.Status != NotFound) return reply;
+        ClusterView whole = await MemberSight.AddAsync(client, view).ConfigureAwait(false);
+        IEnumerable<MemberJson> others = whole.Members.Select(static pair => pair.Member)
+            .Where(member => member is { Version: not null, Api: not null } && member.Version != view.Source?.Version);
+        foreach (MemberJson member in others.DistinctBy(static member => member.Version))
+        {
+            using ClusterClient other = client.To(member.Api!, OtherNodeTimeout);
+            if (await other.GetAsync(AlarmsPath, CancellationToken.None).ConfigureAwait(false) is { IsSuccess: true } found) return found;
+        }
+
+        return reply;
     }
 }

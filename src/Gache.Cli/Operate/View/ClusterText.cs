@@ -2,6 +2,8 @@ using System.Globalization;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.Commands;
 using Gache.Cli.Terminals;
+using Gache.Primitives;
+using Gache.Replication;
 
 namespace Gache.Cli.Operate.View;
 
@@ -15,9 +17,11 @@ internal static class ClusterText
 
     private static readonly string[] Header = ["node", "role", "address", "version", "memory", "free disk"];
 
-    /// <summary>Returns all lines.</summary>
-    public static IEnumerable<string> Lines(ClusterView view, MovesJson? moves)
+    /// <summary>Returns all lines but those of the alarms. It leaves out the notes that one of these repeats.</summary>
+    public static IEnumerable<string> Lines(ClusterView view, MovesJson? moves, AlarmsJson? alarms = null)
     {
+        bool IsRaised(AlarmCode code) => alarms?.Alarms.Any(alarm => alarm.Code == code.Name()) is true;
+
         if (view.Shards.Count == 0)
         {
             yield return "this node is in no shard yet";
@@ -34,14 +38,15 @@ internal static class ClusterText
             yield return Invariant($"shard {ClusterView.Short(shard.Shard)}  slots {SlotRanges.Text(slots, MaxRanges)} ({slots.Count})  epoch {shard.Epoch}  term {shard.Term}{(shard.Leader.Length == 0 ? "  no leader" : "")}");
             foreach (MemberJson member in shard.Members)
             {
-                (string row, string note) = (Row(Cells(member), widths), Note(member));
+                string row = Row(Cells(member), widths);
+                string note = Note(IsRaised(AlarmCode.MemberMissing) ? member with { Missing = false } : member);
                 bool fits = row.Length + 2 + note.Length <= Columns;
                 yield return Printable.Line((fits ? $"{row}  {note}" : row).TrimEnd());
                 if (!fits && note.Length > 0) yield return Printable.Line($"      {note}");
             }
 
             if (WordsOfLostMajority(shard) is { } lost) yield return $"      {lost}";
-            if (shard.Members.Any(member => member.Importing))
+            if (shard.Members.Any(member => member.Importing) && !IsRaised(AlarmCode.ImportUnfinished))
                 yield return "      an import is unfinished: type gache import --finish, or --abort";
             if (shard.FeatureLevel is { } level && shard.Members.All(member => member.FeatureLevel > level))
                 yield return "      new features are off until you type gache cluster upgrade (no way back)";
@@ -58,19 +63,7 @@ internal static class ClusterText
     }
 
     /// <summary>Formats a size for people: <c>1.5 GiB</c>.</summary>
-    internal static string Size(ulong bytes)
-    {
-        string[] units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
-        double size = bytes;
-        int unit = 0;
-        while (size >= 1000 && unit < units.Length - 1) // so that there are never four digits
-        {
-            size /= 1024;
-            unit++;
-        }
-
-        return Invariant($"{(size < 10 ? Math.Floor(size * 10) / 10 : Math.Floor(size))} {units[unit]}");
-    }
+    internal static string Size(ulong bytes) => ByteSize.Describe(bytes);
 
     private static string[] Cells(MemberJson member) =>
     [

@@ -4,7 +4,6 @@ using Gache.Replication;
 using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
-using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Life.Recovery;
 
@@ -17,14 +16,12 @@ namespace Gache.Node.Life.Recovery;
 /// <param name="who">The member.</param>
 /// <param name="succeeded">The shards that this node's shard was recovered from.</param>
 /// <param name="served">Returns when this node's shard served.</param>
-/// <param name="logger">The logger for events.</param>
 /// <remarks>
 /// The two shards were cut off from each other, and both acknowledged writes. The older one has more of what clients were told, on a
 /// majority of its disks. Each member of the recovered shard looks itself and asks the other members too, so that every later leader knows.
 /// </remarks>
 internal sealed class PredecessorWatch(
-    ShardNodeOptions options, RecoveryFiles files, FolderIdentity who, IReadOnlyList<SucceededShard> succeeded, Func<LeaderTimes> served,
-    ILogger logger)
+    ShardNodeOptions options, RecoveryFiles files, FolderIdentity who, IReadOnlyList<SucceededShard> succeeded, Func<LeaderTimes> served)
 {
     private const int MostMet = 64;
     private const int MostPartialChecks = 12; // then it judges without members whose API address cannot be reached
@@ -108,7 +105,6 @@ internal sealed class PredecessorWatch(
                 bool isWritten = TryWrite(); // comes first, so that no writes are accepted after a restart either
                 given = end;
                 own.StopWrites(end.Why);
-                logger.GaveWay(end.Why);
                 options.Changed();
                 for (; !isWritten; isWritten = TryWrite()) await Task.Delay(CheckEvery, options.Time, cancel).ConfigureAwait(false);
                 return;

@@ -22,15 +22,6 @@ internal static partial class RecoveryLog
         Message = "the old shard received slots {Slots} after this data folder was written. Their data is lost, and they start empty")]
     public static partial void GainedEmptySlots(this ILogger log, SlotSet slots);
 
-    [LoggerMessage(EventId = 142, Level = LogLevel.Warning, Message = "{Words}")]
-    public static partial void WasRecoveredBeside(this ILogger log, string words);
-
-    [LoggerMessage(EventId = 145, Level = LogLevel.Error, Message = "{Words}")]
-    public static partial void GaveWay(this ILogger log, string words);
-
-    [LoggerMessage(EventId = 143, Level = LogLevel.Warning, Message = "this node neither votes nor serves: {Words}")]
-    public static partial void WasSucceeded(this ILogger log, string words);
-
     [LoggerMessage(
         EventId = 148, Level = LogLevel.Information,
         Message = "shard {Shard} continues, and shard {Other} gave way to it, so this node takes part again")]

@@ -1,6 +1,5 @@
 using Gache.Primitives;
 using Gache.Replication.Node.Recovery;
-using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Life.Recovery;
 
@@ -11,15 +10,14 @@ internal sealed class ShardLineage
     private readonly RecoveryFiles files;
     private volatile IReadOnlyList<SucceededShard> succeeded;
 
-    public ShardLineage(
-        ShardNodeOptions options, DataFolder folder, FolderIdentity who, ulong process, Action<string> report, ILogger logger)
+    public ShardLineage(ShardNodeOptions options, DataFolder folder, FolderIdentity who, ulong process, Action<string> report)
     {
         (this.options, Who, files) = (options, who, new RecoveryFiles(folder));
         succeeded = files.ReadSucceeded(who.Shard);
         files.KeepSucceeded(who.Shard, succeeded);
-        Successors = new SuccessorWatch(options, files, who, process, report, logger);
+        Successors = new SuccessorWatch(options, files, who, process, report);
         SucceededShard[] recovered = [.. succeeded.Where(old => !old.IsAdopted)];
-        Predecessors = recovered.Length > 0 ? new PredecessorWatch(options, files, who, recovered, () => Successors.Times, logger) : null;
+        Predecessors = recovered.Length > 0 ? new PredecessorWatch(options, files, who, recovered, () => Successors.Times) : null;
     }
 
     /// <summary>The member.</summary>

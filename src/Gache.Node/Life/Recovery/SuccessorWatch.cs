@@ -2,7 +2,6 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
-using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Life.Recovery;
 
@@ -15,7 +14,7 @@ namespace Gache.Node.Life.Recovery;
 /// running member asks only while it hears no leader, while its shard has only just come back, or while it cannot reach a member.
 /// </remarks>
 internal sealed class SuccessorWatch(
-    ShardNodeOptions options, RecoveryFiles files, FolderIdentity who, ulong process, Action<string> tell, ILogger logger)
+    ShardNodeOptions options, RecoveryFiles files, FolderIdentity who, ulong process, Action<string> tell)
 {
     /// <summary>The longest time that a start waits for answers.</summary>
     private static readonly TimeSpan FirstCheckTimeout = TimeSpan.FromMilliseconds(500);
@@ -198,7 +197,6 @@ internal sealed class SuccessorWatch(
             string now = $"shard {found.Shard} at {found.ApiAddress} was recovered from old data of this shard ({who.Shard}), "
                 + $"which was still serving. This shard continues, and shard {found.Shard} takes no more writes. "
                 + $"Compare the data of both. Then stop the nodes of shard {found.Shard} and move their data folders away";
-            if (duplicated?.Text != now) logger.WasRecoveredBeside(now);
             duplicated = new Alarm(AlarmCode.ShardDuplicated, now);
         }
 

@@ -1,5 +1,6 @@
 using Gache.Cluster.Watches;
 using Gache.Node.Access;
+using Gache.Node.Alarms;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
@@ -8,7 +9,6 @@ using Gache.Node.Settings;
 using Gache.Node.Top;
 using Gache.Replication;
 using Gache.Replication.Node;
-using Gache.Server.Options;
 using Gache.Store.Settings;
 
 namespace Gache.Server.Hosting.Clients;
@@ -42,13 +42,16 @@ internal sealed class NodeParts
                 HasFreeMemory = new FreeHeap(settings.LargeCommandMemory.HeapBytes).Has,
             },
             AllowsLongStrings = settings.AllowsLongStrings,
+            Clock = timer.ExactClock,
             Top = Top,
         };
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log);
-        long slow = settings.SlowRequest == TimeSpan.Zero ? -1 : (long)settings.SlowRequest.TotalMicroseconds;
-        Live = new LiveSettings(settings.Defaults with { SlowLogMicroseconds = slow });
+        Live = new LiveSettings(settings.Defaults);
         Live.Follow(Use);
         SettingsExchange = new SettingsExchange(Live, Router, AllNodes, () => Shard);
+        Alarms = new NodeAlarms(
+            Router, () => Shard, () => Access?.Alarm is { } alarm ? [.. settings.Alarms(), alarm] : settings.Alarms(), log);
+        ClusterAlarms = new ClusterAlarms(Alarms, AllNodes, Router);
         if (!settings.HasLogins) return;
         if (settings.Access is { } options) Access = new AccessKeeper(options, options.Time, log);
         Logins = new Authenticator(Access, settings.Passwords, TimeProvider.System);
@@ -97,6 +100,12 @@ internal sealed class NodeParts
     /// <summary>Samples requests and sizes while somebody looks.</summary>
     public NodeTop Top { get; }
 
+    /// <summary>Collects and logs the alarms of this node.</summary>
+    public NodeAlarms Alarms { get; }
+
+    /// <summary>Gathers the alarms of all nodes.</summary>
+    public ClusterAlarms ClusterAlarms { get; }
+
     /// <summary>Measures requests, and decides which are logged.</summary>
     public RequestTimer Timer { get; }
 
@@ -116,7 +125,5 @@ internal sealed class NodeParts
     {
         Commands.Limits = Commands.Limits! with { LongTime = values.MaxCommandTime };
         Channels.Events = values.Events;
-        if (values.SlowLogMicroseconds is >= 0 and var slow && slow < OptionTable.ShortestSlowRequest.TotalMicroseconds)
-            Timer.BecomeExact();
     }
 }

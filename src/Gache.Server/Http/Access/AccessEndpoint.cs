@@ -63,7 +63,7 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
         {
             json.WriteStartObject();
             json.WriteNumber("revision"u8, keeper.Revision);
-            if (keeper.Warning is { } warning) json.WriteString("warning"u8, warning);
+            if (keeper.Alarm is { } alarm) json.WriteString("warning"u8, alarm.Text);
             json.WriteStartArray("users"u8);
             foreach ((string name, AccessUser user) in document.Users) AccessText.WriteUser(json, name, user);
             json.WriteEndArray();

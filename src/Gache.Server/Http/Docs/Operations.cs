@@ -3,6 +3,7 @@ using Gache.Node.Batches;
 using Gache.Node.Problems;
 using Gache.Server.Http.Access;
 using Gache.Server.Http.Cluster.Operate;
+using Gache.Server.Http.Health;
 using Gache.Server.Http.Keys;
 using Gache.Server.Http.Many;
 using Gache.Server.Http.Parameters;
@@ -473,8 +474,12 @@ internal static class Operations
         .. Read("/livez", Rights.None, Health, "Check that the process works", [], [new(200, "ok", new Content(Plain, "ok"))], [], "ADDRESS/livez"),
         .. Read("/readyz", Rights.None, Health, "Check whether this node can serve requests",
             [Scope],
-            [new(200, "ready, perhaps with warnings", new Content(Plain, "one line a warning")), new(503, "not ready", new Content(Plain, "one line a reason"))],
+            [new(200, "ready, perhaps with warnings", new Content(Plain, "one line an alarm; without --observe only their number")),
+                new(503, "not ready", new Content(Plain, "one line a reason"))],
             [ParameterUnknown], "'ADDRESS/readyz?scope=cluster'"),
+        .. Read(AlarmsPage.Path, Rights.Observe, Health, "List the alarms of all nodes", [],
+            [new(200, "each alarm once; a silent node delays this by a second", AlarmsPage.Report)],
+            [ParameterUnknown], "ADDRESS/cluster/alarms"),
         .. Read("/metrics", Rights.Observe, Health, "Read the metrics for Prometheus", [], [new(200, "docs/observing.md lists them", new Content("text/plain; version=0.0.4", "Prometheus text, or OpenMetrics if Accept asks for it"))], [], "ADDRESS/metrics"),
         .. Read("/top", Rights.Observe, Health, "Find hot and large keys, slow commands and clients", QueryParameters.OfTop,
             [new(200, "the figures of all nodes; the first request samples for a second", TopFields.Report)],

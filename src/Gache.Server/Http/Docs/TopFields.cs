@@ -1,3 +1,4 @@
+using Gache.Server.Http.Health;
 using Gache.Server.Http.Parameters;
 
 namespace Gache.Server.Http.Docs;
@@ -24,6 +25,7 @@ internal static class TopFields
         new("measuredPercent", "integer", "the part of the slots that the sizes cover; ask again until it is 100"),
         new("allKeys", "boolean", "false if the user may read only some keys, so that others are left out"),
         new("missing", "array", "the API addresses of nodes that gave no figures"),
+        AlarmsPage.Alarms,
         Table("nodes", "the nodes that gave figures", new("node", "string", "its API address"), Connections, Rate),
         Table("databases", "the databases that have keys", Database, Keys, Bytes),
         Table("hotKeys", "the keys that are used most", Database, Key, new("readsPerSecond", Real, "reads a second"),

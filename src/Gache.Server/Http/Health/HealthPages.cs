@@ -37,9 +37,8 @@ internal static class HealthPages
             return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, "/readyz takes scope=node or scope=cluster");
 
         Readiness readiness = node.JudgeReadiness(isOfCluster: query is "scope=cluster");
-        string text = grant.For(Rights.Observe) is not null
-            ? string.Concat(readiness.Lines.Select(line => $"{line}\n"))
-            : readiness.IsReady ? "ready\n" : "not ready; log in with the right --observe to see why\n";
+        IEnumerable<string> lines = grant.For(Rights.Observe) is not null ? readiness.Lines : readiness.PublicLines;
+        string text = string.Concat(lines.Select(static line => $"{line}\n"));
         if (!readiness.IsReady) context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
         return Page.SendAsync(context, Headers.PlainText, Encoding.UTF8.GetBytes(text));
     }

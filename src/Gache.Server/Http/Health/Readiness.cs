@@ -7,22 +7,36 @@ namespace Gache.Server.Http.Health;
 
 /// <summary>Says whether a node should get traffic, and why not.</summary>
 /// <param name="Reasons">Why the node should get no traffic, one sentence each; empty if it is ready.</param>
-/// <param name="Warnings">Problems that an operator should look at, although the node is ready.</param>
-internal sealed record Readiness(IReadOnlyList<string> Reasons, IReadOnlyList<string> Warnings)
+internal sealed record Readiness(IReadOnlyList<string> Reasons)
 {
     /// <summary>A replica is ready if it is at most this many entries behind what its shard has committed, or less than a second behind.</summary>
     public const ulong MaxLagEntries = 1_000;
-
-    /// <summary>From this part of the store's memory limit on, the node warns. At the limit it refuses puts.</summary>
-    public const int WarnMemoryPercent = 85;
 
     private const int MaxNamed = 8;
 
     /// <summary>True if the node should get traffic.</summary>
     public bool IsReady => Reasons.Count == 0;
 
+    /// <summary>All alarms of the node. Those that keep it from serving are among <see cref="Reasons"/>, too.</summary>
+    public IReadOnlyList<Alarm> Alarms { get; init; } = [];
+
     /// <summary>The lines of <c>/readyz</c>.</summary>
-    public IEnumerable<string> Lines => (IsReady ? ["ready"] : Reasons).Concat(Warnings.Select(warning => $"warning: {warning}"));
+    public IEnumerable<string> Lines => (IsReady ? ["ready"] : Reasons)
+        .Concat(Alarms.Where(alarm => !Reasons.Contains(alarm.Text)).Select(static alarm => $"warning: {alarm.Text}"));
+
+    /// <summary>The lines for a caller that may not observe. They name no cause, address or figure (P13).</summary>
+    public IEnumerable<string> PublicLines
+    {
+        get
+        {
+            const string LogIn = "log in with the right --observe to see why";
+            yield return IsReady ? "ready" : $"not ready; {LogIn}";
+            if (Alarms.Count == 0) yield break;
+            string count = Alarms.Count == 1 ? "1 alarm" : string.Create(CultureInfo.InvariantCulture, $"{Alarms.Count} alarms");
+            string effect = Alarms.Any(static alarm => alarm.Code.RefusesWrites()) ? ", and writes are refused" : "";
+            yield return $"warning: {count}{effect}; {LogIn}";
+        }
+    }
 
     /// <summary>Returns the readiness of a replica with this status. The status is null while there is no replica yet.</summary>
     public static Readiness Of(ReplicaStatus? status, bool isStopping, ClusterNode? cluster = null, bool isOfCluster = false)
@@ -32,7 +46,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons, IReadOnlyList<st
         if (status is null)
         {
             reasons.Add("starting");
-            return new Readiness(reasons, []);
+            return new Readiness(reasons);
         }
 
         if (!status.Shard.IsNone && !status.IsLeaderHeard) reasons.Add(LeaderWords(status));
@@ -50,7 +64,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons, IReadOnlyList<st
             else if (reasons.Count == 0) reasons.Add("in no shard yet");
         }
 
-        return new Readiness(reasons, [.. WarningsOf(status), .. cluster?.Warnings ?? []]);
+        return new Readiness(reasons);
     }
 
     /// <summary>Returns the reason for a missing leader. It names the unreachable members and why they could not be reached, so that an operator knows what to do.</summary>
@@ -81,19 +95,4 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons, IReadOnlyList<st
     private static string DescribeLeader(ReplicaStatus status) => status.Role == ReplicaRole.Leader
         ? $"this node leads, but {status.LeaderCondition.Describe()}"
         : $"the leader at {status.LeaderApi} {status.LeaderCondition.Describe()}";
-
-    private static List<string> WarningsOf(ReplicaStatus status)
-    {
-        List<string> warnings = status.MayServe ? [.. status.Alarms.Select(alarm => alarm.Text)] : [];
-        if (status is { LeaderCondition: LeaderCondition.RefusesWrites, Role: not ReplicaRole.Leader })
-            warnings.Add(DescribeLeader(status));
-        if (status.MaxStoreBytes > 0 && status.StoreBytes >= status.MaxStoreBytes / 100 * WarnMemoryPercent)
-        {
-            warnings.Add(string.Create(
-                CultureInfo.InvariantCulture,
-                $"memory: {status.StoreBytes} of {status.MaxStoreBytes} bytes; puts are refused at the bound (--max-memory)"));
-        }
-
-        return warnings;
-    }
 }

@@ -1,0 +1,32 @@
+using System.Globalization;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Terminals;
+
+namespace Gache.Cli.Operate.View;
+
+/// <summary>Formats the alarms of a cluster for people.</summary>
+internal static class AlarmText
+{
+    /// <summary>The line if no node can list the alarms.</summary>
+    public const string TooOld = "this node is too old to list alarms: see /readyz of each node";
+
+    private const int MaxNodes = 3;
+
+    /// <summary>Returns the code of an alarm, and the nodes that raise it.</summary>
+    public static string Heading(AlarmJson alarm) => Printable.Line($"alarm {alarm.Code} at {Few(alarm.Nodes)}");
+
+    /// <summary>Returns two lines for each alarm, and one that names the nodes that did not answer.</summary>
+    public static IEnumerable<string> Lines(AlarmsJson report)
+    {
+        foreach (AlarmJson alarm in report.Alarms)
+        {
+            yield return Heading(alarm);
+            yield return Printable.Line($"      {alarm.Text}");
+        }
+
+        if (report.Missing.Length > 0) yield return Printable.Line($"no answer about alarms from {Few(report.Missing)}");
+    }
+
+    private static string Few(string[] nodes) => string.Join(", ", nodes.Take(MaxNodes))
+        + (nodes.Length > MaxNodes ? string.Create(CultureInfo.InvariantCulture, $" and {nodes.Length - MaxNodes} more") : "");
+}

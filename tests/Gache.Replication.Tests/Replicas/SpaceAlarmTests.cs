@@ -1,0 +1,47 @@
+using Gache.Replication.Proposals;
+using Gache.Store.Commands;
+using Xunit;
+
+namespace Gache.Replication.Tests.Replicas;
+
+/// <summary>All members say that writes are refused for space exactly while the leader refuses them.</summary>
+public sealed class SpaceAlarmTests
+{
+    [Fact]
+    public void All_members_raise_memory_full_while_the_limit_of_one_follower_refuses_writes()
+    {
+        using var room = Room.OfVoters(3);
+        Seat small = room.Seats.First(seat => !seat.Leads);
+        small.Kill();
+        small.Options = small.Options with { MaxStoreBytes = room.Leader.Store.Bytes + (1 << 20) };
+        small.Start();
+        room.Until("the leader knows the limit", () => room.Leader.Replica.Status.MaxStoreBytes == small.Options.MaxStoreBytes);
+        int keys = 0;
+        while (Write(room, Command.EncodeSet(KeyOf(keys), new byte[8_000])).Refusal is null) keys++;
+
+        room.Until("all say so", () => room.Seats.TrueForAll(seat => seat.Replica.Status.Has(AlarmCode.MemoryFull)));
+        Assert.All(room.Seats, seat => Assert.Matches(@"limit of [\d.]+ MiB\.", Assert.Single(seat.Replica.Status.Alarms).Text));
+
+        for (int i = 0; i < keys; i++) Write(room, Command.EncodeDelete(KeyOf(i)));
+        room.Until("it ends", () => !room.Seats.Exists(seat => seat.Replica.Status.Has(AlarmCode.MemoryFull)));
+    }
+
+    [Fact]
+    public void All_members_raise_disk_full_while_the_disk_of_one_follower_refuses_writes()
+    {
+        using var room = Room.OfVoters(3);
+        Seat small = room.Seats.First(seat => !seat.Leads);
+        long free = 0;
+        small.Kill();
+        (small.FreeDiskBytes, small.Options) = (() => free, small.Options with { ReservedDiskBytes = 1 << 20 });
+        small.Start();
+        room.Until("all say so", () => room.Seats.TrueForAll(seat => seat.Replica.Status.Has(AlarmCode.DiskFull)));
+
+        free = 1L << 40;
+        room.Until("it ends", () => !room.Seats.Exists(seat => seat.Replica.Status.Has(AlarmCode.DiskFull)));
+    }
+
+    private static byte[] KeyOf(int number) => BitConverter.GetBytes(number + (1 << 24));
+
+    private static WriteAnswer Write(Room room, byte[] command) => room.Answered(room.Leader.Replica.WriteAsync(command).AsTask());
+}
