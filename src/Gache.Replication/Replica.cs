@@ -162,7 +162,7 @@ public sealed class Replica : ITransportEvents
             state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, parts.RememberAdopted);
         quiet = new QuietTime(state, expiry);
         status = new StatusSource(
-            state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads);
+            state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads, evictor);
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);

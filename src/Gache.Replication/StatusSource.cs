@@ -21,7 +21,7 @@ namespace Gache.Replication;
 internal sealed class StatusSource(
     StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space,
     StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow, StoreLoan loan, OverdueLoan overdueLoan,
-    FollowerReads followerReads)
+    FollowerReads followerReads, Evictor? evictor)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
 
@@ -68,7 +68,7 @@ internal sealed class StatusSource(
         {
             totals = (store.ExpiredKeys, Math.Max(totals.PeakBytes, store.Bytes));
             figures = (store.Revision, store.KeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
-            isMemoryFull = space.IsFull;
+            isMemoryFull = space.IsFull && evictor?.Holds(commandBytes: 0) is not true; // writes that wait for it are not refused
             databases = store.DatabaseSizes();
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
         }

@@ -79,6 +79,7 @@ public sealed class EvictionTests
         Assert.Equal(RefusalCode.MemoryFull, answers[^1].Refusal?.Code);
         Assert.Equal(answers.Count(static answer => answer.Refusal is null), room.Leader.Store.KeyCount);
         Assert.Equal(50, room.Leader.Replica.Counters.EvictedKeys);
+        room.Until("it says so", () => room.Leader.Replica.Status.Has(AlarmCode.MemoryFull));
     }
 
     [Theory]
