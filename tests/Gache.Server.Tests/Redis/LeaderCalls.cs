@@ -34,6 +34,9 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
     /// <summary>Changes each answer on its way.</summary>
     public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ChangeAnswer { get; set; } = static answer => answer;
 
+    /// <summary>The leader's parts. They have no limits at first.</summary>
+    public CommandParts? Parts { get; private init; }
+
     /// <summary>Makes a node the follower of a leader.</summary>
     public static LeaderCalls Follow(TestNode node, IShard leader, int answered = int.MaxValue)
     {
@@ -48,8 +51,10 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
         };
         ManyHandler handler = TestNode.HandlerOf(leader, BodyLimits.MaxBytesOfAll);
         var budget = new ByteBudget(BodyLimits.MaxBytesOfAll);
-        var commands = new RequestHandler(() => leader, node.Host.Parts.Router, budget, new CommandParts(budget, NullLogger.Instance));
-        var calls = new LeaderCalls(handler, commands, new ChangedKeysHandler(node.Host.Parts.Router, () => leader), answered);
+        var parts = new CommandParts(budget, NullLogger.Instance) { Clock = node.Host.Parts.Timer.ExactClock };
+        var commands = new RequestHandler(() => leader, node.Host.Parts.Router, budget, parts);
+        var changes = new ChangedKeysHandler(node.Host.Parts.Router, () => leader);
+        var calls = new LeaderCalls(handler, commands, changes, answered) { Parts = parts };
         node.Host.Parts.Router.Attach(null, calls, () => node.Shard.Status);
         return calls;
     }

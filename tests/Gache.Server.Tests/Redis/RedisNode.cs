@@ -120,7 +120,6 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
         var from = new Caller(MemoryShard.Node, Cluster, 1);
         (Gossiper gossip, RequestHandler handler) = leaders[address == AddressOf(0) ? 0 : 1];
         if (kind is CallKind.Commands or CallKind.LongCommands) handler.Handle(from, kind, body, Answer, CancellationToken.None);
-        else if (kind == CallKind.Question) Answer(default); // these leaders have no clients
         else if (kind is CallKind.GossipDigest or CallKind.GossipDelta) Answer(gossip.Handle(from, kind, body.Span));
         else TestNode.HandlerOf(Shards[address == AddressOf(0) ? 0 : 1]).Handle(from, kind, body, Answer, CancellationToken.None);
 
@@ -184,8 +183,7 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
         };
         var router = new Router(TimeProvider.System, Router.ToThreadPool, TimeSpan.FromMinutes(1));
         var memory = new ByteBudget(long.MaxValue / 2);
-        var parts = new CommandParts(memory, NullLogger.Instance) { Clock = Node.Host.Parts.Timer.ExactClock };
-        var handler = new RequestHandler(() => shard, router, memory, parts);
+        var handler = new RequestHandler(() => shard, router, memory, new CommandParts(memory, NullLogger.Instance));
         leaders.Add((GossipOf(record, new Nobody(), static () => { }), handler));
     }
 

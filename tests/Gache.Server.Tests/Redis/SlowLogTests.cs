@@ -14,6 +14,7 @@ public sealed class SlowLogTests
     public async Task A_script_and_a_transaction_of_over_ten_milliseconds_are_in_it_by_default(Way way)
     {
         await using RedisNode node = await RedisNode.StartRealAsync(way);
+        node.Leader?.Parts!.Limits = node.Node.Host.Parts.Commands.Limits; // os.clock reads their clock
         using RespClient client = await node.ConnectAsync();
         await client.AskLineAsync("CLIENT SETNAME me");
         await client.AskAsync("EVAL", Script, "1", "k");
@@ -21,6 +22,7 @@ public sealed class SlowLogTests
         await client.AskAsync("EVAL", Script, "1", "k");
         await client.AskAsync("EXEC");
 
+        node.Leader?.IsReleased = true; // this leader has no slow log of its own to ask for
         string log = await client.AskLineAsync("SLOWLOG GET -1");
         Assert.Matches(@":\d{5,} \[""EXEC""\] ""[^""]+"" ""me"".*:\d{5,} \[""EVAL"" ""local t", log);
         Assert.Equal("[\"slowlog-log-slower-than\" \"10000\"]", await client.AskLineAsync("CONFIG GET slowlog-log*"));
