@@ -62,7 +62,7 @@ internal sealed class Evictor
     public bool Holds(long commandBytes) =>
         space.WritableBytes <= 0 ? WillFreeMemory : space.WritableBytes < 2 * commandBytes && (HasWork || IsPending);
 
-    /// <summary>Tolerates an excess that this leader found, as after a start with a lower limit. Writes get half of what is freed.</summary>
+    /// <summary>Tolerates an excess that this leader found, as under a lowered limit. Writes get half of what is freed.</summary>
     public void Look()
     {
         long excessBytes = Math.Max(0, -space.FreeMemoryBytes);

@@ -17,7 +17,7 @@ namespace Gache.Simulation.Workload;
 /// </summary>
 internal sealed class Contenders(World world, SeededRandom random) : IServerPart, ICallHandler
 {
-    /// <summary>Five clients of its kind may stand before a request. A round has a batch for each source, and some to free memory.</summary>
+    /// <summary>Five clients may stand before a request. A round has a batch for each source, and some to free memory.</summary>
     private const int MostBatches = 48;
 
     private static readonly int[] ClientCounts = [1, 1, 6];
