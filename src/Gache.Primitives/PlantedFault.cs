@@ -165,6 +165,9 @@ public enum PlantedFault
 
     /// <summary>Plain writes lose their turn if the batch has a rehearsal.</summary>
     RehearsalTakesWholeBatch,
+
+    /// <summary>After an upgrade, notifications from the log overtake those that a node derives from earlier changes.</summary>
+    EventOvertakesDerived,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -51,6 +51,7 @@ public class PlantedFaultsTests
             ? RedisSeedsTests.OfLargeCommands with { Planted = fault }
             : fault == PlantedFault.ChangeDuringReadMissed ? RedisSeedsTests.OfCaches with { Planted = fault }
             : fault == PlantedFault.RehearsalTakesWholeBatch ? FairnessSeedsTests.Options with { Planted = fault }
+            : fault == PlantedFault.EventOvertakesDerived ? RedisSeedsTests.OfNotifications with { Planted = fault }
             : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
             : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
         if (SeedVariables.One is ulong one)
@@ -87,6 +88,7 @@ public class PlantedFaultsTests
         PlantedFault.ReadConfirmedByEarlierRound => 19,
         PlantedFault.DamagedMemberVotes => 11,
         PlantedFault.ChangeDuringReadMissed => 2,
+        PlantedFault.EventOvertakesDerived => 2,
         PlantedFault.HandedToLostStays => 18,
         PlantedFault.RightsFromBeforePause => 49,
         PlantedFault.OlderStreamTakesOver => 46,

@@ -43,6 +43,9 @@ internal sealed class WatchedPlaces(IEnumerable<ShardPlace> places)
     /// <summary>Forgets what histories said about lost changes, before they are asked again.</summary>
     public void ForgetLost() => lost.Clear();
 
+    /// <summary>Returns the revision up to which a watched slot was read.</summary>
+    public ulong RevisionOf(int slot) => runs.Find(run => run.Place.Last >= slot).Place.Revision;
+
     /// <summary>Returns the places without a shard, and those of one shard if it is not none.</summary>
     public List<SlotPlace> Homeless(ShardId andOf = default) => [.. runs.Where(run => IsAsked(run, andOf)).Select(run => run.Place)];
 

@@ -12,6 +12,7 @@ public sealed class Watcher : IDisposable
     private readonly WatchedPlaces places;
     private readonly ReadReservation memory;
     private readonly HistorySearch search;
+    private List<(int Slot, ulong Revision, TaskCompletionSource Done)>? awaited;
     private TaskCompletionSource? waiting;
     private IWatchSink? sink;
     private bool isSignalled;
@@ -59,8 +60,25 @@ public sealed class Watcher : IDisposable
         }
         finally
         {
+            lock (gate) isGone = true;
+            EndWaits();
             Dispose();
         }
+    }
+
+    /// <summary>Waits until the client has got the changes of a slot up to a revision, or until the watch has ended.</summary>
+    /// <remarks>The watch must be running, and its filter must match the change with that revision. Any thread may call this.</remarks>
+    public Task WhenSentAsync(int slot, ulong revision)
+    {
+        var done = new TaskCompletionSource();
+        lock (gate)
+        {
+            if (isGone) return Task.CompletedTask;
+            (awaited ??= []).Add((slot, revision, done));
+        }
+
+        Signal();
+        return done.Task;
     }
 
     /// <summary>Ends the watch because its client has gone. Any thread may call this.</summary>
@@ -148,6 +166,7 @@ public sealed class Watcher : IDisposable
         {
             WatchEnd? end;
             bool tellsProgress;
+            if (Volatile.Read(ref awaited) is not null) EndWaits();
             lock (gate)
             {
                 if (isGone) break;
@@ -172,6 +191,21 @@ public sealed class Watcher : IDisposable
         }
 
         return WatchEnd.Gone;
+    }
+
+    /// <summary>Ends the waits of <see cref="WhenSentAsync"/> that are over.</summary>
+    private void EndWaits()
+    {
+        TaskCompletionSource[] over;
+        lock (gate)
+        {
+            if (awaited is null) return;
+            over = [.. awaited.Where(one => isGone || places.RevisionOf(one.Slot) >= one.Revision).Select(static one => one.Done)];
+            awaited.RemoveAll(one => over.Contains(one.Done));
+            if (awaited.Count == 0) awaited = null;
+        }
+
+        foreach (TaskCompletionSource one in over) owner.Options.Run(one.SetResult);
     }
 
     /// <summary>Chooses what to read next.</summary>

@@ -1,7 +1,11 @@
 using Gache.Cluster.Watches;
 using Gache.Node.Access;
 using Gache.Node.Requests;
+using Gache.Primitives;
 using Gache.Replication.History;
+using Gache.Store;
+using Gache.Store.Changes;
+using Gache.Store.Slots;
 
 namespace Gache.Node.Channels;
 
@@ -11,6 +15,7 @@ internal sealed class ChangeFeed : IWatchSink
     private readonly Action<ChangeFeed, WatchBatch> take;
     private readonly Lock gate = new();
     private readonly List<TaskCompletionSource<bool>> waiting = []; // one each: a shared task would resume them on the runtime's threads
+    private readonly SlotSet slotsWithEvents = new();
     private bool hasTried;
     private Watcher? watcher;
     private bool isStopped;
@@ -18,6 +23,9 @@ internal sealed class ChangeFeed : IWatchSink
     /// <summary>Creates the feed.</summary>
     /// <param name="take">Takes changes, one batch at a time. It must not wait.</param>
     public ChangeFeed(Action<ChangeFeed, WatchBatch> take) => this.take = take;
+
+    /// <summary>Returns the feed whose changes come before this one's keyspace notifications; null for none.</summary>
+    public Func<ChangeFeed?>? Earlier { get; init; }
 
     /// <summary>Completes with true when no later change can be missed, and with false if the watch could not begin.</summary>
     public Task<bool> WhenStartedAsync()
@@ -59,10 +67,14 @@ internal sealed class ChangeFeed : IWatchSink
     }
 
     /// <inheritdoc/>
-    public ValueTask<bool> SendAsync(WatchBatch batch)
+    public async ValueTask<bool> SendAsync(WatchBatch batch)
     {
+        ChangeFeed? earlier = Planted.Is(PlantedFault.EventOvertakesDerived) ? null : Earlier?.Invoke();
+        for (ReadOnlyMemory<byte> left = batch.Changes; earlier?.PassFirstEvent(ref left) is { } passing;)
+            await passing.ConfigureAwait(false);
+
         take(this, batch);
-        return new(true);
+        return true;
     }
 
     /// <inheritdoc/>
@@ -78,5 +90,26 @@ internal sealed class ChangeFeed : IWatchSink
     public void Abort()
     {
         // The watch ends by itself, and no connection belongs to it.
+    }
+
+    /// <summary>Finds the next notification that is the first of its slot. See DESIGN.md, "Keyspace notifications".</summary>
+    /// <param name="messages">The messages of the other feed. Those up to that notification are taken off.</param>
+    /// <returns>A task that completes when this feed has passed it; null if there is none.</returns>
+    private Task? PassFirstEvent(ref ReadOnlyMemory<byte> messages)
+    {
+        while (WatchedChange.TryTake(ref messages, out WatchedChange message))
+        {
+            if (!EventTopic.TryRead(message.Key[ReservedKeys.Messages.Length..], out _, out _)) continue;
+            Watcher? running;
+            lock (gate)
+            {
+                if ((running = watcher) is null || slotsWithEvents.Contains(message.Slot)) continue;
+                slotsWithEvents.Add(message.Slot);
+            }
+
+            return running.WhenSentAsync(message.Slot, message.Revision);
+        }
+
+        return null;
     }
 }

@@ -258,7 +258,7 @@ internal sealed partial class ChannelHub
             {
                 bool isNeeded = source.Users > 0 && (source == messages || events.AreOn());
                 before = source.Feed;
-                after = source.Feed = isNeeded ? before ?? new ChangeFeed((feed, batch) => Take(source, feed, batch)) : null;
+                after = source.Feed = isNeeded ? before ?? NewFeed(source) : null;
             }
 
             if (before == after) continue;
@@ -266,6 +266,9 @@ internal sealed partial class ChannelHub
             else _ = RunAsync(source, after);
         }
     }
+
+    private ChangeFeed NewFeed(Source source) =>
+        new((feed, batch) => Take(source, feed, batch)) { Earlier = source == messages ? () => changes.Feed : null };
 
     /// <summary>Runs a feed. If it ends by itself, its subscribers would miss messages, so they are disconnected.</summary>
     private async Task RunAsync(Source source, ChangeFeed feed)
