@@ -38,7 +38,10 @@ public sealed class DocumentedRequestsTests
 
     /// <summary>The fields that never appear in the answers of a single node without a cluster.</summary>
     private static readonly string[] FieldsOfClusters =
-        ["GET /keys 200.watch", "DELETE /keys 200.cursor", "DELETE /keys 200.error", "GET /cluster 200[].members[].clusterAddr", "POST /cluster/move 202.moving", "POST /cluster/adopt 200.restored", "POST /cluster/adopt 200.begun", "POST /cluster/forget 200.forgotten"];
+    [
+        "GET /cluster 200[].members[].hidesMoves",
+        "GET /keys 200.watch", "DELETE /keys 200.cursor", "DELETE /keys 200.error", "GET /cluster 200[].members[].clusterAddr", "POST /cluster/move 202.moving", "POST /cluster/adopt 200.restored", "POST /cluster/adopt 200.begun", "POST /cluster/forget 200.forgotten",
+    ];
 
     /// <summary>The fields that need another key or a certificate. <c>AccessTests</c> and <c>CertificateTests</c> check them.</summary>
     private static readonly string[] FieldsOfKeys = ["GET /access 200.warning", "POST /access/{name}/tokens 201.host"];
