@@ -1,5 +1,5 @@
 # The image is in no registry: build it, push it, and name it here.
-image: gache:0.2.0
+image: gache:0.3.0
 # Names of Secrets.
 imagePullSecrets: []
 
@@ -9,6 +9,8 @@ voters: 3
 onePerHost: true
 # Pods advertise POD.RELEASE.NAMESPACE.svc, which Sentinel's clients in other namespaces need. Otherwise POD.RELEASE.
 qualifiedNames: true
+# True: a change stops no pod, and deploy/kubernetes/restart replaces them. Set it if your tool only renders the chart, as Argo CD does.
+manualRestart: false
 nodeSelector: {}
 tolerations: []
 

@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: df097c634264a72b
+# Written by ./render from ../helm. Checksum: 9de65b25de9eee02
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.
@@ -23,7 +23,7 @@ spec:
 
 ---
 # Source: gache/templates/nodes.yaml
-# Kubernetes may stop only one pod at a time, so that a majority stays.
+# Kubernetes may evict only one pod at a time, so that a majority stays.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -71,8 +71,10 @@ metadata:
 spec:
   serviceName: gache
   replicas: 3
-  # All pods start at once, because the first one founds the shard only when the others have answered. Updates still go one by one: each waits until the one before is ready.
+  # All pods start at once, because the first one founds the shard only when the others have answered.
   podManagementPolicy: Parallel
+  # A change reaches a pod when deploy/kubernetes/restart replaces it.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector:
     matchLabels: {app.kubernetes.io/name: gache}
   template:
@@ -156,7 +158,7 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [sleep, "10"]}
-          image: gache:0.2.0
+          image: gache:0.3.0
           resources:
             limits:
               memory: 2Gi

@@ -79,3 +79,43 @@ storageClassName: {{ quote . }}
 resources:
   requests: {storage: {{ .size }}}
 {{- end }}
+
+{{/*
+Refuses an upgrade that would stop a ready pod while another one is down. Kubernetes replaces the pods from the last to the first, and
+waits for each. But it does not look at the pods before that one, and the disruption budget does not bind it.
+*/}}
+{{- define "gache.checkPods" -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- if and $set (not .Values.restore) }}
+{{- $down := list }}
+{{- range until (int (min $set.spec.replicas .Values.voters)) }}
+{{- $name := printf "%s-%d" $.Release.Name . }}
+{{- $pod := lookup "v1" "Pod" $.Release.Namespace $name }}
+{{- $isReady := false }}
+{{- range dig "status" "conditions" list $pod }}
+{{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}{{ $isReady = true }}{{ end }}
+{{- end }}
+{{- if not $isReady }}
+{{- $down = append $down $name }}
+{{- else if $down }}
+{{- $why := printf "Kubernetes would stop the ready pod %s while these are not ready: %s." $name (join ", " $down) }}
+{{- $what := "Wait until they are ready. If they need this change, add --set manualRestart=true, and then run deploy/kubernetes/restart." }}
+{{- fail (printf "%s Nothing was changed. %s" $why $what) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The pod that tries the volume of backups. */}}
+{{- define "gache.tryBackups" -}}
+{{ include "gache.pod" . }}
+restartPolicy: Never
+containers:
+  - name: try-backups
+    command: [sh, -ec, "cd /backups && touch .tried && rm .tried"]
+    {{- include "gache.container" . | nindent 4 }}
+      - {name: backups, mountPath: /backups}
+{{ include "gache.volumes" . }}
+  - name: backups
+    persistentVolumeClaim: {claimName: {{ .Release.Name }}-backups}
+{{- end }}

@@ -6,6 +6,20 @@ metadata:
   # It lacks the label of the nodes, so that it stays when their volumes are deleted by that label.
   annotations: {helm.sh/resource-policy: keep}
 spec: {{- include "gache.claim" .Values.backup | nindent 2 }}
+{{- if not .Values.restore }}
+{{- $pod := include "gache.tryBackups" . }}
+---
+# Most storage classes bind a claim only when a pod uses it, and helm install --wait waits for that.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # A Job cannot be changed, so other settings get another name.
+  name: {{ .Release.Name }}-backups-{{ sha256sum $pod | trunc 8 }}
+  labels: {{ include "gache.labels" . }}
+spec:
+  template:
+    spec: {{- $pod | nindent 6 }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: CronJob

@@ -1,4 +1,4 @@
-# Kubernetes may stop only one pod at a time, so that a majority stays.
+# Kubernetes may evict only one pod at a time, so that a majority stays.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -17,8 +17,15 @@ metadata:
 spec:
   serviceName: {{ .Release.Name }}
   replicas: {{ if .Values.restore }}0{{ else }}{{ .Values.voters }}{{ end }}
-  # All pods start at once, because the first one founds the shard only when the others have answered. Updates still go one by one: each waits until the one before is ready.
+  # All pods start at once, because the first one founds the shard only when the others have answered.
   podManagementPolicy: Parallel
+  {{- if .Values.manualRestart }}
+  # A change reaches a pod when deploy/kubernetes/restart replaces it.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  {{- else }}
+  {{- include "gache.checkPods" . }}
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
+  {{- end }}
   selector:
     matchLabels: {{ include "gache.labels" . }}
   template:

@@ -20,6 +20,7 @@ public sealed class HelmTests
         Yaml backup = running["CronJob"]["spec"]["jobTemplate"];
         await using DeployedNodes nodes = await StartAsync(running, password);
         await nodes.OneShardAsync(voters);
+        Assert.Equal(0, await RunAsync(nodes, running["Job"])); // it tries the volume, and leaves no file
         foreach (byte[] value in Enumerable.Range(1, 3).Select(night => Encoding.UTF8.GetBytes($"night {night}")))
         {
             await Wait.ForAnswerAsync(() => nodes.Client.SendAsync(HttpMethod.Post, $"{nodes.Url(1)}/key/a", value));
@@ -103,6 +104,6 @@ public sealed class HelmTests
     private static Task<int> RunAsync(DeployedNodes nodes, Yaml job)
     {
         Yaml container = Assert.Single(job["spec"]["template"]["spec"]["containers"].Items);
-        return nodes.RunAsync(0, container["command"].Texts, Manifest.VariablesOf(container, "job"));
+        return nodes.RunAsync(0, container["command"].Texts, container.Has("env") ? Manifest.VariablesOf(container, "job") : null);
     }
 }

@@ -60,6 +60,17 @@ public sealed class KubernetesTests
         Assert.Equal("false", Pod["enableServiceLinks"].Text); // otherwise Kubernetes sets variables such as GACHE_PORT
     }
 
+    /// <summary>A rolling update of parallel pods stops the last one, even while another one is down.</summary>
+    [Theory]
+    [InlineData("gache.yaml")]
+    [InlineData("secure.yaml")]
+    public void Applying_a_changed_manifest_stops_no_pod(string file)
+    {
+        var manifest = new Manifest(Yaml.Read($"deploy/kubernetes/{file}"));
+
+        Assert.Equal("OnDelete", manifest["StatefulSet"]["spec"]["updateStrategy"]["type"].Text);
+    }
+
     [Fact]
     public void Ports_have_names_that_services_probes_and_the_policy_use_and_the_arguments_listen_on_them()
     {
