@@ -1,10 +1,15 @@
+using System.Diagnostics;
+using System.Net.Sockets;
+using System.Security.Authentication;
+
 #pragma warning disable IDE0130 // every test project compiles this file, so it has no project's namespace
 namespace Gache.Tests;
 
 /// <summary>Runs a part of a test that depends on real time, and measures meanwhile whether the machine stalls.</summary>
 /// <remarks>
-/// A thread that runs no code of the product sleeps, computes a little, and notes how late it is. A failed round is played again only if
-/// that thread was late by a fifth of the round's limit. No other code of the tests may repeat a round after a failure.
+/// A thread that runs no code of the product sleeps, computes a little, and notes how late it is. A round is played again only if it ends
+/// with a <see cref="TimeLimitException"/>, and that thread was late by a fifth of the round's limit. A stall excuses no wrong value,
+/// because it is just what brings out a lost write. No other code of the tests may repeat a round after a failure.
 /// </remarks>
 internal sealed class StallMeter : IDisposable
 {
@@ -39,6 +44,23 @@ internal sealed class StallMeter : IDisposable
         return result;
     }
 
+    /// <summary>
+    /// Plays a round like <see cref="RoundAsync"/>, whose connection the other side cuts when the limit has passed. A connection that
+    /// breaks earlier is a failure.
+    /// </summary>
+    public static Task ExchangeAsync(TimeSpan limit, Func<Task> round) => RoundAsync(limit, async () =>
+    {
+        var clock = Stopwatch.StartNew();
+        try
+        {
+            await round();
+        }
+        catch (Exception cut) when (cut is IOException or SocketException or AuthenticationException && clock.Elapsed >= limit)
+        {
+            throw new TimeLimitException($"the connection was cut after its limit: {cut.Message}", cut);
+        }
+    });
+
     /// <summary>Plays a synchronous round like <see cref="RoundAsync"/>.</summary>
     public static void Round(TimeSpan limit, Action round) => RoundAsync(limit, () =>
     {
@@ -61,17 +83,21 @@ internal sealed class StallMeter : IDisposable
         for (int number = 1; ; number++)
         {
             using var meter = new StallMeter(limit, syncsDisk, time);
+            Task? playing = null;
             try
             {
-                await round();
+                await (playing = round());
                 return;
             }
-            catch (Exception failure)
+            catch (TimeLimitException failure)
             {
+                // Task.WhenAll throws only its first failure.
+                if (playing?.Exception?.InnerExceptions.Any(static one => one is not TimeLimitException) is true) throw playing.Exception;
                 TimeSpan stall = meter.Stop();
                 Xunit.TestContext.Current.TestOutputHelper?.WriteLine(
-                    $"round {number} failed, and the longest stall was {stall.TotalMilliseconds:0} ms: {failure.Message}");
+                    $"round {number} timed out, and the longest stall was {stall.TotalMilliseconds:0} ms: {failure.Message}");
                 if (stall < limit / 5 || number == MaxRounds) throw;
+                if (time == TimeProvider.System) TestReport.AddRepeat(); // the meter's own tests have another clock
             }
         }
     }

@@ -47,13 +47,19 @@ internal sealed class TestDeadline(string? configFile) : XunitTestFramework(conf
         protected override ValueTask<bool> FindTestsForMethod(
             IXunitTestMethod testMethod, ITestFrameworkDiscoveryOptions discoveryOptions, Func<ITestCase, ValueTask<bool>> discoveryCallback)
         {
+            if (!OlderVersions.AreOn && testMethod.FactAttributes.OfType<OlderVersionsFactAttribute>().Any()) return new(true);
+            bool runsSideBySide = testMethod.Method.IsDefined(typeof(SideBySideAttribute));
             foreach (var fact in testMethod.FactAttributes.OfType<Xunit.FactAttribute>())
             {
                 if (fact.Timeout == 0) fact.Timeout = (int)For(fact.Explicit, environment).TotalMilliseconds;
-                if (fact.Explicit) fact.DisableParallelization = true; // most of them measure
+                if (fact.Explicit && !runsSideBySide) fact.DisableParallelization = true; // most of them measure
             }
 
             return base.FindTestsForMethod(testMethod, discoveryOptions, discoveryCallback);
         }
     }
 }
+
+/// <summary>Marks an explicit test that measures nothing, so that it may run beside others.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+internal sealed class SideBySideAttribute : Attribute;

@@ -7,7 +7,7 @@ using Xunit.v3;
 #pragma warning disable IDE0130 // every test project compiles this file, so it has no project's namespace
 namespace Gache.Tests;
 
-/// <summary>The thorough form of the tests, which CI runs. It repeats tests with more versions, worlds and sizes.</summary>
+/// <summary>The thorough form of the tests, which CI runs. It repeats tests with more folders, worlds and sizes.</summary>
 /// <remarks>Only a repetition may be left to it: each promise needs a test in the short form.</remarks>
 internal static class Thorough
 {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.Outside;
 
@@ -114,11 +115,12 @@ internal sealed class Balancer : IAsyncDisposable
         return await StartAsync(shard, address, "varnish.vcl", settings, "/usr/sbin/varnishd", "-F", "-j", "none", "-n", shard.Folder["varnish"], "-a", address, "-f");
     }
 
-    /// <summary>Sends a request through the balancer. Repeats it while the answer allows that, as in an election; a repeated write counts once.</summary>
+    /// <summary>Sends a request through the balancer. Repeats it only after a timeout in a stall; a repeated write counts once.</summary>
     public Task<Answer> AskAsync(HttpMethod method, string path, byte[]? body = null, params (string Name, string Value)[] headers)
     {
         (string, string)[] all = body is null ? headers : [.. headers, ("Idempotency-Key", $"{Guid.NewGuid():N}")];
-        return Wait.ForAnswerAsync(() => Shard.Client.SendAsync(method, $"{Url}{path}", body, all));
+        return StallMeter.ResultAsync(
+            Shard.SteadyElectionTimeout, async () => (await Shard.Client.SendAsync(method, $"{Url}{path}", body, all)).InTime());
     }
 
     /// <summary>Writes and reads a value through the balancer. Retries refusals, as a client does.</summary>
@@ -139,6 +141,10 @@ internal sealed class Balancer : IAsyncDisposable
         return values?[Array.IndexOf(names, "status")] == state && values[Array.IndexOf(names, "check_status")] == reason;
     });
 
+    /// <summary>Returns true if HAProxy has cut off a node other than the lost one, because its checks timed out.</summary>
+    public bool HasTimedOut(Node? lost = null) => Shard.Nodes.Any(node => node != lost && process.Log.Lines.Any(line =>
+        line.Contains($"/{node.Name} is DOWN", StringComparison.Ordinal) && line.Contains(" timeout", StringComparison.Ordinal)));
+
     public async ValueTask DisposeAsync()
     {
         await process.DisposeAsync();
@@ -148,7 +154,7 @@ internal sealed class Balancer : IAsyncDisposable
     /// <summary>
     /// Starts nodes at 127.0.0.1 as the page describes: they forward requests themselves, and nginx sends them the name of its upstream.
     /// </summary>
-    private static Task<Shard> StartNodesAsync() => Shard.StartOfClusterAsync(3, "--routing", "proxy");
+    private static Task<Shard> StartNodesAsync() => Shard.StartOfClusterAsync(3, [.. Shard.Steady, "--routing", "proxy"]);
 
     private static async Task<Balancer> StartAsync(Shard shard, string address, string file, string settings, string program, params string[] arguments)
     {

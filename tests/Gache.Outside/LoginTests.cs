@@ -121,7 +121,7 @@ public sealed class LoginTests : IAsyncLifetime
     }
 
     private ChildProcess Run(string file, params string[] arguments) =>
-        new(file, file, arguments, folder.Path, new Dictionary<string, string> { ["GOCACHE"] = folder["go"], ["HOME"] = folder.Path });
+        new(file, file, arguments, folder.Path, new Dictionary<string, string> { ["GOCACHE"] = GoCache.Folder, ["HOME"] = folder.Path });
 
     private static async Task SaysAsync(ChildProcess client, string expected)
     {

@@ -40,6 +40,7 @@ public sealed class RedisBalancerTests
             ports.Add(await client.AskLineAsync("CONFIG GET port"));
         }
 
+        TimeLimitException.ThrowIf(ports.Count > 1 && balancer.HasTimedOut(), "HAProxy gave up on a node");
         Assert.Single(ports);
     });
 
@@ -77,7 +78,9 @@ public sealed class RedisBalancerTests
         for (int job = 0; !until.IsCompleted; job++)
         {
             string[] replies = await Task.WhenAll(worker.AskAsync($"BLPOP {queue} 0"), producer.AskAsync($"RPUSH {queue} {job}"));
-            Assert.Equal([$"[\"{queue}\" \"{job}\"]", ":1"], replies);
+            string[] expected = [$"[\"{queue}\" \"{job}\"]", ":1"];
+            TimeLimitException.ThrowIf(!replies.SequenceEqual(expected) && balancer.HasTimedOut(), "HAProxy cut off a running command");
+            Assert.Equal(expected, replies);
             await Task.Delay(1, TestContext.Current.CancellationToken); // leaves the processors to other tests
         }
     }
@@ -85,6 +88,18 @@ public sealed class RedisBalancerTests
     private static async Task LoseNodeAsync(Balancer balancer, Func<Node, Task> fail)
     {
         (Node lost, Node kept) = (balancer.Shard.Nodes[1], balancer.Shard.Nodes[2]);
+        try
+        {
+            await KeepsClientsAsync(balancer, lost, kept, fail);
+        }
+        catch (IOException cut) when (balancer.HasTimedOut(lost))
+        {
+            throw new TimeLimitException("HAProxy gave up on another node", cut);
+        }
+    }
+
+    private static async Task KeepsClientsAsync(Balancer balancer, Node lost, Node kept, Func<Node, Task> fail)
+    {
         using RespClient lostWorker = await ConnectAsync(balancer, lost), lostSubscriber = await ConnectAsync(balancer, lost);
         using RespClient worker = await ConnectAsync(balancer, kept), subscriber = await ConnectAsync(balancer, kept);
         await lostWorker.SendAsync(RespClient.Encode("BLPOP", "other-jobs", "0"));
@@ -98,7 +113,7 @@ public sealed class RedisBalancerTests
         Assert.True(await lostSubscriber.IsClosedAsync());
         for (int n = 0; n < balancer.Shard.Nodes.Count; n++)
         {
-            using RespClient producer = await RespClient.OpenAsync(balancer.Port);
+            using RespClient producer = await RespClient.OpenTimedAsync(balancer.Port);
             Assert.All(await producer.AskLinesAsync("RPUSH jobs mail", "PUBLISH news hello"), reply => Assert.Equal(':', reply[0]));
         }
 
@@ -131,7 +146,7 @@ public sealed class RedisBalancerTests
             {
                 if (connection is null)
                 {
-                    connection = await RespClient.OpenAsync(port);
+                    connection = await RespClient.OpenTimedAsync(port);
                     Assert.Equal("OK", await connection.AskAsync("AUTH", Password));
                 }
 

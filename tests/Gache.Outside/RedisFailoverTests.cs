@@ -111,7 +111,7 @@ public sealed class RedisFailoverTests
                 ["NODE_PATH"] = "/usr/share/nodejs",
                 ["GO111MODULE"] = "off",
                 ["GOPATH"] = "/usr/share/gocode",
-                ["GOCACHE"] = Path.Combine(folder, "go"),
+                ["GOCACHE"] = GoCache.Folder,
             }));
     }
 }

@@ -532,7 +532,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
     {
         TimeSpan took = await act();
         TestContext.Current.TestOutputHelper?.WriteLine($"it took {took.TotalMilliseconds:0} ms");
-        if (!Nine.IsBusy) Assert.InRange(took, TimeSpan.Zero, limit);
+        if (!Nine.IsBusy) TimeLimitException.ThrowIfLonger(took, limit);
     });
 
     private static async Task<string?> ColourAsync(BrowserPage page, string selector, string property) =>

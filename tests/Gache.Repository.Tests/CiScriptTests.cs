@@ -36,7 +36,7 @@ public sealed class CiScriptTests
         string summary = figures.Length == 0 ? figures : $"Test run summary: ended!\n{figures}";
         using ShellScript script = Copy($"""
             if [[ $* == test ]]; then printf 'Test run summary: Passed!\n  failed: 0\n  succeeded: 9\n'; exit; fi
-            [[ $* == 'test --project tests/Gache.Outside' ]] || exit 99
+            [[ $* == 'test --no-build --project tests/Gache.Outside' ]] || exit 99
             printf '{summary.ReplaceLineEndings("\\n")}'
             exit {code}
 
@@ -94,6 +94,37 @@ public sealed class CiScriptTests
         (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
         Assert.Equal((0, "106 passed, 0 failed"), (exit, output.TrimEnd().Split('\n')[^1]));
+    }
+
+    [Fact]
+    public async Task The_summary_has_the_phases_the_ten_slowest_tests_and_the_repeated_rounds()
+    {
+        using ShellScript script = Copy($"""
+            cd "${Gache.Tests.TestReport.Variable}"
+            for n in 1 2 3 4 5 6; do if [[ $* == *Outside ]]; then echo "$n s Short$n"; else echo "1$n s Long$n"; fi; done >$$.times
+            echo Stalled >$$.repeats
+            cat "$OLDPWD/outside"
+
+            """);
+
+        (_, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
+
+        foreach (string phase in (string[])["build", "tests", "planted faults", "outside programs", "in all"])
+            Assert.Matches($@"\n  \d+ min \d\d s {phase}\n", output);
+        Assert.Matches(@"slowest tests:\n  16 s Long6\n(.+\n){8}  3 s Short3\n\n", output);
+        Assert.Matches(@"in a stall: 2\n +2 Stalled\n106 passed, 0 failed\n$", output);
+    }
+
+    [Fact]
+    public async Task A_planted_fault_that_is_not_found_is_a_failure()
+    {
+        using ShellScript script = Copy("cat outside\n");
+        script.Write("planted", "failed Planted_fault_is_found\nTest run summary: Failed!\n  failed: 1\n  succeeded: 99\n");
+
+        (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
+
+        Assert.EndsWith("What failed:\nfailed Planted_fault_is_found\n105 passed, 1 failed\n", output, StringComparison.Ordinal);
+        Assert.Equal(1, exit);
     }
 
     /// <summary>Returns the script with nothing to install, a hundred found faults, and three passed outside tests.</summary>

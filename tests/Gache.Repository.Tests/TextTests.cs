@@ -48,7 +48,7 @@ public sealed class TextTests
 
     [Fact]
     public void The_readmes_test_command_is_the_one_that_ci_runs() =>
-        Assert.Contains("\nrun dotnet test\n", Repository.Read(".ci/run"), StringComparison.Ordinal);
+        Assert.Contains("\nphase tests dotnet test\n", Repository.Read(".ci/run"), StringComparison.Ordinal);
 
     /// <summary>Keeps the table "Where each promise is tested" correct when a test is renamed.</summary>
     [Fact]

@@ -52,7 +52,7 @@ public sealed class ClientConnectionsTests : IAsyncLifetime
 
     [Fact]
     public Task A_Redis_client_beyond_the_bound_gets_an_error_and_is_closed() =>
-        StallMeter.RoundAsync(ClientConnections.Patience, async () =>
+        StallMeter.ExchangeAsync(ClientConnections.Patience, async () =>
     {
         using RespClient beyond = await RespClient.OpenAsync(address);
         Assert.Equal("-ERR max number of clients reached", await beyond.AskAsync("PING"));
@@ -120,14 +120,18 @@ public sealed class ClientConnectionsTests : IAsyncLifetime
         new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3" }, [IPAddress.Loopback], 0, NullLoggerFactory.Instance, mostConnections: Most);
 
     /// <summary>Sends a request on a new connection, and checks that the server closes it if it says so.</summary>
-    private Task<RawAnswer> AskBeyondAsync(string method, string path) => StallMeter.ResultAsync(EndOfOldest, async () =>
+    private async Task<RawAnswer> AskBeyondAsync(string method, string path)
     {
-        using RawConnection beyond = await RawConnection.OpenAsync(address);
-        await SendAsync(beyond, method, path);
-        RawAnswer answer = await beyond.ReadAsync();
-        Assert.True(answer["Connection"] != "close" || await beyond.IsClosedAsync());
-        return answer;
-    });
+        RawAnswer? answer = null;
+        await StallMeter.ExchangeAsync(EndOfOldest, async () =>
+        {
+            using RawConnection beyond = await RawConnection.OpenAsync(address);
+            await SendAsync(beyond, method, path);
+            answer = await beyond.ReadAsync();
+            Assert.True(answer["Connection"] != "close" || await beyond.IsClosedAsync());
+        });
+        return answer!;
+    }
 
     private static async Task<RawAnswer> AskAsync(RawConnection connection, string method, string path)
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -154,10 +155,13 @@ public sealed class ClusterTests
         silent.Start();
         await using TestNode follower = await TestNode.StartAsync();
         follower.Shard.JoinAnswer = NotLeader(silent.LocalEndpoint.ToString()!);
+        var clock = Stopwatch.StartNew();
         Task<RawAnswer> asked = follower.AskAsync("GET", "/join?addr=127.0.0.1:7002");
         using (Socket leader = await silent.AcceptSocketAsync(TestContext.Current.CancellationToken))
         {
-            Assert.NotEqual(0, await leader.ReceiveAsync(new byte[64 * 1024], TestContext.Current.CancellationToken)); // then it dies
+            int received = await leader.ReceiveAsync(new byte[64 * 1024], TestContext.Current.CancellationToken); // then it dies
+            if (received == 0) TimeLimitException.ThrowIfLonger(clock.Elapsed, ConnectTimeout);
+            Assert.NotEqual(0, received);
         }
 
         AssertProblem.Is(await asked, 504, "timeout", "unknown");
@@ -376,7 +380,7 @@ public sealed class ClusterTests
     /// <summary>Returns the answer, which must not be missing.</summary>
     private static Task<T> AnswerAsync<T>(Func<Task<T?>> ask)
         where T : class =>
-        StallMeter.ResultAsync(ConnectTimeout, async () => await ask() ?? throw new TimeoutException("there is no answer"));
+        StallMeter.ResultAsync(ConnectTimeout, async () => await ask() ?? throw new TimeLimitException("there is no answer"));
 
     /// <summary>Sends a follower a join, which must reach the leader.</summary>
     private static Task<RawAnswer> ForwardedAsync(TestNode follower, TestNode leader)

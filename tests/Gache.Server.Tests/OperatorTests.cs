@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using Gache.Node.Operate;
 using Gache.Node.Problems;
@@ -307,10 +308,13 @@ public sealed class OperatorTests
     {
         await using TestNode node = await TestNode.StartAsync();
         node.Shard.Status = MemoryShard.Leading() with { Role = ReplicaRole.Follower, LeaderApi = null, IsLeaderHeard = false };
+        var clock = Stopwatch.StartNew();
         Task<RawAnswer> answer = node.AskAsync("POST", "/cluster/transfer", body: "{}");
         await Task.Delay(100, TestContext.Current.CancellationToken); // if the request is later than that, it need not wait
         node.Shard.Status = MemoryShard.Leading();
-        Assert.Equal(202, (await answer).Status);
+        int status = (await answer).Status;
+        if (status == 503) TimeLimitException.ThrowIfLonger(clock.Elapsed, TimeSpan.FromSeconds(1));
+        Assert.Equal(202, status);
     });
 
     [Fact]

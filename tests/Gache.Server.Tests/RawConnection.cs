@@ -45,7 +45,10 @@ internal sealed class RawConnection : IDisposable
     public async Task<RawAnswer> ReadAsync(bool isHead = false)
     {
         int end;
-        while ((end = IndexOfHeadEnd()) < 0) Assert.True(await FillAsync(), "closed before an answer: " + Encoding.Latin1.GetString([.. unread]));
+        while ((end = IndexOfHeadEnd()) < 0)
+        {
+            if (!await FillAsync()) throw new EndOfStreamException("closed before an answer: " + Encoding.Latin1.GetString([.. unread]));
+        }
 
         string head = Encoding.Latin1.GetString([.. unread[..end]]);
         unread.RemoveRange(0, end + 4);

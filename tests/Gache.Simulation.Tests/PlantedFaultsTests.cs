@@ -1,6 +1,7 @@
 #if DEBUG
 using Gache.Primitives;
 using Gache.Simulation.Workload;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -27,6 +28,7 @@ public class PlantedFaultsTests
         : new WorkloadOptions();
 
     [Theory(Explicit = true)]
+    [SideBySide]
     [MemberData(nameof(Faults))]
     public void Planted_fault_is_found(PlantedFault fault)
     {

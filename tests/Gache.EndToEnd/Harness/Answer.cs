@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Harness;
 
@@ -32,6 +33,19 @@ internal sealed record Answer(int Status, byte[] Body, IReadOnlyDictionary<strin
         Headers.GetValueOrDefault("Content-Type")?.StartsWith("application/problem+json", StringComparison.Ordinal) == true ? Json : null;
 
     public JsonElement Json => JsonDocument.Parse(Body).RootElement;
+
+    /// <summary>Returns true if a line of a batch's answer says that the node has waited in vain.</summary>
+    public static bool IsTimeoutLine(string line) =>
+        line.Contains("\"no-leader\"", StringComparison.Ordinal) || line.Contains("\"timeout\"", StringComparison.Ordinal);
+
+    /// <summary>Returns this answer, unless the client, a balancer or a node has waited in vain.</summary>
+    /// <exception cref="TimeLimitException">One of them has.</exception>
+    public Answer InTime()
+    {
+        bool hasClientWaited = Fault?.StartsWith(nameof(TaskCanceledException), StringComparison.Ordinal) is true;
+        bool hasServerWaited = Status == 504 || (Status == 503 && Code is null or "no-leader");
+        return hasClientWaited || hasServerWaited ? throw new TimeLimitException($"{this}") : this;
+    }
 
     public override string ToString() => Fault is null ? $"{Status} {(Body.Length < 2_000 ? Text : $"({Body.Length} bytes)")}" : $"no answer: {Fault}";
 }

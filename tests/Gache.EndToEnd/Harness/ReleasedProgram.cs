@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Formats.Tar;
 using Gache.Store.Commands;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Harness;
 
@@ -13,14 +14,18 @@ internal sealed class ReleasedProgram
     /// <summary>The name of the second released version. It has the key, users, and some Redis commands.</summary>
     public const string Second = "a04fc7d";
 
-    /// <summary>The name of the latest released version. It has scripts, channels and collections.</summary>
+    /// <summary>The name of the third released version. It has scripts, channels and collections.</summary>
     public const string Third = "263a64d";
+
+    /// <summary>The name of the latest released version, 0.2.0. Only the long form <see cref="OlderVersions"/> builds the others.</summary>
+    public const string Latest = "2630461";
 
     private static readonly ReleasedProgram[] All =
     [
         new("50c1a7186f9769d86caa0bca8208b0589e6be4a3", FeatureLevels.First, "src/Gache.Server"),
         new("a04fc7d4b10ddc73b7f77ecfbfdb664a716b643a", FeatureLevels.Second, "src/Gache.Server"),
         new("263a64db5c18fb6f4493aa68538a85c4cf5e6b51", FeatureLevels.Third, "src/Gache.Cli"),
+        new("2630461781ca31612faffdff27cc48faa1359ac2", FeatureLevels.Fourth, "src/Gache.Cli"),
     ];
 
     private static readonly string[] Sources =
@@ -74,6 +79,7 @@ internal sealed class ReleasedProgram
 
     private async Task<string> FindOrBuildAsync()
     {
+        Assert.True(this == Named(Latest) || OlderVersions.AreOn, $"a test that runs {commit} needs an attribute of OlderVersions.cs");
         string kept = Directory.CreateDirectory(Path.Combine(CacheFolder(), "gache", "released")).FullName;
         string built = Path.Combine(kept, $"{commit}-server");
         string program = Path.Combine(built, "gache");

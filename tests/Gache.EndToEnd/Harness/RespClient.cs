@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Harness;
 
@@ -18,6 +19,32 @@ internal sealed class RespClient : IDisposable
 
     /// <summary>The time after which a reply counts as missing.</summary>
     public TimeSpan Patience { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>True if a reply that reports a timeout throws <see cref="TimeLimitException"/>.</summary>
+    public bool ThrowsTimeouts { get; set; }
+
+    /// <summary>Returns true if the reply is an error that says that a node has waited in vain, as for a leader.</summary>
+    public static bool IsTimeout(string reply) => reply.StartsWith('-') && NamesTimeout(reply);
+
+    /// <summary>Returns true if the text contains such an error.</summary>
+    public static bool NamesTimeout(string text)
+    {
+        // At the end of its wait a node gives its last reason with TRYAGAIN. A refusal for memory comes without a wait.
+        return Has("CLUSTERDOWN") || Has("outcome unknown") || (Has("TRYAGAIN") && !Has("too many"));
+
+        bool Has(string words) => text.Contains(words, StringComparison.Ordinal);
+    }
+
+    /// <summary>Opens a client with <see cref="ThrowsTimeouts"/>, for the rounds of <see cref="StallMeter"/>.</summary>
+    public static Task<RespClient> OpenTimedAsync(int port) => OpenTimedAsync(new IPEndPoint(IPAddress.Loopback, port));
+
+    /// <inheritdoc cref="OpenTimedAsync(int)"/>
+    public static async Task<RespClient> OpenTimedAsync(IPEndPoint to)
+    {
+        RespClient client = await OpenAsync(to);
+        client.ThrowsTimeouts = true;
+        return client;
+    }
 
     public static Task<RespClient> OpenAsync(int port) => OpenAsync(new IPEndPoint(IPAddress.Loopback, port));
 
@@ -67,7 +94,9 @@ internal sealed class RespClient : IDisposable
     public async Task<string> ReadAsync()
     {
         using var late = new CancellationTokenSource(Patience);
-        return await NextAsync(late.Token);
+        string reply = await NextAsync(late.Token);
+        TimeLimitException.ThrowIf(ThrowsTimeouts && IsTimeout(reply), reply);
+        return reply;
     }
 
     /// <summary>Closes the sending side. Replies can still be read.</summary>

@@ -8,6 +8,9 @@ internal sealed class Shard : IAsyncDisposable
     /// <summary>Options for a test that expects no election and no timeout, although a busy machine may pause its nodes.</summary>
     public static readonly string[] Steady = ["--election-timeout", "1500ms", "--request-timeout", "60s"];
 
+    /// <summary>The election timeout of <see cref="Steady"/>.</summary>
+    public static readonly TimeSpan SteadyElectionTimeout = TimeSpan.FromMilliseconds(1_500);
+
     /// <summary>The time for which a node waits for a leader before it refuses a request.</summary>
     public static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(3);
 

@@ -37,7 +37,7 @@ internal static class Wait
 
     /// <summary>
     /// Repeats a request while there is no answer, no leader or no known outcome, as in an election, and while a node is overloaded. An earlier
-    /// attempt may have taken effect.
+    /// attempt may have taken effect. Do not use it for a request that a test expects to be served: see <see cref="Answer.InTime"/>.
     /// </summary>
     /// <exception cref="TimeoutException">It was not answered in time. The message has the last answer.</exception>
     public static async Task<Answer> ForAnswerAsync(Func<Task<Answer>> ask)

@@ -126,7 +126,9 @@ public sealed class TerminalTests
         await using LockNode node = await LockNode.StartAsync();
         await using var terminal = new PseudoTerminal(node.Folder);
         await stop(node, terminal);
-        Assert.True(await node.LeftAsync("a") > TimeSpan.FromMinutes(1));
+        TimeSpan? left = await node.LeftAsync("a");
+        Assert.NotNull(left);
+        TimeLimitException.ThrowIf(left <= TimeSpan.FromMinutes(1), "the lock was not extended before the program stopped");
         await proceed(node, terminal);
     });
 

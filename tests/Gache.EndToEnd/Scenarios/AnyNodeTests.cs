@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -28,31 +29,35 @@ public sealed class AnyNodeTests
 
     [Theory]
     [MemberData(nameof(AllWays))]
-    public async Task Bodies_without_length_are_taken_by_every_node(Ways way)
+    public Task Bodies_without_length_are_taken_by_every_node(Ways way) =>
+        StallMeter.RoundWithDiskAsync(Shard.SteadyElectionTimeout, async () =>
     {
         await using Shard shard = await StartAsync(way);
         foreach (Node node in shard.Nodes)
         {
             Answer put = await StreamAsync(node, HttpMethod.Put, $"/key/json-{node.Name}", "{}");
-            Assert.True(put.Status is 200 or 201, $"{put}");
+            Assert.True(put.Status == 201, $"{put}");
             Assert.Equal("{}", await shard.ReadAsync(shard.First, $"json-{node.Name}"));
 
             string batch = $$"""
                 {"op":"set","key":"batch-{{node.Name}}","value":"b"}
                 {"op":"get","key":"json-{{node.Name}}"}
                 """;
-            await Wait.UntilAsync($"{node.Name} carries out both lines", async () =>
-                (await StreamAsync(node, HttpMethod.Post, "/batch", batch)).Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Contains("revision", StringComparison.Ordinal)).SequenceEqual([true, true]));
+            string[] lines = (await StreamAsync(node, HttpMethod.Post, "/batch", batch)).Text.TrimEnd('\n').Split('\n');
+            TimeLimitException.ThrowIf(lines.Any(Answer.IsTimeoutLine), string.Join('\n', lines));
+            Assert.Equal(2, lines.Length);
+            Assert.All(lines, line => Assert.Contains("revision", line, StringComparison.Ordinal));
 
             string txn = $$"""{"then":[{"op":"set","key":"txn-{{node.Name}}","value":"t"}]}""";
             Assert.Contains("true", (await StreamAsync(node, HttpMethod.Post, "/txn", txn)).Text, StringComparison.Ordinal);
             Assert.Equal("t", await shard.ReadAsync(shard.First, $"txn-{node.Name}"));
         }
-    }
+    });
 
     [Theory]
     [MemberData(nameof(AllWays))]
-    public async Task An_allowed_page_can_read_write_list_and_watch_at_every_node(Ways way)
+    public Task An_allowed_page_can_read_write_list_and_watch_at_every_node(Ways way) =>
+        StallMeter.RoundWithDiskAsync(Shard.SteadyElectionTimeout, async () =>
     {
         await using Shard shard = await StartAsync(way, "--allow-origin", Page);
         (string Name, string Value)[] ofPage = [("Origin", Page), ("Sec-Fetch-Site", "cross-site"), ("Sec-Fetch-Mode", "cors")];
@@ -62,28 +67,25 @@ public sealed class AnyNodeTests
         {
             string key = $"page-{node.Name}";
             Answer put = await AskAsync(HttpMethod.Put, node.Key(key), "v"u8.ToArray());
-            Assert.True(put.Status is 200 or 201, $"{put}");
+            Assert.True(put.Status == 201, $"{put}");
             Assert.Equal(Page, put.Headers["Access-Control-Allow-Origin"]);
             Assert.Equal("v", (await AskAsync(HttpMethod.Get, node.Key(key))).Text);
             Assert.Contains(key, (await AskAsync(HttpMethod.Get, $"{node.Url}/keys?prefix=page-")).Text, StringComparison.Ordinal);
 
-            using HttpResponseMessage watch = await Wait.ForAsync($"a watch begins at {node.Name}, or is refused for good", async () =>
-            {
-                HttpResponseMessage begun = await http.GetAsync($"{node.Url}/watch?key=seen-{node.Name}", HttpCompletionOption.ResponseHeadersRead, TestContext.Current.CancellationToken);
-                if ((int)begun.StatusCode != 503) return begun;
-                begun.Dispose(); // the node hears no leader at the moment
-                return null;
-            });
+            using HttpResponseMessage watch = await http.GetAsync(
+                $"{node.Url}/watch?key=seen-{node.Name}", HttpCompletionOption.ResponseHeadersRead, TestContext.Current.CancellationToken);
+            TimeLimitException.ThrowIf((int)watch.StatusCode == 503, $"{node.Name} hears no leader");
             Assert.Equal(200, (int)watch.StatusCode);
             await shard.WriteAsync(shard.First, $"seen-{node.Name}", "change");
             using var events = new StreamReader(await watch.Content.ReadAsStreamAsync(TestContext.Current.CancellationToken));
             await Wait.UntilAsync($"{node.Name} reports the change", async () => (await events.ReadLineAsync(TestContext.Current.CancellationToken))?.Contains($"seen-{node.Name}", StringComparison.Ordinal) is true);
-            await AskAsync(HttpMethod.Delete, node.Key(key));
+            Assert.Equal(204, (await AskAsync(HttpMethod.Delete, node.Key(key))).Status);
             Assert.Null(await shard.ReadAsync(shard.First, key));
         }
 
-        Task<Answer> AskAsync(HttpMethod method, string url, byte[]? body = null) => Wait.ForAnswerAsync(() => shard.Client.SendAsync(method, url, body, ofPage));
-    }
+        async Task<Answer> AskAsync(HttpMethod method, string url, byte[]? body = null) =>
+            (await shard.Client.SendAsync(method, url, body, ofPage)).InTime();
+    });
 
     [Fact]
     public async Task Members_with_cluster_ports_find_each_other_without_configuration()
@@ -101,12 +103,12 @@ public sealed class AnyNodeTests
 
     private static async Task<Shard> StartAsync(Ways way, params string[] extra) => way switch
     {
-        Ways.Plain => await Shard.StartAsync(3, extra),
-        Ways.ClusterPortsAlone => await Shard.StartWithClusterPortsAloneAsync(3, extra),
-        _ => await Shard.StartOfClusterAsync(3, extra),
+        Ways.Plain => await Shard.StartAsync(3, [.. Shard.Steady, .. extra]),
+        Ways.ClusterPortsAlone => await Shard.StartWithClusterPortsAloneAsync(3, [.. Shard.Steady, .. extra]),
+        _ => await Shard.StartOfClusterAsync(3, [.. Shard.Steady, .. extra]),
     };
 
-    /// <summary>Sends a body in chunks, as a client does that does not know its length.</summary>
-    private static Task<Answer> StreamAsync(Node node, HttpMethod method, string target, string text) =>
-        Wait.ForAnswerAsync(() => node.Client.SendAsync(method, node.Url + target, Encoding.UTF8.GetBytes(text), ("Transfer-Encoding", "chunked")));
+    /// <summary>Sends a body once, in chunks, as a client does that does not know its length.</summary>
+    private static async Task<Answer> StreamAsync(Node node, HttpMethod method, string target, string text) =>
+        (await node.Client.SendAsync(method, node.Url + target, Encoding.UTF8.GetBytes(text), ("Transfer-Encoding", "chunked"))).InTime();
 }

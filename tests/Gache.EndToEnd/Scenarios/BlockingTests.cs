@@ -60,8 +60,7 @@ public sealed class BlockingTests
     }
 
     [Fact]
-    public Task A_client_that_pushes_and_pops_does_not_overtake_a_waiting_one() =>
-        StallMeter.RoundAsync(TimeSpan.FromSeconds(0.5), async () =>
+    public async Task A_client_that_pushes_and_pops_does_not_overtake_a_waiting_one()
     {
         await using Shard shard = await Shard.StartAsync(1, Patient);
         using RespClient first = await ConnectAsync(shard.First), second = await ConnectAsync(shard.First);
@@ -69,10 +68,10 @@ public sealed class BlockingTests
         await BlockedAsync(second, 1);
 
         // A node reports a client as blocked just before the leader has it in line. A later wait gives it the time to get there.
-        Assert.Equal("nil", await second.AskLineAsync("BLPOP none 0.5"));
+        Assert.Equal("nil", await second.AskLineAsync("BLPOP none 2"));
         Assert.Equal([":1", "nil"], await second.AskLinesAsync("RPUSH token t", "BLPOP token 0.5"));
         Assert.Equal("[\"token\" \"t\"]", await first.ReadAsync());
-    });
+    }
 
     [Theory]
     [InlineData(false)]
@@ -116,9 +115,14 @@ public sealed class BlockingTests
                 Assert.Equal(":1", await producer.AskLineAsync($"RPUSH {jobs} a"));
                 using RespClient worker = await ConnectAsync(shard.Nodes[i % 2]);
                 await worker.AskLineAsync("PING");
+                var clock = Stopwatch.StartNew();
                 await worker.SendAsync(Encode($"BLPOP {jobs} 0"));
                 worker.EndSending();
-                Assert.Equal(await worker.IsClosedAsync() ? ":1" : ":0", await producer.AskLineAsync($"DEL {jobs}"));
+                bool isClosed = await worker.IsClosedAsync();
+                TimeSpan took = clock.Elapsed;
+                string deleted = await producer.AskLineAsync($"DEL {jobs}");
+                if (isClosed && deleted == ":0") TimeLimitException.ThrowIfLonger(took, waitForPop);
+                Assert.Equal(isClosed ? ":1" : ":0", deleted);
             });
         }
     }
@@ -209,7 +213,7 @@ public sealed class BlockingTests
 
     private static byte[] Encode(string line) => RespClient.Encode(line.Split(' '));
 
-    private static Task<RespClient> ConnectAsync(Node node) => RespClient.OpenAsync(node.Port);
+    private static Task<RespClient> ConnectAsync(Node node) => RespClient.OpenTimedAsync(node.Port);
 
     private static Task BlockedAsync(RespClient client, int count) => Wait.UntilAsync($"{count} clients are blocked", async () =>
         System.Text.RegularExpressions.Regex.IsMatch(await client.AskLineAsync("INFO clients"), $@"blocked_clients:{count}\D"));

@@ -46,8 +46,8 @@ public sealed class LargeRequestsTests
 
         await shard.WriteAsync(shard.First, "last", "1");
         foreach (Node node in shard.Nodes) await node.HasAsync("last", "1");
-        Assert.Equal(term, await shard.TermAsync());
         Assert.All(shard.Nodes, static node => Assert.DoesNotContain(Faults, node.Process.Log.Contains));
+        TimeLimitException.ThrowIf(term != await shard.TermAsync(), "the leader was silent for an election timeout");
     });
 
     [Fact]

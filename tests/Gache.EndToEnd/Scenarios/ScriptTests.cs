@@ -66,7 +66,8 @@ public sealed class ScriptTests
         await using Shard shard = await Shard.StartAsync(3, "--request-timeout", "60s");
         Node leader = await shard.LeaderAsync();
         Node[] others = [.. shard.Nodes.Where(node => node != leader)];
-        using RespClient first = await RespClient.OpenAsync(others[0].Port), second = await RespClient.OpenAsync(others[1].Port);
+        using RespClient first = await RespClient.OpenTimedAsync(others[0].Port);
+        using RespClient second = await RespClient.OpenTimedAsync(others[1].Port);
         string hash = (await first.AskAsync("SCRIPT", "LOAD", "return redis.call('INCR', 'count')")).Trim('"');
         Task? killing = null;
         for (int count = 1; count < 200 || killing is not { IsCompleted: true };)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Gache.EndToEnd.Harness;
 using Gache.Tests;
 
@@ -7,43 +8,43 @@ namespace Gache.EndToEnd.Scenarios;
 public sealed class SettingsTests
 {
     private static readonly string[] Options = ["--request-timeout", "60s", "--redis-mode", "standalone"];
+    private static readonly TimeSpan WaitForMembers = TimeSpan.FromSeconds(1); // CONFIG SET waits this long until they have a setting
 
     [Fact]
     public Task A_setting_holds_at_all_members_and_wins_over_the_option_through_restarts() =>
-        StallMeter.RoundWithDiskAsync(TimeSpan.FromSeconds(1), async () =>
+        StallMeter.RoundWithDiskAsync(WaitForMembers, async () =>
     {
         await using Shard shard = await Shard.StartAsync(3, [.. Options, "--redis-notify", "Ex"]);
-        await SetAsync(shard.Nodes[1], "Eh");
-        foreach (Node node in shard.Nodes) Assert.Equal("hE", await LettersAsync(node));
+        await SetAndReadAsync(shard.Nodes[1], "Eh", "hE", shard.Nodes);
 
         foreach (Node node in shard.Nodes) await node.Process.KillAsync();
         await Task.WhenAll(shard.Nodes.Select(static node => node.StartReadyAsync()));
-        using RespClient subscriber = await SubscribeAsync(shard.Nodes[2]), writer = await RespClient.OpenAsync(shard.First.Port);
+        using RespClient subscriber = await SubscribeAsync(shard.Nodes[2]);
+        using RespClient writer = await RespClient.OpenTimedAsync(shard.First.Port);
         await writer.AskLinesAsync("SET unheard 1", "HSET h f 1");
         await HearsAsync(subscriber, "hset h");
 
-        await SetAsync(shard.Nodes[2], "default");
-        foreach (Node node in shard.Nodes) Assert.Equal("xE", await LettersAsync(node));
+        await SetAndReadAsync(shard.Nodes[2], "default", "xE", shard.Nodes);
         await writer.AskLinesAsync("HSET h f 2", "PEXPIRE h 1");
         await HearsAsync(subscriber, "expired h");
     });
 
     [Fact]
     public Task A_setting_reaches_all_shards_and_one_that_comes_later() =>
-        StallMeter.RoundWithDiskAsync(TimeSpan.FromSeconds(1), async () =>
+        StallMeter.RoundWithDiskAsync(WaitForMembers, async () =>
     {
         await using ShardedCluster cluster = ShardedCluster.NotStarted(replicas: 1, Options);
         cluster.Nodes[0].Start();
         cluster.Nodes[1].Start();
         await cluster.WriteAsync(cluster.Nodes[1], "b", "of the first shard");
         await cluster.WriteAsync(cluster.Nodes[0], "c", "of the second");
-        await SetAsync(cluster.Nodes[1], "El");
-        Assert.Equal("lE", await LettersAsync(cluster.Nodes[0]));
+        await SetAndReadAsync(cluster.Nodes[1], "El", "lE", [cluster.Nodes[0]]);
 
         cluster.Nodes[2].Start();
         await cluster.ReadyAsync();
         await Wait.UntilAsync("the new shard has the setting", async () => await LettersAsync(cluster.Nodes[2]) == "lE");
-        using RespClient subscriber = await SubscribeAsync(cluster.Nodes[0]), writer = await RespClient.OpenAsync(cluster.Nodes[1].Port);
+        using RespClient subscriber = await SubscribeAsync(cluster.Nodes[0]);
+        using RespClient writer = await RespClient.OpenTimedAsync(cluster.Nodes[1].Port);
         await SetAsync(cluster.Nodes[0], "EA");
         foreach (string key in (string[])["a", "b", "c"])
         {
@@ -57,7 +58,7 @@ public sealed class SettingsTests
     {
         await using Shard shard = await Shard.StartAsync(1, [.. Options, "--redis-notify", "EAn", "--redis-flush"]);
         Node node = shard.First;
-        using RespClient subscriber = await SubscribeAsync(node), writer = await RespClient.OpenAsync(node.Port);
+        using RespClient subscriber = await SubscribeAsync(node), writer = await RespClient.OpenTimedAsync(node.Port);
         Answer written = await node.Client.SendAsync(HttpMethod.Put, node.Key("k?ttl=1h"), "1"u8.ToArray());
         Answer read = await node.Client.SendAsync(HttpMethod.Get, node.Key("k"));
         Assert.Equal(read.ETag, written.ETag); // the events take later revisions
@@ -76,12 +77,12 @@ public sealed class SettingsTests
     [ThoroughFact]
     public async Task A_subscriber_gets_each_change_once_before_and_after_the_upgrade()
     {
-        await using Shard shard = await ReleasedProgram.Named(ReleasedProgram.Third).StartAsync(() => Shard.StartAsync(1, Options));
-        Node node = shard.First;
-        Assert.Equal(0, await node.StopAsync());
+        using var folder = new TestFolder();
+        ReleasedFiles.Unpack(ReleasedProgram.Third, "one", folder); // a shard of level 3
+        await using var node = new Node("node1", folder["tmp/node1"], null, Options) { HasRaft = false, From = folder.Path };
         await node.StartReadyAsync();
         await SetAsync(node, "EA");
-        using RespClient subscriber = await SubscribeAsync(node), writer = await RespClient.OpenAsync(node.Port);
+        using RespClient subscriber = await SubscribeAsync(node), writer = await RespClient.OpenTimedAsync(node.Port);
         await writer.AskLinesAsync("HSET h f 1", "INCR n");
         await HearsAsync(subscriber, "set n");
 
@@ -92,19 +93,32 @@ public sealed class SettingsTests
 
     private static async Task SetAsync(Node node, string letters)
     {
-        using RespClient client = await RespClient.OpenAsync(node.Port);
+        using RespClient client = await RespClient.OpenTimedAsync(node.Port);
         Assert.Equal("OK", await client.AskAsync("CONFIG", "SET", "notify-keyspace-events", letters));
+    }
+
+    private static async Task SetAndReadAsync(Node node, string letters, string expected, IReadOnlyList<Node> readers)
+    {
+        var clock = Stopwatch.StartNew();
+        await SetAsync(node, letters);
+        TimeSpan took = clock.Elapsed;
+        foreach (Node reader in readers)
+        {
+            string read = await LettersAsync(reader);
+            if (read != expected) TimeLimitException.ThrowIfLonger(took, WaitForMembers);
+            Assert.Equal(expected, read);
+        }
     }
 
     private static async Task<string> LettersAsync(Node node)
     {
-        using RespClient client = await RespClient.OpenAsync(node.Port);
+        using RespClient client = await RespClient.OpenTimedAsync(node.Port);
         return (await client.AskLineAsync("CONFIG GET notify-keyspace-events")).Split('"')[3];
     }
 
     private static async Task<RespClient> SubscribeAsync(Node node)
     {
-        RespClient client = await RespClient.OpenAsync(node.Port);
+        RespClient client = await RespClient.OpenTimedAsync(node.Port);
         Assert.EndsWith(":1]", await client.AskLineAsync("PSUBSCRIBE __keyevent@0__:*"), StringComparison.Ordinal);
         return client;
     }

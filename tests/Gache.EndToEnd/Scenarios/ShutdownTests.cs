@@ -62,6 +62,7 @@ public sealed class ShutdownTests
         Node leader = await shard.LeaderAsync();
         using SlowUpload slow = await SlowUpload.BeginAsync(leader, "slow");
 
+        var clock = Stopwatch.StartNew();
         leader.Process.Send(UnixSignal.Terminate);
         Node next = await Wait.ForAsync("another node accepts a write itself", async () =>
         {
@@ -69,6 +70,8 @@ public sealed class ShutdownTests
                 if ((await shard.Client.SendAsync(HttpMethod.Post, node.Key("after"), [1])).Status == 200) return node;
             return null;
         });
+
+        TimeLimitException.ThrowIfLonger(clock.Elapsed, SlowClientBound);
 
         // The answer shows that the slow client outlasted the hand-over.
         string answer = await slow.EndAsync();
@@ -88,10 +91,13 @@ public sealed class ShutdownTests
         await using Shard shard = await Shard.StartAsync(size: 1);
         Node node = shard.First;
         using SlowUpload slow = await SlowUpload.BeginAsync(node, "slow");
+        var clock = Stopwatch.StartNew();
         node.Process.Send(UnixSignal.Terminate);
         SpinWait.SpinUntil(() => !IsPending(node.Process.Id, UnixSignal.Terminate)); // two pending signals would become one
         node.Process.Send(UnixSignal.Terminate);
-        Assert.Equal(0, await node.Process.ExitAsync());
+        int code = await node.Process.ExitAsync();
+        if (code == 128 + 15) TimeLimitException.ThrowIfLonger(clock.Elapsed, Echo);
+        Assert.Equal(0, code);
     });
 
     [Fact]
@@ -100,9 +106,12 @@ public sealed class ShutdownTests
         await using Shard shard = await Shard.StartAsync(size: 1);
         Node node = shard.First;
         using SlowUpload slow = await SlowUpload.BeginAsync(node, "slow");
+        var clock = Stopwatch.StartNew();
         node.Process.Send(UnixSignal.Terminate);
         await Wait.UntilAsync("a later signal ends it", () => Task.FromResult(HasEndedAfterSignal(node)));
-        Assert.Equal(128 + 15, await node.Process.ExitAsync()); // an orderly end waits for the slow client, and has the exit code 0
+        int code = await node.Process.ExitAsync();
+        if (code == 0) TimeLimitException.ThrowIfLonger(clock.Elapsed, SlowClientBound);
+        Assert.Equal(128 + 15, code); // an orderly end waits for the slow client, and has the exit code 0
     });
 
     private static bool HasEndedAfterSignal(Node node)

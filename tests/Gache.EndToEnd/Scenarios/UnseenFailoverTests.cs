@@ -69,12 +69,14 @@ public sealed class UnseenFailoverTests
             $"{slowest.Count} failovers, {load.Added} additions, {errors.Count} errors; the slowest reply of a failover took "
             + $"{slowest[slowest.Count / 2].TotalMilliseconds:0} ms in the median, and {slowest[^1].TotalMilliseconds:0} ms at most");
         IsEmpty(errors);
-        if (IsLong) Assert.InRange(slowest[^1], TimeSpan.Zero, SlowestReply);
+        if (IsLong) TimeLimitException.ThrowIfLonger(slowest[^1], SlowestReply);
     });
 
     private static void IsEmpty(IEnumerable<ClientError> errors)
     {
-        string text = string.Join('\n', errors.Distinct());
+        ClientError[] all = [.. errors.Distinct()];
+        string text = string.Join('\n', all.AsEnumerable());
+        TimeLimitException.ThrowIf(all.Length > 0 && all.All(static error => RespClient.IsTimeout(error.Reply)), text);
         Assert.True(text.Length == 0, text);
     }
 }

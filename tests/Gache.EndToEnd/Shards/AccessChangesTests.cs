@@ -45,7 +45,7 @@ public sealed class AccessChangesTests : IDisposable
                 watch.Dispose();
             }
 
-            Assert.InRange(took, TimeSpan.Zero, promised);
+            TimeLimitException.ThrowIfLonger(took, promised);
         });
     }
 
@@ -134,6 +134,9 @@ public sealed class AccessChangesTests : IDisposable
             await Task.WhenAny(wait, Task.Delay(TimeSpan.FromMilliseconds(200), Cancel)); // a node that does not ask again answers at once
             keeper.Process.Send(UnixSignal.Continue);
             using HttpResponseMessage changed = await change, answer = await wait, written = await writes;
+            bool hasGivenUp = new[] { changed, answer, written }.Any(static one => (int)one.StatusCode is 503 or 504);
+            bool isServed = answer.IsSuccessStatusCode || written.IsSuccessStatusCode;
+            TimeLimitException.ThrowIf(hasGivenUp && !isServed, "the node gave up its question about the rights");
             Assert.Equal((200, 401, 401), ((int)changed.StatusCode, (int)answer.StatusCode, (int)written.StatusCode));
             Assert.Equal("after", await ReadAsync(paused.Key(name)));
         });

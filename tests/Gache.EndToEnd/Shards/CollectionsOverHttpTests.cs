@@ -10,7 +10,7 @@ public sealed class CollectionsOverHttpTests
 {
     private const string Tag = "%7Bb%7D"; // the first shard has {b}
 
-    [ThoroughFact]
+    [OlderVersionsFact]
     public async Task Nodes_of_both_versions_see_the_collections_of_another_shard_or_refuse()
     {
         await using ShardedCluster cluster = ShardedCluster.NotStarted(replicas: 1, "--routing", "proxy");
@@ -81,7 +81,7 @@ public sealed class CollectionsOverHttpTests
             cluster.Client.SendAsync(HttpMethod.Post, node.Url + target, Encoding.UTF8.GetBytes(body));
     }
 
-    [ThoroughFact]
+    [OlderVersionsFact]
     public async Task Watchers_of_both_versions_see_a_string_with_items_as_a_value()
     {
         await using ShardedCluster cluster = ShardedCluster.NotStarted(replicas: 1, "--routing", "proxy");

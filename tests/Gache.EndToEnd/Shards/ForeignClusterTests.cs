@@ -11,7 +11,7 @@ public sealed class ForeignClusterTests
 {
     [Theory]
     [InlineData(false)]
-    [ThoroughData(true)]
+    [OlderVersionsData(true)]
     public async Task New_nodes_at_addresses_that_another_cluster_calls_wait_for_their_own(bool isReleased)
     {
         await using ShardedCluster own = await ShardedCluster.StartAsync(replicas: 1);

@@ -26,9 +26,11 @@ public sealed class LargeValuesTests
         using var patient = new Client(LongWait);
         byte[] batch = Encoding.ASCII.GetBytes(string.Concat(all.Select(key => $$"""{"op":"get","key":"{{key}}"}""" + "\n")));
         string[] lines = (await patient.SendAsync(HttpMethod.Post, $"{cluster.Nodes[0].Url}/batch", batch)).Text.TrimEnd('\n').Split('\n');
+        string[] refused = [.. lines.Where(line => line.Length < Bytes)];
+        TimeLimitException.ThrowIf(refused.Length > 0 && refused.All(Answer.IsTimeoutLine), string.Join('\n', refused));
         Assert.Equal(all, lines.Select(line => JsonElement.Parse(line) is var one && one.TryGetProperty("value", out JsonElement value) ? value.GetString()!.TrimEnd('x') : line));
 
-        using RespClient redis = await RespClient.OpenAsync(cluster.Nodes[0].Port);
+        using RespClient redis = await RespClient.OpenTimedAsync(cluster.Nodes[0].Port);
         await redis.SendAllAsync([.. all.Select(key => RespClient.Encode("GET", key))]);
         string[] replies = new string[all.Length];
         for (int i = 0; i < replies.Length; i++) replies[i] = (await redis.ReadAsync()).Trim('"').TrimEnd('x');

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
 using Gache.Cluster.Gossip.Peers;
@@ -60,10 +61,12 @@ public sealed class LostShardTests : IDisposable
             await lost.Process.KillAsync();
             if (Directory.Exists(lost.Folder)) Directory.Delete(lost.Folder, recursive: true);
             TestFolder.Copy(left, lost.Folder);
+            var clock = Stopwatch.StartNew();
             lost.Start();
             await Wait.UntilAsync("it says who has its slots", async () =>
             {
                 Answer said = await lost.Client.SendAsync(HttpMethod.Get, $"{lost.Url}/readyz");
+                if (said.Status == 200) TimeLimitException.ThrowIfLonger(clock.Elapsed, TimeSpan.FromSeconds(1)); // its wait for gossip
                 Assert.NotEqual(200, said.Status);
                 return said.Text.Contains(shards[1], StringComparison.Ordinal);
             });

@@ -101,9 +101,9 @@ public sealed class ManyKeysTests
         long began = Stopwatch.GetTimestamp();
         Answer page = await cluster.Client.SendAsync(HttpMethod.Get, $"{first.Url}/keys?prefix=soon-&limit=3");
         TimeSpan took = Stopwatch.GetElapsedTime(began);
-        Assert.Equal(200, page.Status);
+        Assert.Equal(200, page.InTime().Status);
         Assert.Contains("soon-", page.Text, StringComparison.Ordinal);
-        Assert.InRange(took, TimeSpan.Zero, Shard.LeaderTimeout);
+        TimeLimitException.ThrowIfLonger(took, Shard.LeaderTimeout);
     });
 
     /// <summary>Pages that wait for a leader must not hold the memory for their answer, as there is room for only 64 answers.</summary>
@@ -128,8 +128,11 @@ public sealed class ManyKeysTests
         for (int i = 0; i < 20; i++) await cluster.WriteAsync(cluster.Nodes[i % 3], $"both:{i}", "old");
         Answer page = await StallMeter.ResultAsync(TimeSpan.FromSeconds(1), async () => // a page waits this long for the other shards
         {
+            var clock = Stopwatch.StartNew();
             Answer first = await cluster.Client.SendAsync(HttpMethod.Get, $"{cluster.Nodes[0].Url}/keys?prefix=both:&limit=5&values=true");
-            Assert.True(first.Json.TryGetProperty("watch", out _), first.Text);
+            bool hasWatch = first.InTime().Json.TryGetProperty("watch", out _);
+            if (!hasWatch) TimeLimitException.ThrowIfLonger(clock.Elapsed, TimeSpan.FromSeconds(1));
+            Assert.True(hasWatch, first.Text);
             return first;
         });
         string from = page.Json.GetProperty("watch").GetString()!;

@@ -10,7 +10,7 @@ public sealed class MixedLevelsTests
     private const int NotRestorable = 65;
     private static readonly TimeSpan LongWait = TimeSpan.FromMinutes(2);
 
-    [ThoroughFact]
+    [OlderVersionsFact]
     public async Task A_released_version_gets_no_data_of_an_upgraded_shard_and_backups_of_both_versions_work()
     {
         var released = ReleasedProgram.Named(ReleasedProgram.Second);

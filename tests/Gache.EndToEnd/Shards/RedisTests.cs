@@ -80,6 +80,9 @@ public sealed class RedisTests
             string[] replies = [await client.ReadAsync(), await client.ReadAsync(), await client.ReadAsync()];
             cluster.Nodes[1].Process.Send(UnixSignal.Continue);
 
+            bool isExpected = replies is ["OK", var second, "OK"] && RedisCaller.IsUnknown(second);
+            bool isLate = RespClient.IsTimeout(replies[1]) && replies.All(static reply => reply == "OK" || RespClient.IsTimeout(reply));
+            TimeLimitException.ThrowIf(!isExpected && isLate, string.Join('\n', replies));
             Assert.Equal(("OK", "OK"), (replies[0], replies[2]));
             Assert.StartsWith("-ERR outcome unknown", replies[1], StringComparison.Ordinal);
         });

@@ -1,4 +1,3 @@
-using System.Formats.Tar;
 using System.IO.Compression;
 using System.Net;
 using System.Net.Sockets;
@@ -17,7 +16,6 @@ namespace Gache.EndToEnd.Shards;
 /// <remarks>
 /// They are packed in <c>Released/</c>, with the list of their keys. A folder contains the raft and cluster addresses of its shard's
 /// members. These packed folders use addresses that nothing else uses: 127.50.193.1 to 127.50.193.3, and ports 19501 to 19503.
-/// The archives have no sparse entries, which <see cref="TarReader"/> cannot read.
 /// </remarks>
 public sealed class ReleasedFolderTests : IDisposable
 {
@@ -29,12 +27,14 @@ public sealed class ReleasedFolderTests : IDisposable
     [InlineData(ReleasedProgram.First)]
     [InlineData(ReleasedProgram.Second)]
     [InlineData(ReleasedProgram.Third)]
+    [InlineData(ReleasedProgram.Latest)]
     public Task A_node_by_itself(string version) => OpensWholeAsync(version, "one", [Node(1)]);
 
     [Theory]
     [ThoroughData(ReleasedProgram.First)]
     [ThoroughData(ReleasedProgram.Second)]
-    [InlineData(ReleasedProgram.Third)]
+    [ThoroughData(ReleasedProgram.Third)]
+    [InlineData(ReleasedProgram.Latest)]
     public async Task Three_nodes_of_one_shard(string version)
     {
         // The raft addresses are fixed, so two runs of this test on one machine take turns. The first may wait for the server's build.
@@ -47,6 +47,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [InlineData(ReleasedProgram.First)]
     [InlineData(ReleasedProgram.Second)]
     [InlineData(ReleasedProgram.Third)]
+    [InlineData(ReleasedProgram.Latest)]
     public Task Three_shards_of_one_node(string version)
     {
         int[] ports = [Ports.Free(), Ports.Free(), Ports.Free()];
@@ -61,10 +62,12 @@ public sealed class ReleasedFolderTests : IDisposable
     [Theory]
     [InlineData(ReleasedProgram.Second)]
     [InlineData(ReleasedProgram.Third)]
+    [InlineData(ReleasedProgram.Latest)]
     public async Task A_backup_of_three_shards(string version)
     {
         string backup = folder["backup.gache"];
-        await using (var packed = new GZipStream(File.OpenRead(Packed(version, "backup.gache.gz")), CompressionMode.Decompress))
+        FileStream compressed = File.OpenRead(ReleasedFiles.PathOf(version, "backup.gache.gz"));
+        await using (var packed = new GZipStream(compressed, CompressionMode.Decompress))
         await using (FileStream file = File.Create(backup))
         {
             await packed.CopyToAsync(file, TestContext.Current.CancellationToken);
@@ -72,7 +75,7 @@ public sealed class ReleasedFolderTests : IDisposable
 
         await RunAsync(ServerBinary.Path, "backup", "--verify", backup);
         await RunAsync(ServerBinary.Path, "restore", backup, "--raft-dir", folder["tmp/node1"]);
-        await ServesAllAsync(version, "shards", [Node(1)]);
+        await ServesAllAsync(version, "backup", [Node(1)]);
     }
 
     public void Dispose() => folder.Dispose();
@@ -96,10 +99,8 @@ public sealed class ReleasedFolderTests : IDisposable
     private Node Node(int number, params string[] extra) =>
         new($"node{number}", folder[$"tmp/node{number}"], null, extra) { HasRaft = false, From = folder.Path };
 
-    private static string Packed(string version, string file) =>
-        Path.Combine(ServerBinary.Root, "tests/Gache.EndToEnd/Released", version, file);
-
-    private static JsonDocument Read(string version, string file) => JsonDocument.Parse(File.ReadAllBytes(Packed(version, file)));
+    private static JsonDocument Read(string version, string file) =>
+        JsonDocument.Parse(File.ReadAllBytes(ReleasedFiles.PathOf(version, file)));
 
     private async Task RunAsync(string program, params string[] arguments)
     {
@@ -109,37 +110,14 @@ public sealed class ReleasedFolderTests : IDisposable
 
     private async Task OpensWholeAsync(string version, string name, Node[] nodes)
     {
-        Unpack(Packed(version, $"{name}.tar.gz"));
+        ReleasedFiles.Unpack(version, name, folder);
         await ServesAllAsync(version, name, nodes);
-    }
-
-    /// <summary>Unpacks an archive, and leaves holes instead of zeros. Each log file is 64 MiB long, and nearly empty.</summary>
-    private void Unpack(string archive)
-    {
-        using var entries = new TarReader(new GZipStream(File.OpenRead(archive), CompressionMode.Decompress));
-        byte[] block = new byte[64 << 10];
-        while (entries.GetNextEntry() is { } entry)
-        {
-            if (entry.EntryType == TarEntryType.Directory)
-            {
-                Directory.CreateDirectory(folder[entry.Name]);
-                continue;
-            }
-
-            using FileStream file = File.Create(folder[entry.Name]);
-            file.SetLength(entry.Length);
-            while (entry.DataStream?.ReadAtLeast(block, block.Length, throwOnEndOfStream: false) is int length and > 0)
-            {
-                if (block.AsSpan(0, length).ContainsAnyExcept((byte)0)) file.Write(block, 0, length);
-                else file.Seek(length, SeekOrigin.Current);
-            }
-        }
     }
 
     private async Task ServesAllAsync(string version, string name, Node[] nodes)
     {
         using JsonDocument all = Read(version, "expected.json");
-        JsonElement expected = all.RootElement.GetProperty(name);
+        JsonElement expected = all.RootElement.GetProperty(name == "backup" ? "shards" : name);
         try
         {
             for (int start = 1; start <= 2; start++)
@@ -147,10 +125,10 @@ public sealed class ReleasedFolderTests : IDisposable
                 foreach (Node node in nodes) node.Start();
                 foreach (Node node in nodes) await node.ReadyAsync(query: "?scope=cluster");
                 foreach (Node node in nodes) await HasAllAsync(node, expected);
-                if (version != ReleasedProgram.First) await HasAllOfRedisAsync(nodes[^1], version);
+                if (version != ReleasedProgram.First) await HasAllOfRedisAsync(nodes[^1], version, name);
                 Answer added = await Wait.ForAnswerAsync(() => nodes[0].Client.FollowAsync(HttpMethod.Post, nodes[0].Key("starts") + "?add=1", [], ("Idempotency-Key", $"start{start}")));
                 Assert.Equal($"{start}", added.Text);
-                if (start == 2 && version != ReleasedProgram.First) await GrowsAfterUpgradeAsync(nodes, version);
+                if (start == 2 && version != ReleasedProgram.First) await GrowsAfterUpgradeAsync(nodes, version, name);
                 foreach (Node node in nodes) Assert.Equal(0, await node.StopAsync());
             }
         }
@@ -161,10 +139,10 @@ public sealed class ReleasedFolderTests : IDisposable
     }
 
     /// <summary>Takes released hashes and lists beyond the packed form. They must keep their content and its order.</summary>
-    private async Task GrowsAfterUpgradeAsync(Node[] nodes, string version)
+    private async Task GrowsAfterUpgradeAsync(Node[] nodes, string version, string name)
     {
         await RunAsync(ServerBinary.Cli, "cluster", "upgrade", "--yes", "--at", nodes[0].Api);
-        await HasAllOfRedisAsync(nodes[^1], version);
+        await HasAllOfRedisAsync(nodes[^1], version, name);
         using var caller = new RedisCaller(nodes[^1]);
         string[] reads = ["HGETALL early:hash", "HGETALL late:wide", "LRANGE early:list 0 -1"];
         string[] before = await caller.RepeatAsync(reads);
@@ -200,14 +178,16 @@ public sealed class ReleasedFolderTests : IDisposable
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
     }
 
-    private static async Task HasAllOfRedisAsync(Node node, string version)
+    private static async Task HasAllOfRedisAsync(Node node, string version, string name)
     {
         using JsonDocument commands = Read(version, "redis.json");
         using RespClient client = await RespClient.OpenAsync(node.Port);
         foreach (JsonElement command in commands.RootElement.EnumerateArray())
         {
             string[] words = [.. command.GetProperty("command").EnumerateArray().Select(word => word.GetString()!)];
-            Assert.Equal(command.GetProperty("reply").GetString(), await client.RepeatAsync(words));
+            // A folder or the backup may have a reply of its own. For example, a backup has no settings.
+            if (!command.TryGetProperty(name, out JsonElement reply)) reply = command.GetProperty("reply");
+            Assert.Equal(reply.GetString(), await client.RepeatAsync(words));
         }
     }
 

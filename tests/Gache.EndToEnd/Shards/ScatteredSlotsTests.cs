@@ -57,7 +57,7 @@ public sealed class ScatteredSlotsTests
     }
 
     /// <summary>The first released version does not skip slots of other shards, and its watch ids have the old format.</summary>
-    [ThoroughFact]
+    [OlderVersionsFact]
     public async Task Scans_and_watch_ids_work_together_with_a_node_of_the_released_version()
     {
         using var folder = new TestFolder();

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
@@ -150,24 +151,17 @@ public sealed class ShardingTests
     }
 
     [Fact]
-    public async Task A_node_that_forwards_requests_answers_for_every_key_even_without_a_Content_Length()
+    public Task A_node_that_forwards_requests_answers_for_every_key_even_without_a_Content_Length() =>
+        StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>
     {
-        await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1, "--routing", "proxy");
-        using var streaming = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1, "--routing", "proxy", "--request-timeout", "60s");
         for (int i = 0; i < 30; i++)
         {
-            await Wait.UntilAsync($"key-{i} is written", async () =>
-            {
-                using var body = new StreamContent(new Unseekable(Encoding.UTF8.GetBytes($"value-{i}")));
-                using var request = new HttpRequestMessage(HttpMethod.Put, cluster.Nodes[i % 3].Key($"key-{i}")) { Content = body };
-                request.Headers.TransferEncodingChunked = true;
-                request.Headers.Add("Idempotency-Key", "put"); // a repeat gets the first answer
-                using HttpResponseMessage answer = await streaming.SendAsync(request, TestContext.Current.CancellationToken);
-                if ((int)answer.StatusCode is 503 or 504) return false;
-                Assert.Equal(201, (int)answer.StatusCode);
-                Assert.NotNull(answer.Headers.ETag);
-                return true;
-            });
+            byte[] value = Encoding.UTF8.GetBytes($"value-{i}");
+            string url = cluster.Nodes[i % 3].Key($"key-{i}");
+            Answer answer = (await cluster.Client.SendAsync(HttpMethod.Put, url, value, ("Transfer-Encoding", "chunked"))).InTime();
+            Assert.Equal(201, answer.Status);
+            Assert.NotNull(answer.ETag);
         }
 
         for (int i = 0; i < 30; i++)
@@ -183,8 +177,9 @@ public sealed class ShardingTests
         Assert.Equal(204, (await AskAsync(HttpMethod.Delete, cluster.Nodes[0], "key-1", ("Idempotency-Key", "delete"))).Status);
         foreach (Node node in cluster.Nodes) Assert.Equal(404, (await AskAsync(HttpMethod.Get, node, "key-1")).Status);
 
-        Task<Answer> AskAsync(HttpMethod method, Node node, string key, params (string, string)[] headers) => Wait.ForAnswerAsync(() => cluster.Client.SendAsync(method, node.Key(key), null, headers));
-    }
+        async Task<Answer> AskAsync(HttpMethod method, Node node, string key, params (string, string)[] headers) =>
+            (await cluster.Client.SendAsync(method, node.Key(key), null, headers)).InTime();
+    });
 
     [Fact]
     public async Task A_node_that_only_routes_sends_every_key_to_its_owner()
@@ -216,11 +211,5 @@ public sealed class ShardingTests
         {
             foreach (Node node in cluster.Nodes) Assert.Equal($"value-{i}", await cluster.ReadAsync(node, $"key-{i}"));
         }
-    }
-
-    /// <summary>A stream whose length the client cannot know.</summary>
-    private sealed class Unseekable(byte[] bytes) : MemoryStream(bytes)
-    {
-        public override bool CanSeek => false;
     }
 }

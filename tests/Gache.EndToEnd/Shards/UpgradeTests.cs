@@ -33,11 +33,11 @@ public sealed partial class UpgradeTests
 
     /// <summary>
     /// True in the long form, which compares the replicas after each node's change. The other forms do so once each way. The thorough one
-    /// sends snapshots only to and from the latest released version, and the short one none: the nodes must write 200 MB to need one.
+    /// sends snapshots only between versions of level 3 or more, and the short one none: the nodes must write 200 MB to need one.
     /// </summary>
     private static bool IsLong => Rounds > 1;
 
-    [ThoroughFact]
+    [OlderVersionsFact]
     public async Task A_shard_changes_to_the_present_version_and_back_node_by_node_under_load()
     {
         var released = ReleasedProgram.Named(ReleasedProgram.First);
@@ -46,8 +46,9 @@ public sealed partial class UpgradeTests
     }
 
     [Theory]
-    [InlineData(ReleasedProgram.Third)]
-    [ThoroughData(ReleasedProgram.Second)]
+    [InlineData(ReleasedProgram.Latest)]
+    [OlderVersionsData(ReleasedProgram.Third)]
+    [OlderVersionsData(ReleasedProgram.Second)]
     public async Task A_shard_changes_to_the_present_version_and_back_and_is_then_upgraded_with_users_and_Redis_clients(string version)
     {
         var released = ReleasedProgram.Named(version);
@@ -62,7 +63,7 @@ public sealed partial class UpgradeTests
     /// <summary>
     /// Members of the first released version could not apply such a command, and an operator may still want to return to that version.
     /// </summary>
-    [ThoroughFact]
+    [OlderVersionsFact]
     public async Task New_features_are_refused_until_all_members_are_upgraded_and_an_operator_turns_them_on()
     {
         var released = ReleasedProgram.Named(ReleasedProgram.First);
@@ -97,9 +98,10 @@ public sealed partial class UpgradeTests
     }
 
     [Theory]
-    [ThoroughData(ReleasedProgram.First, false)]
-    [ThoroughData(ReleasedProgram.Second, true)]
-    [ThoroughData(ReleasedProgram.Third, true)]
+    [OlderVersionsData(ReleasedProgram.First, false)]
+    [OlderVersionsData(ReleasedProgram.Second, true)]
+    [OlderVersionsData(ReleasedProgram.Third, true)]
+    [ThoroughData(ReleasedProgram.Latest, true)]
     public async Task Slots_move_between_nodes_of_a_released_and_the_present_version_under_load(string version, bool hasUsers)
     {
         var released = ReleasedProgram.Named(version);
@@ -141,7 +143,7 @@ public sealed partial class UpgradeTests
     private static async Task ChangeThereAndBackAsync(Shard shard, ReleasedProgram released, UpgradeUsers? users)
     {
         string[] members = await MembersAsync(shard);
-        bool sendsSnapshots = IsLong || (Thorough.IsOn && released == ReleasedProgram.Named(ReleasedProgram.Third));
+        bool sendsSnapshots = IsLong || (Thorough.IsOn && released.FeatureLevel >= FeatureLevels.Third);
         await using var load = new UpgradeLoad(shard.Nodes, users);
         if (released.FeatureLevel >= FeatureLevels.Third) await UseThirdLevelAsync(load);
         await WriteLargeAsync(shard);

@@ -46,7 +46,9 @@ public sealed class ClientCacheTests
         await File.WriteAllTextAsync(shard.Folder["finish"], "", TestContext.Current.CancellationToken);
         foreach (ChildProcess program in programs)
         {
-            Assert.True(await program.ExitAsync(Long) == 0, $"{program.Log}");
+            int code = await program.ExitAsync(Long);
+            TimeLimitException.ThrowIf(code != 0 && RespClient.NamesTimeout($"{program.Log}"), $"{program.Log}");
+            Assert.True(code == 0, $"{program.Log}");
             TestContext.Current.SendDiagnosticMessage(program.Output.Lines[^1]);
         }
 

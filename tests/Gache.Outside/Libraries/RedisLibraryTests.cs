@@ -63,7 +63,12 @@ public sealed class RedisLibraryTests
         await File.WriteAllTextAsync(folder["finish"], "", TestContext.Current.CancellationToken);
 
         int[] exitCodes = await Task.WhenAll(programs.Select(program => program.ExitAsync(Long)));
-        Assert.True(exitCodes.All(code => code == 0), string.Join("\n\n", programs.Where((_, i) => exitCodes[i] != 0).Select(p => p.Log)));
+        string[] logs = [.. programs.Where((_, i) => exitCodes[i] != 0).Select(program => $"{program.Log}")];
+        TimeLimitException.ThrowIf(logs.Length > 0 && logs.All(HasOnlyTimeouts), string.Join("\n\n", logs));
+        Assert.True(logs.Length == 0, string.Join("\n\n", logs));
+
+        static bool HasOnlyTimeouts(string log) =>
+            log.Split(" failed in round ")[1..] is { Length: > 0 } failures && failures.All(RespClient.NamesTimeout);
 
         ChildProcess Start(string name, string file, params string[] arguments) =>
             new(name, file, [.. arguments, .. addresses], folder.Path, environment);

@@ -100,7 +100,7 @@ public sealed class ConnectionTests
     {
         TimeSpan limit = TimeSpan.FromMilliseconds(50);
         TimeOfDisconnect(); // the runtime compiles this path at its first use
-        StallMeter.Round(limit, () => Assert.InRange(TimeOfDisconnect(), TimeSpan.MinValue, limit));
+        StallMeter.Round(limit, () => TimeLimitException.ThrowIfLonger(TimeOfDisconnect(), limit));
 
         static TimeSpan TimeOfDisconnect()
         {

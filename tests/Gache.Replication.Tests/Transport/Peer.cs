@@ -7,6 +7,7 @@ using Gache.Raft.Messages;
 using Gache.Replication.Transport;
 using Gache.Tests;
 using Xunit;
+using Xunit.Sdk;
 
 namespace Gache.Replication.Tests.Transport;
 
@@ -49,6 +50,9 @@ internal sealed class Peer : IDisposable
 
     public int Port => Transport.ListenEndPoint.Port;
 
+    /// <summary>True if this peer has closed a connection for its silence. Messages may get lost then.</summary>
+    private bool HasTimedOut => Log.Lines.Any(static log => log.Line.Contains("it sent nothing for", StringComparison.Ordinal));
+
     /// <summary>Returns two peers that are connected in both directions. Both have accepted the other's connections, so no message gets lost.</summary>
     public static (Peer A, Peer B) Pair(bool keepsMessages = true, ClusterKey? key = null)
     {
@@ -67,7 +71,17 @@ internal sealed class Peer : IDisposable
     {
         (Peer a, Peer b) = Pair(keepsMessages, key);
         using (a)
-        using (b) check(a, b);
+        using (b)
+        {
+            try
+            {
+                check(a, b);
+            }
+            catch (XunitException failure) when (a.HasTimedOut || b.HasTimedOut)
+            {
+                throw new TimeLimitException($"a silent connection was closed: {failure.Message}", failure);
+            }
+        }
     });
 
     /// <summary>
@@ -99,7 +113,7 @@ internal sealed class Peer : IDisposable
 
     /// <summary>Probes another peer, which must answer.</summary>
     public Task<PeerIdentity> ProbeAsync(Peer other) => StallMeter.ResultAsync(TransportTimes.Probe, async () =>
-        await Transport.ProbeAsync(other.Identity.RaftAddress) ?? throw new TimeoutException("the probe was not answered"));
+        await Transport.ProbeAsync(other.Identity.RaftAddress) ?? throw new TimeLimitException("the probe was not answered"));
 
     public void ChangeIdentity(Func<PeerIdentity, PeerIdentity> change)
     {

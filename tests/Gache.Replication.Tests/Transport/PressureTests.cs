@@ -27,7 +27,7 @@ public sealed class PressureTests
             {
                 long begin = Stopwatch.GetTimestamp();
                 a.Transport.Send(append);
-                Assert.InRange(Stopwatch.GetElapsedTime(begin), TimeSpan.Zero, Prompt);
+                TimeLimitException.ThrowIfLonger(Stopwatch.GetElapsedTime(begin), Prompt);
             }
 
             Assert.True(a.Transport.Counters.MessagesDropped >= 100, "the queue is bounded");

@@ -24,12 +24,13 @@ internal sealed class RawPeer : IDisposable
     public PreambleAnswer Introduce(PeerIdentity identity, NodeId expected, ConnectionKind kind = ConnectionKind.Control)
     {
         PreambleAnswer? answer = null;
-        StallMeter.Round(TransportTimes.Preamble, () =>
+        StallMeter.ExchangeAsync(TransportTimes.Preamble, () =>
         {
             socket?.Dispose(); // of a round that a stall has spoiled
             socket = Connect();
             answer = IntroduceOnce(identity, expected, kind);
-        });
+            return Task.CompletedTask;
+        }).GetAwaiter().GetResult(); // it has ended already
         return answer!;
     }
 

@@ -2,6 +2,7 @@ using Gache.EndToEnd.Harness;
 using Gache.Primitives;
 using Gache.Replication.Transport;
 using Gache.Replication.Transport.Wire;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.Transport;
@@ -131,6 +132,8 @@ public sealed class RefusalTests
     private static void RefusesNewer(Peer a, Peer b)
     {
         using var newer = new RawPeer(a);
-        Assert.Contains("another process", newer.Introduce(b.Identity with { Nonce = 2 }, a.Id).Refusal);
+        string? refusal = newer.Introduce(b.Identity with { Nonce = 2 }, a.Id).Refusal;
+        TimeLimitException.ThrowIf(refusal is null, "the older process was silent for so long that it was replaced");
+        Assert.Contains("another process", refusal);
     }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net.Security;
 using System.Net.Sockets;
 using Gache.Primitives.Keys;
@@ -148,14 +149,16 @@ public sealed class SecureTransportTests
     private static ClusterKeys Rotating() => new(Key) { RenewAfter = TimeSpan.FromMilliseconds(100) };
 
     [Fact]
-    public Task A_client_without_a_certificate_learns_nothing() => StallMeter.RoundAsync(TransportTimes.Preamble, async () =>
+    public Task A_client_without_a_certificate_learns_nothing() => StallMeter.ExchangeAsync(TransportTimes.Preamble, async () =>
     {
         using var node = new Peer(1, key: Key);
+        var clock = Stopwatch.StartNew();
         using var client = new TcpClient("127.0.0.1", node.Port);
         await using var tls = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null);
         await tls.AuthenticateAsClientAsync("localhost"); // in TLS 1.3 the client's part is over before the node has judged it
 
         Assert.Equal(0, await tls.ReadAsync(new byte[100], TestContext.Current.CancellationToken));
+        TimeLimitException.ThrowIfLonger(clock.Elapsed, TransportTimes.Preamble); // the log would give another reason
         Peer.Until(() => node.Log.Lines.Any(log => log.Line.Contains("no certificate", StringComparison.Ordinal)), "the log says why");
     });
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Gache.Cli.Backups;
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
@@ -133,7 +134,9 @@ public sealed class SecuredBackupTests : IDisposable
     /// <summary>Makes the backup that a test restores. The command gives a node two seconds for its handshake.</summary>
     private Task MakeBackupAsync() => StallMeter.RoundAsync(TimeSpan.FromSeconds(2), async () =>
     {
+        var clock = Stopwatch.StartNew();
         (int code, string words) = await BackUpAsync(new AccessUser { Roles = Rights.Admin });
+        TimeLimitException.ThrowIf(code != 0 && clock.Elapsed >= TimeSpan.FromSeconds(2), words);
         Assert.True(code == 0, words);
     });
 

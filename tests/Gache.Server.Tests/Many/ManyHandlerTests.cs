@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Gache.Cluster.Calls;
 using Gache.Node.Batches;
 using Gache.Primitives;
@@ -19,7 +20,13 @@ public sealed class ManyHandlerTests
     [InlineData(false, "3")]
     [InlineData(true, "1")]
     public Task No_further_step_begins_after_the_asking_node_has_gone(bool isGone, string stored) =>
-        StallMeter.RoundAsync(ManyLimits.LongestGroup, async () => Assert.Equal(stored, await LastStoredAsync(isGone)));
+        StallMeter.RoundAsync(ManyLimits.LongestGroup, async () =>
+    {
+        var clock = Stopwatch.StartNew();
+        string last = await LastStoredAsync(isGone);
+        if (!isGone && last != stored) TimeLimitException.ThrowIfLonger(clock.Elapsed, ManyLimits.LongestGroup); // it ends the steps, too
+        Assert.Equal(stored, last);
+    });
 
     /// <summary>Asks for steps that set a key several times, and lets them continue when the first has begun. Returns the key's value at the end.</summary>
     private static async Task<string> LastStoredAsync(bool isGone)

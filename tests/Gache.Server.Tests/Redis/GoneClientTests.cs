@@ -41,7 +41,7 @@ public sealed class GoneClientTests
 
     [Fact]
     public Task Commands_that_arrived_over_TLS_before_a_reset_run() =>
-        StallMeter.RoundAsync(ApiTls.HandshakeTimeout, async () =>
+        StallMeter.ExchangeAsync(ApiTls.HandshakeTimeout, async () =>
     {
         var keys = new ClusterKeys(SecuredNode.Key);
         var security = new ApiSecurity(keys, new ServerCertificates(keys, ["node1.test"], TimeProvider.System), false);

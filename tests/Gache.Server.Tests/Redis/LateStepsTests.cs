@@ -20,7 +20,10 @@ public sealed class LateStepsTests
         var reading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.GateOf = key => key == "l" ? reading.Task : null;
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        Assert.StartsWith("-ERR outcome unknown", await client.AskAsync("RPUSH", "l", "x"), StringComparison.Ordinal);
+        string pushed = await client.AskAsync("RPUSH", "l", "x");
+        TimeLimitException.ThrowIf(pushed.StartsWith("-TRYAGAIN", StringComparison.Ordinal), pushed); // it was too late to begin
+        Assert.StartsWith("-ERR outcome unknown", pushed, StringComparison.Ordinal);
+        client.ThrowsTimeouts = true;
         reading.SetResult();
         Assert.Equal("nil", await client.AskAsync("GET", "other")); // waits for the late one
         Assert.Null(node.Shard.Stored("l"u8));

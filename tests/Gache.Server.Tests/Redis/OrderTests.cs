@@ -151,7 +151,11 @@ public sealed class OrderTests
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         node.Shard.Refusal = Election;
         await StallMeter.RoundAsync(TimeSpan.FromMilliseconds(200), async () => // the wait ends about this long before the command's time
-            Assert.Equal("-CLUSTERDOWN an election is running", await client.AskAsync("GET", "a")));
+        {
+            string reply = await client.AskAsync("GET", "a");
+            TimeLimitException.ThrowIf(reply.StartsWith("-TRYAGAIN", StringComparison.Ordinal), reply);
+            Assert.Equal("-CLUSTERDOWN an election is running", reply);
+        });
     }
 
     [Fact]

@@ -225,11 +225,13 @@ public sealed class ProtocolTests
         var gate = new TaskCompletionSource();
         node.Shard.Gate = gate.Task;
         string[] replies = await client.AskLinesAsync("SET k v", "FOO", "GET k");
+        TimeLimitException.ThrowIf(replies[0].StartsWith("-TRYAGAIN", StringComparison.Ordinal), replies[0]); // it was too late to begin
         Assert.StartsWith("-ERR outcome unknown", replies[0], StringComparison.Ordinal);
         Assert.StartsWith("-ERR unknown command", replies[1], StringComparison.Ordinal);
         Assert.StartsWith("-TRYAGAIN", replies[2], StringComparison.Ordinal);
 
         // The next command waits until the late ones have ended. So it sees what they did.
+        client.ThrowsTimeouts = true;
         Task<string> next = client.AskLineAsync("GET k");
         node.Shard.Gate = null;
         gate.SetResult();

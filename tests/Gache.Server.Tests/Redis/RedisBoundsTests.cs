@@ -379,7 +379,7 @@ public sealed class RedisBoundsTests
     {
         const int Values = (ManyLimits.MaxBatchBytes / Half) + 1;
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(1) });
-        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        using RespClient client = await RespClient.OpenTimedAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", Large));
         var tries = new ConcurrentDictionary<string, int>();
         node.Shard.ReadRefusalOf = key => key != "k" && tries.AddOrUpdate(key, 1, static (_, before) => before + 1) <= 25

@@ -20,6 +20,8 @@ public sealed class SilentLeaderTests
         await leader.WriteAsync(TestNode.Free, Store.Commands.Command.EncodeSet("a"u8, new byte[1024 * 1024]));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string[] replies = await client.AskLinesAsync("GET a", "MGET b c");
+        TimeLimitException.ThrowIf(RespClient.IsTimeout(replies[0]), replies[0]);
+        TimeLimitException.ThrowIf(calls.Count < 2 && RespClient.IsTimeout(replies[1]), replies[1]); // it was too late to begin
         Assert.Equal('"', replies[0][0]);
         Assert.Matches("^-(CLUSTERDOWN could not ask leader|TRYAGAIN the node did not answer in time)", replies[1]);
         Assert.Equal(2, calls.Count);

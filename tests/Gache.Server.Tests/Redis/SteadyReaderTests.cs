@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
 using Gache.Tests;
@@ -48,8 +49,12 @@ public sealed class SteadyReaderTests
         Assert.Equal("+OK", await client.ReadAsync());
         Assert.Equal("+OK", await client.ReadAsync());
 
+        var clock = Stopwatch.StartNew();
         await client.SendAsync((byte[])[.. RespClient.Encode("GET", "large"), .. RespClient.Encode(["MGET", .. Enumerable.Repeat("small", Keys)])]);
-        Assert.InRange(server.Server.Answers.Taken, Keys * Bytes, 2 * Keys * Bytes);
+        long taken = server.Server.Answers.Taken;
+        if (taken is < Keys * Bytes or > 2 * Keys * Bytes)
+            TimeLimitException.ThrowIfLonger(clock.Elapsed, Store.Effects.CommandLimits.StepTime / 4); // a slow read goes another way
+        Assert.InRange(taken, Keys * Bytes, 2 * Keys * Bytes);
         Assert.Equal("$500000", await client.ReadAsync());
         Assert.Equal($"*{Keys}", await client.ReadAsync());
         for (int i = 0; i < Keys; i++) Assert.Equal($"${Bytes}", await client.ReadAsync());

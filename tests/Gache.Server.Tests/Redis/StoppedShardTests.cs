@@ -31,7 +31,7 @@ public sealed class StoppedShardTests
             await Task.Delay(Stop, TestContext.Current.CancellationToken);
             return number == 1 ? new Refusal(RefusalCode.NotLeader, "another node leads") : null;
         };
-        using RespClient client = await node.ConnectAsync();
+        using RespClient client = await RespClient.OpenTimedAsync(node.Node.EndPoint);
         await client.SendAllAsync([RespClient.Encode("EVAL", LongScript, "1", "n"), RespClient.Encode("INCR", "n")]);
         Assert.Equal((":1", ":2", 2), (await client.ReadAsync(), await client.ReadAsync(), tries));
         Assert.StartsWith("127.0.0.1:", named, StringComparison.Ordinal); // for the log of the leader
@@ -45,7 +45,7 @@ public sealed class StoppedShardTests
         string[] pipelines = ["INCR a,INCR a", "GET b", "HSET h f 1,HLEN h", "LLEN l", "MULTI,INCR c,EXEC", "BLPOP l 0.01"];
         Assert.Equal([":1,:2", "nil", ":1,:1", ":0", "OK,QUEUED,[:1]", "nil"], await Task.WhenAll(pipelines.Select(async pipeline =>
         {
-            using RespClient client = await node.ConnectAsync();
+            using RespClient client = await RespClient.OpenTimedAsync(node.Node.EndPoint);
             return string.Join(',', await client.AskLinesAsync(pipeline.Split(',')));
         })));
     });

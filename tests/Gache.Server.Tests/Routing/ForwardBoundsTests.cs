@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.IO.Pipelines;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
@@ -268,7 +269,10 @@ public sealed class ForwardBoundsTests
         await using TestNode node = await TestNode.StartAsync(settings => settings with { ReadingTransactions = 1 });
         node.Host.Parts.Router.Attach(new TwoNodes().Member, null!, () => node.Shard.Status); // it waits a second for an owner
         const string Read = """{"then":[{"op":"get","key":"{t}a"}]}""";
+        var clock = Stopwatch.StartNew();
         RawAnswer[] answers = await Task.WhenAll(node.AskAsync("POST", "/txn", body: Read), node.AskAsync("POST", "/txn", body: Read));
+        bool haveBothWaited = answers.All(one => one.Status == 503) && clock.Elapsed >= TimeSpan.FromSeconds(2);
+        TimeLimitException.ThrowIf(haveBothWaited, "the second request came after the wait of the first");
         Assert.Equal([429, 503], answers.Select(one => one.Status).Order());
 
         // The memory is freed a moment after the answer.
