@@ -37,7 +37,10 @@ internal sealed class KeptFiles(
         ? new Alarm(
             AlarmCode.FileRepaired,
             $"{damage.What}. Nothing was lost: a new snapshot has all data. Check the disk. "
-            + "This message ends with the first restart after the file was deleted, which gache does by itself") { Subject = damage.File }
+            + "This message ends with the first restart after the file was deleted, which gache does by itself")
+        {
+            Subject = damage.File,
+        }
         : new Alarm(AlarmCode.FileDamaged, $"{damage.What}. A new snapshot is being taken from memory") { Subject = damage.File });
 
     /// <summary>Records damage. A file has only one alarm.</summary>

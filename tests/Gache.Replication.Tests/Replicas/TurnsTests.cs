@@ -1,7 +1,6 @@
 using System.Text;
 using Gache.Replication.Proposals;
 using Gache.Replication.Requests;
-using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Eviction;

@@ -107,7 +107,10 @@ public sealed class ClusterMapTests
 
         private static ReplicaStatus ViewOf(int node, int leader) => MemoryShard.Leading() with
         {
-            Node = new NodeId((uint)node + 1), Leader = new NodeId((uint)leader + 1), LeaderApi = $"n{leader}:1", LastIndex = LastIndex,
+            Node = new NodeId((uint)node + 1),
+            Leader = new NodeId((uint)leader + 1),
+            LeaderApi = $"n{leader}:1",
+            LastIndex = LastIndex,
             Members = [.. Enumerable.Range(0, 3).Select(i => Of(i, i == leader ? "leader" : "voter"))],
         };
     }
