@@ -22,7 +22,7 @@ internal sealed class Evictor
     private (ulong Term, ulong Index) lastEntry;
     private long emptySearchTick = -1;
     private long sweptGoal; // the store's SweptBytes when the items of all evicted collections are deleted
-    private (ulong Term, long BoundBytes) excessOf; // the leadership and the limit under which the tolerated excess was found
+    private long lastBoundBytes; // an excess is tolerated once for each limit, or writes could raise it again and again
     private long lastExcessBytes; // above the limit, at the last look
     private bool hasLogged;
 
@@ -66,11 +66,10 @@ internal sealed class Evictor
     public void Look()
     {
         long excessBytes = Math.Max(0, -space.FreeMemoryBytes);
-        (ulong, long) present = WillFreeMemory ? (state.Core.Term, space.MemoryBoundBytes) : default;
-        space.ToleratedBytes = excessBytes == 0 || present == default ? 0
-            : present != excessOf ? excessBytes
+        space.ToleratedBytes = excessBytes == 0 || !WillFreeMemory ? 0
+            : space.MemoryBoundBytes != lastBoundBytes ? excessBytes
             : Math.Max(0, space.ToleratedBytes - (Math.Max(0, lastExcessBytes - excessBytes) / 2));
-        (excessOf, lastExcessBytes) = (present, excessBytes);
+        (lastBoundBytes, lastExcessBytes) = (space.MemoryBoundBytes, excessBytes);
     }
 
     /// <summary>Searches for cold keys, and proposes their removal. Call this only if a rehearsal can follow the log.</summary>

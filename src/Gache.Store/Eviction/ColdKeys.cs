@@ -80,7 +80,11 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     /// <inheritdoc/>
     public void KeyTouched(int slot, ReadOnlySpan<byte> key)
     {
-        if (!hasLapMetKeys && keys.Contains(key)) MayExist = hasLapMetKeys = true;
+        if (hasLapMetKeys || !keys.Contains(key)) return;
+
+        // This only reads the tree, which has the new record already. A key that cannot go must not make writes wait for a lap.
+        if (keys.NeedExpiry && !(store.Table.Blocks.TryFind(slot, key, out BlockRecord record) && record.Expires)) return;
+        MayExist = hasLapMetKeys = true;
     }
 
     /// <inheritdoc/>

@@ -114,6 +114,25 @@ public sealed class EvictionTests
         room.Until("it is evicted", () => !Has(room, "c0"));
     }
 
+    [Fact]
+    public void A_full_store_does_not_grow_by_a_batch_for_each_key_that_can_go()
+    {
+        using Room room = Start("volatile-lru");
+        int stored = 0;
+        while (room.Answered(WriteAsync(room, $"c{stored}")).Refusal is null) stored++;
+        long mostKeys = 0;
+
+        for (int round = 0; round < 10; round++)
+        {
+            room.Answered(new Expiring($"c{round}") { KeepsValue = true }.RunAtAsync(room.Leader));
+            room.Answered([.. Enumerable.Range(0, 6).Select(i => WriteAsync(room, $"new{round}-{i}"))]);
+            room.Tick(10);
+            mostKeys = Math.Max(mostKeys, room.Leader.Store.KeyCount);
+        }
+
+        Assert.InRange(mostKeys, 0, stored + 8);
+    }
+
     [Theory]
     [InlineData("volatile-lru", "volatile-lru")]
     [InlineData("db0,volatile-lru", "volatile-lru")]
