@@ -41,6 +41,7 @@ public static class Imports
     /// <summary>Runs a write that Redis has logged or replicated. Returns its error; null if it has none, or is refused.</summary>
     public static RespError? Replay(CommandContext context, in RespArgs args, AppliedKeys keys)
     {
+        context.HasChosenAmongEquals = false;
         if (CallableCommands.Find(args.Span(0)) is not { IsWrite: true } row) return "it is no write that gache has";
         if (!row.Takes(args.Count)) return row.WrongCount;
         foreach (int i in row.Keys.In(args))
@@ -57,6 +58,7 @@ public static class Imports
         if (keys.IsRefused) return null;
         RespError? error = context.IsErrorAt(from) ? context.Reply.LastError : null;
         context.Replies.Truncate(from);
+        if (context.HasChosenAmongEquals) error ??= "the source may have chosen other members among equal ones";
         return error;
     }
 
@@ -139,10 +141,7 @@ public static class Imports
             if (CommandErrors.OfDatabase(args.Span(at), out int database) is { } wrong) return wrong;
             RespArgs command = args.Slice(at + 2, (int)count);
             context.Keys = context.Keys.In(database);
-            context.HasChosenAmongEquals = false;
-            RespError? error = Replay(context, command, keys);
-            if (context.HasChosenAmongEquals) error ??= "the source may have chosen other members among equal ones";
-            if (error is not null)
+            if (Replay(context, command, keys) is { } error)
             {
                 bool isOfKey = error.Kind is ErrorKind.ValueTooLarge or ErrorKind.Unsupported || context.HasChosenAmongEquals;
                 string code = isOfKey ? string.Create(CultureInfo.InvariantCulture, $"{NoReplay} {index}") : "ERR";

@@ -87,6 +87,17 @@ public sealed class AppendOnlyTests : IDisposable
             $"#!lua\tname={name}\nredis.register_function('{name}',function()return({result})end)";
     }
 
+    [Fact]
+    public async Task A_key_fails_if_Redis_may_have_stored_other_members_in_it()
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        string file = Rdb("aof-preamble", "wa", "wb") + Encode("RPUSH l a b", "SORT l BY w* ALPHA LIMIT 0 1 STORE first");
+
+        TransferResult result = await rig.ImportAsync(Encoding.Latin1.GetBytes(file));
+
+        Assert.Equal(("copied=3 failed=1", ":0"), (result.Counts, await rig.Client.AskLineAsync("EXISTS first")));
+    }
+
     public void Dispose() => Directory.Delete(parent, recursive: true);
 
     /// <summary>Returns an RDB file with a note, in which each key has the value 1.</summary>
