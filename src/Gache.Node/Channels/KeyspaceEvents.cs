@@ -57,6 +57,9 @@ internal static class KeyspaceEvents
         return messages;
 
         ChannelMessage Message(string space, byte[] end, byte[] payload) =>
-            new(Topics.Of(TopicKind.Channel, [.. Encoding.ASCII.GetBytes($"__{space}@{database}__:"), .. end]), payload, key);
+            new(Topics.Of(TopicKind.Channel, [.. Encoding.ASCII.GetBytes($"__{space}@{database}__:"), .. end]), payload, key)
+            {
+                IsOfRedirectedKey = database == 0,
+            };
     }
 }

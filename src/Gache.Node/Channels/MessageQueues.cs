@@ -86,7 +86,7 @@ internal sealed class MessageQueues(ByteBudget budget)
             foreach (Subscription one in subscriptions.Values)
             {
                 if (one.Subscriber.IsCutOff || one.HasMoved || !one.Includes(slot, revision)) continue;
-                bool isHeardElsewhere = isOfOtherShard && message.Key is not null && one.Subscriber.IsRedirected;
+                bool isHeardElsewhere = isOfOtherShard && message.IsOfRedirectedKey && one.Subscriber.IsRedirected;
                 if (isOfOtherShard && one.Slot == slot) EndMoved(one);
                 else if (!isHeardElsewhere) Enqueue(new Delivery(message, one));
             }

@@ -106,6 +106,9 @@ internal sealed class ChannelMessage(byte[] topic, byte[] payload, byte[]? key)
 
     public byte[]? Key => key;
 
+    /// <summary>True for a notification about a key of database 0. Only those keys are redirected to their shards.</summary>
+    public bool IsOfRedirectedKey { get; init; }
+
     /// <summary>True for the notice that a subscription <see cref="Subscription.HasMoved"/>.</summary>
     public bool EndsSubscription { get; init; }
 

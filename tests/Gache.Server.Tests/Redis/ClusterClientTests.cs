@@ -17,6 +17,8 @@ public sealed class ClusterClientTests
         using RespClient first = await nodes.ConnectAsync(0), second = await nodes.ConnectAsync(1);
         using RespClient listener = await nodes.ConnectAsync(0), plain = await nodes.ConnectAsync(0), cache = await nodes.ConnectAsync(0);
         await listener.AskLinesAsync($"SUBSCRIBE {Events}", "PSUBSCRIBE {a}*", "SSUBSCRIBE b");
+        using RespClient ofDatabase = await nodes.ConnectAsync(0);
+        await ofDatabase.AskLineAsync("SUBSCRIBE __keyevent@1__:set");
         await plain.AskLinesAsync("CLIENT STANDALONE", $"SUBSCRIBE {Events}");
         Assert.Equal("OK", (await cache.AskLinesAsync("HELLO 3", "CLIENT TRACKING ON BCAST"))[1]);
 
@@ -25,12 +27,13 @@ public sealed class ClusterClientTests
         Assert.Equal("[\"pmessage\" \"{a}*\" \"{a}end\" \"x\"]", await listener.ReadAsync());
         Assert.Equal(EventOf("a"), await plain.ReadAsync());
         Assert.Equal("[\"invalidate\" [\"{a}1\"]]", await cache.ReadAsync());
+        Assert.Equal("[\"message\" \"__keyevent@1__:set\" \"{a}1\"]", await ofDatabase.ReadAsync());
         Assert.Equal("OK", await first.AskLineAsync("SET b 1"));
         Assert.Equal(EventOf("b"), await listener.ReadAsync());
         Assert.Equal("[\"invalidate\" [\"b\"]]", await cache.ReadAsync());
 
         string[] counts =
-            [$"PUBSUB NUMSUB {Events}", "PUBSUB NUMPAT", "PUBSUB CHANNELS __*", "PUBSUB SHARDCHANNELS", "PUBSUB SHARDNUMSUB b"];
+            [$"PUBSUB NUMSUB {Events}", "PUBSUB NUMPAT", "PUBSUB CHANNELS __*@0*", "PUBSUB SHARDCHANNELS", "PUBSUB SHARDNUMSUB b"];
         string[] all = [$"[\"{Events}\" :2]", ":1", $"[\"{Events}\"]", "[\"b\"]", "[\"b\" :1]"];
         Assert.Equal(all, await first.AskLinesAsync(counts));
         Assert.Equal([$"[\"{Events}\" :0]", ":0", "[]", "[]", "[\"b\" :0]"], await second.AskLinesAsync(counts));
