@@ -41,7 +41,7 @@ public sealed class CacheKeys
     /// <returns>Null if the list is not valid.</returns>
     public static CacheKeys? Parse(IReadOnlyList<string> texts, out string? error)
     {
-        string[] items = [.. texts.Where(static item => !item.Equals(VolatileLru, StringComparison.OrdinalIgnoreCase))];
+        string[] items = [.. texts.Where(static item => !item.Replace('_', '-').Equals(VolatileLru, StringComparison.OrdinalIgnoreCase))];
         (int Database, string Prefix)[] parts = [.. items.Select(Split).Distinct()];
         error = texts.Count == 0 || parts.Length > MaxPrefixes ? $"give 1 to {MaxPrefixes} prefixes or databases, as in cache:,db2"
             : items.Select(ErrorOf).FirstOrDefault(static one => one is not null);
@@ -73,7 +73,8 @@ public sealed class CacheKeys
     {
         (int database, string prefix) = Split(item);
         string word = item.ToLowerInvariant();
-        bool isVolatile = word.Split('-', '_') is ["volatile"] or ["volatile", "lru" or "lfu" or "random" or "ttl"];
+        bool isVolatile = string.Concat(word.Split('-', '_')) is var letters && letters.StartsWith("volatile", StringComparison.Ordinal)
+            && letters["volatile".Length..] is "lru" or "lur" or "rlu" or "lfu" or "random" or "ttl";
         bool isSetting = word is "on" or "off" or "yes" or "no" or "true" or "false" or "none" or "noeviction" or "db"
             || word.Split('-', '_') is ["allkeys", "lru" or "lfu" or "random" or "ttl"];
         return database >= Databases.Count ? $"the databases are db0 to db{Databases.Count - 1}"

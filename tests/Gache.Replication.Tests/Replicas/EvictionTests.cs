@@ -135,7 +135,8 @@ public sealed class EvictionTests
 
     [Theory]
     [InlineData("volatile-lru", "volatile-lru")]
-    [InlineData("db0,volatile-lru", "volatile-lru")]
+    [InlineData("db0,VOLATILE_LRU", "volatile-lru")]
+    [InlineData("volatile", "noeviction")]
     [InlineData("cache:,volatile-lru", "noeviction")]
     [InlineData("cache:", "noeviction")]
     public void Job_queues_are_told_a_policy_only_if_their_locks_may_go(string option, string policy) =>
@@ -181,7 +182,8 @@ public sealed class EvictionTests
     [InlineData("2", "write db2")]
     [InlineData("allkeys-LRU", "name the keys")]
     [InlineData("volatile-ttl", "write volatile-lru")]
-    [InlineData("volatile_lru", "write volatile-lru")]
+    [InlineData("volatilelru", "write volatile-lru")]
+    [InlineData("volatile-lur", "write volatile-lru")]
     [InlineData("*:cache:*", "patterns")]
     public void A_list_that_may_mean_something_else_is_refused(string option, string advice)
     {
