@@ -221,15 +221,16 @@ internal sealed class StatusSource(
         Subject = member.ApiAddress,
     };
 
-    private static Alarm? DescribeMemory(long usedBytes, ShardSpace shard)
+    private Alarm? DescribeMemory(long usedBytes, ShardSpace shard)
     {
         if (!shard.IsMemoryFull && usedBytes < shard.LimitBytes / 100 * 85) return null;
         string limit = ByteSize.Describe(shard.LimitBytes);
+        string ofCache = state.Options.Evict is { } cache ? $"No key of --evict {cache} can go. " : "";
         return shard.IsMemoryFull
             ? new Alarm(
                 AlarmCode.MemoryFull,
                 $"writes are refused now: the store has reached its memory limit of {limit}. "
-                + "Reads and deletes still work. Delete keys, or raise --max-memory")
+                + $"{ofCache}Reads and deletes still work. Delete keys, or raise --max-memory")
             : new Alarm(
                 AlarmCode.MemoryLow,
                 $"the store uses {ByteSize.Describe(usedBytes)}, over 85 % of its memory limit of {limit}. "
