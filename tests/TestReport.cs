@@ -16,6 +16,10 @@ internal static class TestReport
 
     private static readonly string? Folder = Environment.GetEnvironmentVariable(Variable);
     private static readonly Lock Gate = new();
+    private static long builtAt;
+
+    /// <summary>Notes that the program is built. The first tests have waited for that, which does not make them slow.</summary>
+    public static void EndBuild() => Volatile.Write(ref builtAt, Stopwatch.GetTimestamp());
 
     /// <summary>Notes that the running test plays a round again.</summary>
     public static void AddRepeat() => Add("repeats", Xunit.TestContext.Current.Test?.TestDisplayName ?? "a fixture");
@@ -37,7 +41,7 @@ internal static class TestReport
         public override void After(MethodInfo methodUnderTest, IXunitTest test)
         {
             if (!Starts.TryRemove(test, out long began)) return;
-            long seconds = (long)Stopwatch.GetElapsedTime(began).TotalSeconds;
+            long seconds = (long)Stopwatch.GetElapsedTime(Math.Max(began, Volatile.Read(ref builtAt))).TotalSeconds;
             if (seconds > 0) Add("times", $"{seconds} s {test.TestDisplayName}");
         }
     }

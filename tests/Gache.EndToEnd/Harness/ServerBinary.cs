@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Harness;
 
@@ -43,6 +44,7 @@ internal static class ServerBinary
         if (script.ExitCode != 0) throw new InvalidOperationException($"./gache --version left with {script.ExitCode}\n{said.Result}{errors}");
         string built = System.IO.Path.Combine(Root, ".gache-build/bin", File.ReadLines(System.IO.Path.Combine(Root, ".gache-build/seen")).First());
         inUse = new FileStream(System.IO.Path.Combine(built, ".in-use"), FileMode.Open, FileAccess.Read, FileShare.Read);
+        TestReport.EndBuild();
         return built;
     }
 
