@@ -85,9 +85,11 @@ public class PlantedFaultsTests
     /// </summary>
     private static ulong LikelySeed(PlantedFault fault) => fault switch
     {
-        PlantedFault.RecoveredTailTrusted => 6,
+        PlantedFault.WaitMissesEarlierPush => 11,
+        PlantedFault.RepeatNotScheduled => 4,
+        PlantedFault.RehearsedRevisionKept => 2,
         PlantedFault.NotAppliedOnTruncation => 24,
-        PlantedFault.ReadConfirmedByEarlierRound => 19,
+        PlantedFault.ReadConfirmedByEarlierRound => 4,
         PlantedFault.DamagedMemberVotes => 11,
         PlantedFault.ChangeDuringReadMissed => 2,
         PlantedFault.EventOvertakesDerived => 2,
@@ -95,12 +97,12 @@ public class PlantedFaultsTests
         PlantedFault.RightsFromBeforePause => 49,
         PlantedFault.OlderStreamTakesOver => 46,
         PlantedFault.RecoveredSlotsTaken => 3,
-        PlantedFault.ImportDropsItems => 17,
+        PlantedFault.ImportDropsItems => 30,
         PlantedFault.RenamedHeadDropped => 4,
         PlantedFault.UnchangedAnsweredEarly => 2,
         PlantedFault.LateReleaseErases => 17,
         PlantedFault.RehearsedBeforeApplied => 4,
-        PlantedFault.RequestRunInLaterTerm => 3,
+        PlantedFault.RequestRunInLaterTerm => 4,
         PlantedFault.ExpiredEarly => 2,
         PlantedFault.ReadJoinsSentQuestion => 3,
         PlantedFault.RevisionNotAwaited => 3,
