@@ -24,6 +24,7 @@ public sealed partial class RefusalTests
     {
         await using RedisNode node = await RedisNode.StartRealAsync(
             way, static settings => settings with { MaxValueBytes = 100, Memory = new(16 << 20) });
+        node.Leader?.Parts!.Limits = node.Node.Host.Parts.Commands.Limits; // counted work alone may outlast the client's timeout
         using RespClient client = await node.ConnectAsync();
         (string Kind, string[] Lines)[] cases =
         [
