@@ -81,8 +81,12 @@ public class RedisSeedsTests
         Play((hasShards ? OfShards : Options) with { Replica = CacheWrites.SmallReplica() }, RedisPlot.FullCache, count: 1);
 
     [Fact]
-    public void No_seed_evicts_a_key_without_an_expiry() =>
-        Play(Options with { Replica = CacheWrites.SmallReplica("volatile-lru") }, RedisPlot.FullCache, count: 1);
+    public void No_seed_evicts_a_key_without_an_expiry()
+    {
+        // The other clients have keys with a time to live, and their history allows no early end. This policy may take them.
+        var none = new WorkloadOptions { Clients = 0 };
+        Play(Options with { Replica = CacheWrites.SmallReplica("volatile-lru"), Workload = none }, RedisPlot.FullCache, count: 1);
+    }
 
     [Fact]
     public void No_seed_breaks_a_Redis_command_in_one_shard()
