@@ -28,6 +28,7 @@ internal sealed class Contenders(World world, SeededRandom random) : IServerPart
 
     private readonly List<Waiting> waiting = [];
     private TimeSpan burstEnd;
+    private TimeSpan restEnd; // after the last long request, which may be of an earlier burst
     private int keys;
     private bool isStopped;
 
@@ -96,6 +97,7 @@ internal sealed class Contenders(World world, SeededRandom random) : IServerPart
 
     private void SendAfter(TimeSpan pause, SimulatedNode leader, Kind kind, int valueBytes) => leader.Process.After(pause, () =>
     {
+        if (kind == Kind.Long && world.Scheduler.Now < restEnd) return;
         if (world.Scheduler.Now < burstEnd && leader is { Machine.IsLeader: true, Replica: { } replica })
             _ = SendAsync(leader, replica, kind, valueBytes);
     });
@@ -121,6 +123,7 @@ internal sealed class Contenders(World world, SeededRandom random) : IServerPart
 
         waiting.Remove(one);
         TimeSpan rest = kind == Kind.Long ? world.Scheduler.Now - began + (3 * ReplicaOptions.Tick) : TimeSpan.Zero;
+        if (kind == Kind.Long) restEnd = world.Scheduler.Now + rest;
         SendAfter(rest + random.Between(MostThinking / 2, MostThinking), leader, kind, valueBytes);
     }
 
