@@ -24,8 +24,11 @@ public static class FeatureLevels
     /// <summary>Adds groups of entries, settings, the expiry of fields, and the release of kept answers by numbered writes.</summary>
     public const uint Fourth = 4;
 
+    /// <summary>Adds the shard's size, spares and zones to its configuration.</summary>
+    public const uint Fifth = 5;
+
     /// <summary>The latest level that this version can apply.</summary>
-    public const uint Latest = Fourth;
+    public const uint Latest = Fifth;
 
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
