@@ -168,6 +168,12 @@ public enum PlantedFault
 
     /// <summary>After an upgrade, notifications from the log overtake those that a node derives from earlier changes.</summary>
     EventOvertakesDerived,
+
+    /// <summary>A silent voter is removed as soon as its successor is a member, before that one has caught up.</summary>
+    RemovedBeforeSuccessorCaughtUp,
+
+    /// <summary>A silent voter is removed although nobody takes its place.</summary>
+    RemovedWithoutSuccessor,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -48,6 +48,10 @@ public sealed partial class RaftCore
     /// <summary>Returns what this leader knows about a follower. Null on other nodes, or if the follower is unknown.</summary>
     public FollowerStatus? FindFollower(NodeId node) => followers.TryGetValue(node, out Progress? progress) ? Describe(progress) : null;
 
+    /// <summary>Returns true if this node leads, and the member is this node or has answered it within the longest election timeout.</summary>
+    public bool Hears(NodeId member) => role == Role.Leader
+        && (member == id || (followers.TryGetValue(member, out Progress? f) && f.HasAnswered && f.SilentTicks < MaxElectionTicks));
+
     /// <summary>Appends a command to the leader's log.</summary>
     /// <returns>The index of the entry, or 0 if this node takes no proposals now.</returns>
     public ulong Propose(ReadOnlyMemory<byte> command) => TakesProposals ? AppendOwn(EntryKind.Command, command) : 0;
@@ -262,6 +266,7 @@ public sealed partial class RaftCore
     private void StepLeader(Message message)
     {
         if (!followers.TryGetValue(message.From, out Progress? follower)) return;
+        follower.HasAnswered = true;
         follower.SilentTicks = -restTicks; // a follower only answers, and the next heartbeat is that much later
         if (message.Kind == MessageKind.HeartbeatAnswer) TakeHeartbeatAnswer(follower, message);
         else if (message.IsRejected) TakeRejection(follower, message);

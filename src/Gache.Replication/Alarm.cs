@@ -150,4 +150,7 @@ public enum AlarmCode
 
     /// <summary>An import follows a server, or has stopped doing so. No key expires at its date.</summary>
     ImportUnfinished,
+
+    /// <summary>An operator holds the replacement of silent members for a time.</summary>
+    Maintenance,
 }

@@ -23,6 +23,9 @@ internal static partial class Events
     [LoggerMessage(EventId = 107, Level = LogLevel.Information, Message = "learner {Learner} has caught up and becomes a voter")]
     public static partial void Promotes(this ILogger log, NodeId learner);
 
+    [LoggerMessage(EventId = 170, Level = LogLevel.Warning, Message = "repair: {Reason}")]
+    public static partial void Repairs(this ILogger log, string reason);
+
     [LoggerMessage(EventId = 160, Level = LogLevel.Warning, Message = "this node leads, but {Condition}")]
     public static partial void CommitsNothing(this ILogger log, string condition);
 
@@ -56,8 +59,8 @@ internal static partial class Events
     [LoggerMessage(EventId = 130, Level = LogLevel.Information, Message = "founded shard {Shard} of cluster {Cluster} as node {Node}")]
     public static partial void Founded(this ILogger log, ShardId shard, ClusterId cluster, NodeId node);
 
-    [LoggerMessage(EventId = 131, Level = LogLevel.Information, Message = "joined shard {Shard} of cluster {Cluster} as node {Node}; it votes when it has caught up")]
-    public static partial void Joined(this ILogger log, ShardId shard, ClusterId cluster, NodeId node);
+    [LoggerMessage(EventId = 131, Level = LogLevel.Information, Message = "joined shard {Shard} of cluster {Cluster} as node {Node}; it votes when {When}")]
+    public static partial void Joined(this ILogger log, ShardId shard, ClusterId cluster, NodeId node, string when);
 
     [LoggerMessage(EventId = 132, Message = "{How}")]
     public static partial void StillJoining(this ILogger log, LogLevel level, string how);

@@ -122,7 +122,7 @@ public sealed class Replica : ITransportEvents
         waits = new ConditionWaits(state, limits, answers, writes, ServeAgain);
         ItemWaits = new ItemWaits(state, answers);
 
-        members = new MemberKeeper(core, parts.Transport, parts.Identity, parts.Logger, Post, () => state.IsLoading ? new SlotSet() : store.ServedSlots(), () => levels!.OfLog());
+        members = new MemberKeeper(state, () => levels!.OfLog());
         loan = new StoreLoan(parts.HandOver, () => guard.Signal());
         var freshness = new Freshness();
         followerReads = new FollowerReads(state, members, freshness, loan);
@@ -402,12 +402,17 @@ public sealed class Replica : ITransportEvents
     /// </summary>
     /// <param name="node">The member. If it is this node, it leads until the change is committed, and then ends (thesis §4.2.2).</param>
     /// <returns>The answer. It comes when the change is committed, or after five seconds if that is not known.</returns>
-    public Task<MemberAnswer> RemoveMemberAsync(NodeId node) => Signal(requests.Wish(node, isRemoval: true));
+    public Task<MemberAnswer> RemoveMemberAsync(NodeId node) => Signal(requests.Remove(node));
 
     /// <summary>Hands leadership over while this node keeps running. Proposed writes commit first, and new ones wait.</summary>
     /// <param name="to">The voter that is to lead, or none for the one that has most of the log.</param>
     /// <returns>The answer. It comes when this node knows another leader, or when leadership stays here after all.</returns>
-    public Task<MemberAnswer> TransferLeadershipAsync(NodeId to = default) => Signal(requests.Wish(to, isRemoval: false));
+    public Task<MemberAnswer> TransferLeadershipAsync(NodeId to = default) => Signal(requests.Transfer(to));
+
+    /// <summary>Holds the replacement of silent members, because an operator wants it.</summary>
+    /// <param name="time">For how long from now on, at most seven days. Zero ends the maintenance.</param>
+    /// <returns>The answer. It comes when the change is committed, or after five seconds if that is not known.</returns>
+    public Task<MemberAnswer> HoldRepairsAsync(TimeSpan time) => Signal(requests.HoldRepairs(time));
 
     /// <summary>Lets the shard use all commands that this version knows, because an operator wants it. Earlier versions cannot run its members afterwards.</summary>
     /// <returns>The answer. It comes when the change is applied, or after five seconds if that is not known.</returns>
@@ -814,8 +819,13 @@ public sealed class Replica : ITransportEvents
         if (message.To != parts.Identity.Node || message.From != from) return;
         if (members.Own.IsMute || !members.Lost.MayBeHeard(message, order, state.NowTick)) return;
         if (message.Kind is MessageKind.Append or MessageKind.Heartbeat) state.Clock.Hear(message.Term, arrived.StoreTimeMilliseconds);
-        if (message.Kind == MessageKind.Heartbeat) stall.Hear(message.Term, arrived.Condition);
-        if (message.Kind == MessageKind.Heartbeat) status.Hear(message.Term, arrived.Space);
+        if (message.Kind == MessageKind.Heartbeat)
+        {
+            stall.Hear(message.Term, arrived.Condition);
+            status.Hear(message.Term, arrived.Space);
+            members.Silences.Hear(message.Term, arrived.Attendance);
+        }
+
         bool isAnswer = message.Kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;
         if (isAnswer && state.IsLeader && message.Term == core.Term)
         {
@@ -972,7 +982,7 @@ public sealed class Replica : ITransportEvents
         }
 
         if (state.IsLeader) (outgoing.StoreTimeMilliseconds, outgoing.ShardCommitIndex) = (state.Clock.Now(), core.HasCommittedInTerm ? core.CommitIndex : 0);
-        (outgoing.Condition, outgoing.Space) = (stall.Leader, status.OwnSpace);
+        (outgoing.Condition, outgoing.Space, outgoing.Attendance) = (stall.Leader, status.OwnSpace, members.Silences.Attendance);
         if (members.Own.IsMute) outputs.Messages.Clear();
         foreach (Message message in outputs.Messages) outgoing.Add(message, core.DurableWrite);
         foreach (ConfirmedReads confirmed in outputs.Reads) reads.Confirm(confirmed);

@@ -20,6 +20,9 @@ public sealed record ReplicaOptions
     /// <summary>The most bytes that one large command may write. The store may hold them beside the records that they replace.</summary>
     public long MaxGroupBytes { get; init; } = long.MaxValue;
 
+    /// <summary>How long a member may be silent before this node, as the leader, replaces it. Zero for never.</summary>
+    public TimeSpan ReplaceAfter { get; init; } = TimeSpan.FromMinutes(2);
+
     /// <summary>How long a request waits for a leader.</summary>
     public TimeSpan LeaderWait { get; init; } = TimeSpan.FromSeconds(1);
 

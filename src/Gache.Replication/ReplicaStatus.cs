@@ -36,6 +36,12 @@ public sealed record MemberStatus(NodeId Node, string RaftAddress, string ApiAdd
     /// <summary>True if the leader has not heard the member for a minute. Only the leader knows this.</summary>
     public bool IsMissing { get; init; }
 
+    /// <summary>The member's zone: the one that it was given, or else the host of its raft address.</summary>
+    public string Zone { get; init; } = "";
+
+    /// <summary>True for a learner that gets a vote only when the shard needs it.</summary>
+    public bool IsSpare { get; init; }
+
     /// <summary>Why this node could not connect to the member, if nobody leads and the member is not reachable. Null if that is not known.</summary>
     public string? Fault { get; init; }
 
@@ -97,6 +103,15 @@ public sealed record ReplicaStatus
 
     /// <summary>The members in the current configuration.</summary>
     public required IReadOnlyList<MemberStatus> Members { get; init; }
+
+    /// <summary>The number of voters that repairs keep; 0 below feature level 5.</summary>
+    public int Size { get; init; }
+
+    /// <summary>How many more machines of the shard may fail before it stops; 0 without a leader.</summary>
+    public int FailuresTolerated { get; init; }
+
+    /// <summary>The time for which an operator still holds repairs.</summary>
+    public TimeSpan MaintenanceLeft { get; init; }
 
     /// <summary>The first index in the log.</summary>
     public required ulong FirstIndex { get; init; }

@@ -12,6 +12,7 @@ using Gache.Replication.Space;
 using Gache.Replication.Transport;
 using Gache.Replication.Waiting;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
@@ -91,6 +92,9 @@ internal sealed class StatusSource(
             LeaderCondition = stall.Leader,
             IsStalled = stall.IsStalled,
             Members = [.. configuration.Members.Select(Describe)],
+            Size = figures.Level >= FeatureLevels.Fifth ? configuration.Size : 0,
+            FailuresTolerated = core.IsLeaderHeard ? Placement.FailuresTolerated(configuration, IsAlive) : 0,
+            MaintenanceLeft = members.Maintenance.Left,
             FirstIndex = core.FirstIndex,
             LastIndex = core.LastIndex,
             LastTerm = core.LastTerm,
@@ -162,7 +166,7 @@ internal sealed class StatusSource(
         {
             lag = core.LastIndex - Math.Min(core.LastIndex, follower.Match);
             isReachable = follower.SilentTicks < SpaceWatch.RecentTicks;
-            isMissing = follower.SilentTicks >= MissingTicks;
+            isMissing = IsMissing(member);
         }
         else if (!core.IsLeaderHeard && !connectedPeers.Contains(member.Id))
         {
@@ -171,8 +175,20 @@ internal sealed class StatusSource(
 
         string? fault = isReachable is false && !core.IsLeaderHeard ? state.Transport.FaultOf(member.Id) : null;
         if (member.Id == state.Identity.Node) (lag, isReachable) = (core.LastIndex - core.DurableIndex, true);
-        return new MemberStatus(member.Id, member.RaftAddress, member.ApiAddress, role, lag, isReachable) { IsMissing = isMissing, Fault = fault, FeatureLevel = members.Peers.LevelOf(member.Id) };
+        return new MemberStatus(member.Id, member.RaftAddress, member.ApiAddress, role, lag, isReachable)
+        {
+            IsMissing = isMissing, Fault = fault, FeatureLevel = members.Peers.LevelOf(member.Id),
+            Zone = Placement.ZoneOf(members.Peers.WithPresentZone(member)),
+            IsSpare = member.IsSpare && core.Configuration.IsLearner(member.Id),
+        };
     }
+
+    private bool IsMissing(Member member) => members.Silences.TicksOf(member.Id) >= MissingTicks;
+
+    /// <summary>A leader of an earlier version does not say whom it hears. A connection must do then.</summary>
+    private bool IsAlive(NodeId member) => members.Silences.Attendance.ConfigurationIndex != 0
+        ? members.Silences.TicksOf(member) == 0
+        : member == state.Identity.Node || connectedPeers.Contains(member);
 
     private IEnumerable<Alarm> DescribeAlarms()
     {
@@ -181,9 +197,10 @@ internal sealed class StatusSource(
         if (state.IsStopping) yield return new Alarm(AlarmCode.Stopping, "the node is stopping");
         if (state.ReadOnlyBecause is { } readOnly) yield return readOnly;
         if (slow.Alarm is { } handedOver) yield return new Alarm(AlarmCode.SlowLeader, handedOver);
-        foreach (FollowerStatus follower in core.Followers)
+        if (members.Maintenance.Alarm is { } held) yield return held;
+        foreach (Member member in core.Configuration.Members)
         {
-            if (follower.SilentTicks >= MissingTicks && core.Configuration.Find(follower.Node) is { } member) yield return Missing(member);
+            if (core.IsLeaderHeard && IsMissing(member)) yield return Missing(member);
         }
 
         foreach (Alarm damage in files.Alarms) yield return damage;
@@ -216,7 +233,10 @@ internal sealed class StatusSource(
         AlarmCode.MemberMissing,
         $"member {member.Id} at {member.ApiAddress} has not answered for over a minute"
         + (core.Configuration.IsVoter(member.Id) ? ", but still counts for the majority" : "")
-        + $". Start it again. If it is gone for good, type gache cluster remove {member.ApiAddress} --at {state.Identity.ApiAddress}")
+        + ". Start it again. If it is gone for good, "
+        + (figures.Level >= FeatureLevels.Fifth && state.Options.ReplaceAfter > TimeSpan.Zero && core.Configuration.IsVoter(member.Id)
+            ? $"start a successor with --raft-join {state.LeaderApi}, or " : "")
+        + $"type gache cluster remove {member.ApiAddress} --at {state.LeaderApi}")
     {
         Subject = member.ApiAddress,
     };

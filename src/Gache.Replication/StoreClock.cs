@@ -32,6 +32,9 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
     /// <summary>The date up to which keys have expired, in milliseconds since 1970.</summary>
     public ulong Date => At(0).Date;
 
+    /// <summary>The date of this machine, in milliseconds since 1970. An import does not hold it.</summary>
+    public ulong MachineDate => (ulong)Math.Max(1, time.GetUtcNow().ToUnixTimeMilliseconds());
+
     /// <summary>Returns a store time together with the date of this machine.</summary>
     public Moment At(ulong storeTime)
     {

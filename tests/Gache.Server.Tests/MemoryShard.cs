@@ -380,6 +380,12 @@ internal sealed class MemoryShard : IShard, IDisposable
         return Task.FromResult(MemberAnswer);
     }
 
+    public Task<MemberAnswer> HoldRepairsAsync(TimeSpan time)
+    {
+        Wishes.Add(($"hold {time}", default));
+        return Task.FromResult(MemberAnswer);
+    }
+
     public LevelAnswer LevelAnswer { get; set; } = new(null, 1, 2);
 
     public Task<LevelAnswer> UpgradeAsync()

@@ -1,4 +1,5 @@
 using Gache.Node.Life.Bootstrap;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
@@ -8,10 +9,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Life;
 
-/// <summary>Tells the nodes of the list, and all known members, the present address of a returning member.</summary>
+/// <summary>Tells the nodes of the list, and all known members, the present address of a member that hears no leader.</summary>
 /// <remarks>
-/// One listed node of another shard does not end a member: an old answer of DNS, or one stray node, would take down a healthy shard. See
-/// DESIGN.md, "Coming back".
+/// A member that was dropped for its silence rejoins in this way. One listed node of another shard does not end a member: an old answer
+/// of DNS, or one stray node, would take down a healthy shard. See DESIGN.md, "Coming back".
 /// </remarks>
 /// <param name="options">The node's start options.</param>
 /// <param name="listed">Asks the nodes of the list.</param>
@@ -48,16 +49,26 @@ internal sealed class Announcement(
     /// Tells everybody until the shard knows the member's addresses. Repeats this while the member hears no leader, because its address may
     /// have been lost.
     /// </summary>
-    /// <param name="loaded">The status before the member ran. An only voter elects itself, and then an old folder looks new.</param>
+    /// <param name="loaded">
+    /// The status before the member ran. An only voter elects itself, and then an old folder looks new. Null for a member that has only
+    /// just joined or founded its shard.
+    /// </param>
     /// <param name="status">Returns the member's present status, or null once this node is another member.</param>
     /// <param name="cancel">Ends the announcement at once.</param>
     /// <exception cref="ForeignFolderException">The list belongs to another shard, or this folder is a copy.</exception>
-    public async Task RunAsync(ReplicaStatus loaded, Func<ReplicaStatus?> status, CancellationToken cancel)
+    public async Task RunAsync(ReplicaStatus? loaded, Func<ReplicaStatus?> status, CancellationToken cancel)
     {
-        bool isTold = false;
-        for (ReplicaStatus? now = loaded; now is not null; now = status())
+        bool isTold = loaded is null;
+        if (isTold)
+        {
+            isHinted = false;
+            await Task.Delay(CheckEvery, options.Time, cancel).ConfigureAwait(false);
+        }
+
+        for (ReplicaStatus? now = loaded ?? status(); now is not null; now = status())
         {
             if (!isTold || !now.IsLeaderHeard) isTold = await AnnounceAsync(now, cancel, isLost: isTold).ConfigureAwait(false);
+            else Say(null);
             await Task.Delay(isTold ? CheckEvery : AnnounceEvery, options.Time, cancel).ConfigureAwait(false);
         }
     }
@@ -85,6 +96,15 @@ internal sealed class Announcement(
         List<string> foreign = [];
         if (FindOriginal(heard, status) is { } original) throw ForeignFolderException.OfCopy(options.Folder, who, original);
         ListedAnswer[] others = [.. heard.SelectMany(entry => entry.Answers).Where(answer => answer.Report?.Node != who.Node)];
+        string[] members = isKnown && !isLost ? []
+            : [.. status.Members.Where(m => m.Node != who.Node).Select(m => m.ApiAddress).Except(others.Select(answer => answer.Address))];
+        IReadOnlyList<ListedEntry> ofMembers = await listed.AskAsync(members, cancel).ConfigureAwait(false);
+        if (FindUnknownSuccessor([.. others, .. ofMembers.SelectMany(entry => entry.Answers)], status) is { } unknown)
+        {
+            alarm = OwnStanding.Unconfirmed(unknown.Node, unknown.ApiAddress, who.Shard);
+            return true;
+        }
+
         foreach (ListedAnswer answer in others)
             said.Add($"{answer.Address}: {await AnnounceToAsync(answer, foreign, cancel).ConfigureAwait(false)}");
 
@@ -103,13 +123,30 @@ internal sealed class Announcement(
         // Its own shard is alive, so the list is out of date; remember that for times without a leader.
         if (isAnothers && status.IsLeaderHeard) isHinted = false;
 
-        IEnumerable<string> members = isKnown && !isLost ? [] : status.Members.Where(m => m.Node != who.Node).Select(m => m.ApiAddress);
-        foreach (string address in members.Except(others.Select(answer => answer.Address)))
-            said.Add($"{address}: {Understand(await options.JoinClient.AskAsync(address, request, cancel).ConfigureAwait(false))}");
+        foreach (ListedEntry member in ofMembers)
+        {
+            bool isThere = member.Answers.Any(answer => answer.Report is not null); // a dead machine would hold the others up
+            JoinAnswer? answer = isThere ? await options.JoinClient.AskAsync(member.Address, request, cancel).ConfigureAwait(false) : null;
+            said.Add($"{member.Address}: {Understand(answer)}");
+        }
 
         Say(isKnown || IsAlone(status) ? null // as the only member, it commits its own address
             : said.Count == 0 ? "this node knows no address of another member: give one with --raft-join" : string.Join("; ", said));
         return isKnown && isLost;
+    }
+
+    /// <summary>
+    /// Returns a node of this member's shard if the shard has gone on without all members that this one knows. Then nobody is left to
+    /// confirm that this member's data may be replaced by theirs.
+    /// </summary>
+    private FolderReport? FindUnknownSuccessor(IEnumerable<ListedAnswer> answers, ReplicaStatus status)
+    {
+        if (status.IsLeaderHeard || status.Members.Count == 0) return null;
+        FolderReport[] reports =
+            [.. answers.Select(answer => answer.Report).OfType<FolderReport>().Where(one => one.Shard == who.Shard && one.IsLeaderHeard)];
+        return reports.Any(report => report.Members.Count == 0 || report.Members.Any(IsKnown)) ? null : reports.FirstOrDefault();
+
+        bool IsKnown((NodeId Node, string) member) => member.Node == who.Node || status.Members.Any(known => known.Node == member.Node);
     }
 
     /// <summary>Returns the address of another process of the same member if this one is the copy; null if it is not.</summary>

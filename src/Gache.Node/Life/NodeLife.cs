@@ -49,6 +49,8 @@ internal sealed class NodeLife : IAsyncDisposable
         {
             FeatureLevel = options.KnownLevel,
             Options = options.Shared,
+            Zone = options.Zone,
+            IsSpare = options.IsSpare,
         };
         standing = new Standing(first, Lineage: null);
     }
@@ -198,8 +200,10 @@ internal sealed class NodeLife : IAsyncDisposable
             return;
         }
 
-        Begin(Open(who));
+        RunningMember member = Open(who);
+        Begin(member);
         logger.Founded(who.Shard, who.Cluster, who.Node);
+        await AnnounceAsync(member, loaded: null).ConfigureAwait(false);
     }
 
     private void ResumeJoin(FolderJoining joining, ShardId former)
@@ -218,9 +222,11 @@ internal sealed class NodeLife : IAsyncDisposable
         Transport.SetIdentity(Identity);
         (FolderIdentity who, bool hasCreated) =
             await Seeker.JoinAsync(Identity, joining.ApiAddresses, former, stopping.Token).ConfigureAwait(false);
-        Begin(Open(who));
+        RunningMember member = Open(who);
+        Begin(member);
         if (hasCreated) logger.Founded(who.Shard, who.Cluster, who.Node);
-        else logger.Joined(who.Shard, who.Cluster, who.Node);
+        else logger.Joined(who.Shard, who.Cluster, who.Node, options.IsSpare ? "the shard needs it" : "it has caught up");
+        await AnnounceAsync(member, loaded: null).ConfigureAwait(false);
     }
 
     /// <summary>Makes a new shard from the folder's data. After a stop, the next start begins the recovery again.</summary>
@@ -351,6 +357,12 @@ internal sealed class NodeLife : IAsyncDisposable
     {
         ReplicaStatus loaded = member.Replica.Status;
         Begin(member);
+        return AnnounceAsync(member, loaded);
+    }
+
+    /// <inheritdoc cref="Announcement.RunAsync"/>
+    private Task AnnounceAsync(RunningMember member, ReplicaStatus? loaded)
+    {
         FolderIdentity who = member.Who;
         var request = new JoinRequest(Identity.RaftAddress, who.Node, Identity.ApiAddress, who.Cluster, who.Shard);
         var listed = new ListedNodes(options.JoinClient);

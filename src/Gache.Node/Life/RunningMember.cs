@@ -73,7 +73,7 @@ internal sealed class RunningMember : IDisposable
     /// <summary>The member's identity.</summary>
     public FolderIdentity Who => Lineage.Who;
 
-    /// <summary>Tells the shard this member's addresses; null for a member that has only just joined with them.</summary>
+    /// <summary>Tells the shard this member's addresses; null until the member has begun.</summary>
     public Announcement? Announcement { get; set; }
 
     /// <summary>The API addresses of all members of the shard.</summary>

@@ -139,6 +139,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
             Conflict = status?.Conflict,
             LastTerm = status?.LastTerm ?? 0,
             LastIndex = status?.LastIndex ?? 0,
+            FeatureLevel = status?.FeatureLevel ?? 0,
             Members = status is null ? [] : [.. status.Members.Select(member => (member.Node, member.ApiAddress))],
         };
     }
@@ -258,6 +259,10 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     /// <inheritdoc/>
     public Task<MemberAnswer> TransferLeadershipAsync(NodeId to) =>
         Replica is { } replica ? replica.TransferLeadershipAsync(to) : Task.FromResult(MemberAnswer.Not(Outside()));
+
+    /// <inheritdoc/>
+    public Task<MemberAnswer> HoldRepairsAsync(TimeSpan time) =>
+        Replica is { } replica ? replica.HoldRepairsAsync(time) : Task.FromResult(MemberAnswer.Not(Outside()));
 
     /// <inheritdoc/>
     public Task<LevelAnswer> UpgradeAsync() =>

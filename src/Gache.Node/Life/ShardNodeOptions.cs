@@ -58,6 +58,12 @@ public sealed record ShardNodeOptions
     /// </remarks>
     public IReadOnlyList<string> JoinAddresses { get; init; } = [];
 
+    /// <summary>True if the node joins as a spare. It then founds no shard.</summary>
+    public bool IsSpare { get; init; }
+
+    /// <summary>The node's zone, in lower case; empty if its host is its zone.</summary>
+    public string Zone { get; init; } = "";
+
     /// <summary>True if a node with an empty folder founds no shard. Without a shard, it only forwards requests.</summary>
     public bool RoutesOnly { get; init; }
 

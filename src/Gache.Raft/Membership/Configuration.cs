@@ -7,7 +7,14 @@ namespace Gache.Raft.Membership;
 /// <param name="Id">The id of the node.</param>
 /// <param name="RaftAddress">The <c>host:port</c> of its raft port. The core does not use it.</param>
 /// <param name="ApiAddress">The <c>host:port</c> for clients. The core does not use it.</param>
-public sealed record Member(NodeId Id, string RaftAddress, string ApiAddress);
+public sealed record Member(NodeId Id, string RaftAddress, string ApiAddress)
+{
+    /// <summary>The zone that the node was given; empty for none. The core does not use it.</summary>
+    public string Zone { get; init; } = "";
+
+    /// <summary>True for a learner that gets a vote only when the shard needs it, and for an outgoing voter that stays as one.</summary>
+    public bool IsSpare { get; init; }
+}
 
 /// <summary>The members of a shard and its voters: one set of voters, or two during a change (joint consensus, thesis §4.3).</summary>
 /// <remarks>Immutable. Equality is by content.</remarks>
@@ -16,11 +23,12 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <summary>The maximum number of members in a configuration: voters of both sets and learners together.</summary>
     public const int MaxMembers = 64;
 
-    /// <summary>How many removed members are remembered. The earliest removal is forgotten first.</summary>
+    /// <summary>How many removed members are remembered, and how many dropped ones. The earliest is forgotten first.</summary>
     public const int MaxRemoved = 64;
 
     private const byte Format = 1;
     private const byte FormatWithRemoved = 2;
+    private const byte FormatWithRepairs = 3; // from feature level 5 on
 
     /// <summary>Creates a configuration. Every voter and learner must be a member.</summary>
     public Configuration(
@@ -57,6 +65,15 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <summary>Nodes that an operator removed, in the order of removal. They stay out until their data is deleted, even if the leader changes.</summary>
     public ImmutableArray<NodeId> Removed { get; }
 
+    /// <summary>Members that the shard dropped because they were silent, in that order. They may come back with their data.</summary>
+    public ImmutableArray<NodeId> Dropped { get; private init; } = [];
+
+    /// <summary>The number of voters that repairs keep. It is odd.</summary>
+    public int Size { get; private init; } = 1;
+
+    /// <summary>The date until which an operator holds repairs, in milliseconds since 1970; 0 for none.</summary>
+    public ulong HeldUntil { get; private init; }
+
     /// <summary>True while two sets of voters must both agree.</summary>
     public bool IsJoint => Outgoing.Length > 0;
 
@@ -77,19 +94,28 @@ public sealed class Configuration : IEquatable<Configuration>
         return null;
     }
 
-    /// <summary>Returns a copy with this member added as a learner. If it is a member already, only its addresses change.</summary>
+    /// <summary>Returns a copy with this member added as a learner. A present member keeps its role.</summary>
     public Configuration WithLearnerOrAddresses(Member member)
     {
         IEnumerable<Member> members = Members.Where(m => m.Id != member.Id).Append(member);
-        return new(members, Voters, Outgoing, IsVoter(member.Id) || IsLearner(member.Id) ? Learners : Learners.Append(member.Id), Removed);
+        bool hasRole = IsVoter(member.Id) || IsLearner(member.Id);
+        return With(members, learners: hasRole ? Learners : Learners.Append(member.Id), dropped: Dropped.Remove(member.Id));
     }
 
     /// <summary>Returns a copy that remembers this node as removed by an operator.</summary>
-    public Configuration WithRemoved(NodeId id) => new(Members, Voters, Outgoing, Learners, Removed.Where(r => r != id).Append(id).TakeLast(MaxRemoved));
+    public Configuration WithRemoved(NodeId id) => With(removed: Remember(Removed, id), dropped: Dropped.Remove(id));
+
+    /// <summary>Returns a copy that remembers this node as dropped for its silence.</summary>
+    public Configuration WithDropped(NodeId id) => With(dropped: Remember(Dropped, id));
+
+    /// <summary>Returns a copy whose size is this number of voters, or one less if the number is even.</summary>
+    public Configuration WithSize(int voters) => With(size: Math.Max(0, voters - 1) | 1);
+
+    /// <summary>Returns a copy with another <see cref="HeldUntil"/>.</summary>
+    public Configuration WithHold(ulong until) => With(heldUntil: until);
 
     /// <summary>Returns a copy without this learner.</summary>
-    public Configuration WithoutLearner(NodeId id) =>
-        new(Members.Where(m => m.Id != id), Voters, Outgoing, Learners.Where(l => l != id), Removed);
+    public Configuration WithoutLearner(NodeId id) => With(Members.Where(m => m.Id != id), learners: Learners.Remove(id));
 
     /// <summary>Returns the next configuration on the way to <paramref name="voters"/>. Adding or removing one voter is a single step, because each majority
     /// of the old voters shares a member with each majority of the new ones (thesis §4.1). Any other change begins with a joint configuration.</summary>
@@ -107,12 +133,18 @@ public sealed class Configuration : IEquatable<Configuration>
     }
 
     /// <summary>Returns the joint configuration that leads from the current voters to <paramref name="voters"/> (thesis §4.3).</summary>
-    public Configuration EnterJoint(IReadOnlyCollection<NodeId> voters) =>
-        new(Members, voters, Voters, Learners.Where(l => !voters.Contains(l)), Removed);
+    public Configuration EnterJoint(IReadOnlyCollection<NodeId> voters) => With(
+        Members.Select(m => voters.Contains(m.Id) ? m with { IsSpare = false } : m),
+        voters,
+        Voters,
+        Learners.Where(l => !voters.Contains(l)));
 
-    /// <summary>Returns the configuration that follows a joint one: only the new voters. Members that are neither voter nor learner are dropped.</summary>
-    public Configuration LeaveJoint() =>
-        new(Members.Where(m => Voters.Contains(m.Id) || Learners.Contains(m.Id)), Voters, null, Learners, Removed);
+    /// <summary>Returns the configuration that follows a joint one: only the new voters. An old voter leaves, unless it is a spare.</summary>
+    public Configuration LeaveJoint()
+    {
+        Member[] staying = [.. Members.Where(m => Voters.Contains(m.Id) || Learners.Contains(m.Id) || m.IsSpare)];
+        return With(staying, outgoing: [], learners: staying.Select(m => m.Id).Except(Voters));
+    }
 
     /// <summary>Returns the configuration encoded as an entry's payload.</summary>
     public byte[] Encode()
@@ -122,10 +154,12 @@ public sealed class Configuration : IEquatable<Configuration>
         return writer.Written.ToArray();
     }
 
-    /// <summary>Writes the configuration.</summary>
+    /// <summary>Writes the configuration in the earliest format that holds it, so that earlier versions can read it.</summary>
     public void EncodeTo(ByteWriter writer)
     {
-        writer.WriteByte(Removed.IsEmpty ? Format : FormatWithRemoved);
+        bool hasRepairs = Size > 1 || HeldUntil != 0 || !Dropped.IsEmpty || Members.Any(m => m.IsSpare || m.Zone.Length > 0);
+        byte format = hasRepairs ? FormatWithRepairs : Removed.IsEmpty ? Format : FormatWithRemoved;
+        writer.WriteByte(format);
         writer.WriteByte((byte)Members.Length);
         foreach (Member member in Members)
         {
@@ -133,11 +167,16 @@ public sealed class Configuration : IEquatable<Configuration>
             writer.WriteByte((byte)((Voters.Contains(member.Id) ? 1 : 0) | (Outgoing.Contains(member.Id) ? 2 : 0) | (IsLearner(member.Id) ? 4 : 0)));
             writer.WriteText(member.RaftAddress);
             writer.WriteText(member.ApiAddress);
+            if (!hasRepairs) continue;
+            writer.WriteText(member.Zone);
+            writer.WriteBoolean(member.IsSpare);
         }
 
-        if (Removed.IsEmpty) return;
-        writer.WriteByte((byte)Removed.Length);
-        foreach (NodeId id in Removed) writer.WriteUInt128(id.Value);
+        if (format != Format) WriteIds(writer, Removed);
+        if (!hasRepairs) return;
+        WriteIds(writer, Dropped);
+        writer.WriteByte((byte)Size);
+        writer.WriteUInt64(HeldUntil);
     }
 
     /// <summary>Reads a configuration that <see cref="Encode"/> wrote. Returns false for anything else.</summary>
@@ -145,7 +184,8 @@ public sealed class Configuration : IEquatable<Configuration>
     {
         configuration = Empty;
         byte format = reader.ReadByte();
-        if (format is not (Format or FormatWithRemoved)) return false;
+        if (format is not (Format or FormatWithRemoved or FormatWithRepairs)) return false;
+        bool hasRepairs = format == FormatWithRepairs;
         int count = reader.ReadByte();
         if (count > MaxMembers) return false;
         var members = new List<Member>(count);
@@ -155,18 +195,17 @@ public sealed class Configuration : IEquatable<Configuration>
             var id = new NodeId(reader.ReadUInt128());
             byte roles = reader.ReadByte();
             if (roles > 4 || id.IsNone || members.Any(m => m.Id == id)) return false; // a learner cannot be a voter
-            members.Add(new Member(id, reader.ReadText(), reader.ReadText()));
+            var member = new Member(id, reader.ReadText(), reader.ReadText());
+            members.Add(hasRepairs ? member with { Zone = reader.ReadText(), IsSpare = reader.ReadBoolean() } : member);
             if ((roles & 1) != 0) voters.Add(id);
             if ((roles & 2) != 0) outgoing.Add(id);
             if ((roles & 4) != 0) learners.Add(id);
         }
 
-        var removed = new List<NodeId>();
-        int removals = format == FormatWithRemoved ? reader.ReadByte() : 0;
-        if (removals > MaxRemoved) return false;
-        for (int i = 0; i < removals && reader.IsValid; i++) removed.Add(new NodeId(reader.ReadUInt128()));
-        if (!reader.IsValid) return false;
-        configuration = new Configuration(members, voters, outgoing, learners, removed);
+        List<NodeId> removed = format == Format ? [] : ReadIds(ref reader), dropped = hasRepairs ? ReadIds(ref reader) : [];
+        (int size, ulong heldUntil) = hasRepairs ? (reader.ReadByte(), reader.ReadUInt64()) : (1, 0);
+        if (!reader.IsValid || removed.Count > MaxRemoved || dropped.Count > MaxRemoved) return false;
+        configuration = new(members, voters, outgoing, learners, removed) { Dropped = [.. dropped], Size = size, HeldUntil = heldUntil };
         return true;
     }
 
@@ -182,7 +221,8 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <inheritdoc/>
     public bool Equals(Configuration? other) =>
         other is not null && Members.SequenceEqual(other.Members) && Voters.SequenceEqual(other.Voters)
-        && Outgoing.SequenceEqual(other.Outgoing) && Learners.SequenceEqual(other.Learners) && Removed.SequenceEqual(other.Removed);
+        && Outgoing.SequenceEqual(other.Outgoing) && Learners.SequenceEqual(other.Learners) && Removed.SequenceEqual(other.Removed)
+        && Dropped.SequenceEqual(other.Dropped) && Size == other.Size && HeldUntil == other.HeldUntil;
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as Configuration);
@@ -193,5 +233,29 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <inheritdoc/>
     public override string ToString() =>
         $"voters [{string.Join(' ', Voters)}]" + (IsJoint ? $" outgoing [{string.Join(' ', Outgoing)}]" : "")
-        + (Learners.Length > 0 ? $" learners [{string.Join(' ', Learners)}]" : "");
+        + (Learners.Length > 0 ? $" learners [{string.Join(' ', Learners)}]" : "") + (Size > 1 ? $" size {Size}" : "");
+
+    private static IEnumerable<NodeId> Remember(ImmutableArray<NodeId> ids, NodeId id) => ids.Remove(id).Append(id).TakeLast(MaxRemoved);
+
+    private static void WriteIds(ByteWriter writer, ImmutableArray<NodeId> ids)
+    {
+        writer.WriteByte((byte)ids.Length);
+        foreach (NodeId id in ids) writer.WriteUInt128(id.Value);
+    }
+
+    private static List<NodeId> ReadIds(ref ByteReader reader)
+    {
+        List<NodeId> ids = [];
+        for (int left = reader.ReadByte(); left > 0 && reader.IsValid; left--) ids.Add(new NodeId(reader.ReadUInt128()));
+        return ids;
+    }
+
+    private Configuration With(
+        IEnumerable<Member>? members = null, IEnumerable<NodeId>? voters = null, IEnumerable<NodeId>? outgoing = null,
+        IEnumerable<NodeId>? learners = null, IEnumerable<NodeId>? removed = null, IEnumerable<NodeId>? dropped = null,
+        int? size = null, ulong? heldUntil = null) =>
+        new(members ?? Members, voters ?? Voters, outgoing ?? Outgoing, learners ?? Learners, removed ?? Removed)
+        {
+            Dropped = [.. dropped ?? Dropped], Size = size ?? Size, HeldUntil = heldUntil ?? HeldUntil,
+        };
 }

@@ -47,6 +47,9 @@ internal sealed class Progress(NodeId node, ulong next, InflightWindow inflight,
     /// <summary>Ticks since the last message from this node. Starts below 0 while the leader rests, because that time does not count.</summary>
     public int SilentTicks { get; set; }
 
+    /// <summary>True once the follower has sent anything to this leader.</summary>
+    public bool HasAnswered { get; set; }
+
     /// <summary>How many ticks longer than usual the follower waits for a heartbeat if the leader asks for it. 0 until it has reported this.</summary>
     public int PatienceTicks { get; set; }
 

@@ -11,6 +11,9 @@ namespace Gache.Replication.Membership;
 /// <param name="Shard">The shard that the joiner belongs to, or none. A member that tells its changed address belongs to this one.</param>
 public sealed record JoinRequest(string RaftAddress, NodeId Node, string? ApiAddress, ClusterId Cluster, ShardId Shard)
 {
+    /// <summary>The reason why a spare cannot join a shard below feature level 5.</summary>
+    public const string NoSpares = "a shard takes a --spare only from feature level 5 on. Upgrade all nodes, then type gache cluster upgrade";
+
     /// <summary>The slots that the joiner expects the shard to have; null for any. This is checked only for a node with an empty folder.</summary>
     public SlotSet? Slots { get; init; }
 }

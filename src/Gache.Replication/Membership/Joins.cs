@@ -24,6 +24,8 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
     private static readonly Refusal JoinLost = new(
         RefusalCode.LeadershipLost, "leadership changed while the join was being committed. /cluster tells whether the node is a member. It is safe to try again");
 
+    private static readonly Refusal NoSpares = new(RefusalCode.MemberTooOld, JoinRequest.NoSpares, RetryAfter: TimeSpan.FromSeconds(5));
+
     private readonly List<JoinWork> joins = [];
 
     /// <summary>Starts a join. Called at the leader.</summary>
@@ -77,12 +79,19 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
     }
 
     /// <summary>Proposes the next joiner as a learner, or a member's changed address. Returns false if nothing was proposed.</summary>
-    public bool AdmitNext()
+    /// <param name="hasSpares">True if the shard's feature level allows spares.</param>
+    public bool AdmitNext(bool hasSpares)
     {
         foreach (JoinWork join in joins)
         {
-            if (join.Met is null || join.Index != 0) continue;
+            if (join.Met is null || join.Index != 0 || join.IsAnswered) continue;
             Configuration present = core.Configuration;
+            if (!join.Met.Shard.IsNone && present.Find(join.Met.Node) is null && !present.Dropped.Contains(join.Met.Node))
+            {
+                Admit(join, join.Met); // it was removed since its check, and must not return with its data (P7)
+                continue;
+            }
+
             if (IsFull(present) && present.Find(join.Met.Node) is null)
             {
                 join.Answer(new JoinAnswer(TooManyMembers, JoinRefusal.None, TooManyMembers.Detail));
@@ -96,7 +105,18 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
                 continue;
             }
 
-            var member = new Member(join.Met.Node, join.Request.RaftAddress, join.Request.ApiAddress ?? join.Met.ApiAddress);
+            if (join.Met.IsSpare && !hasSpares && present.Find(join.Met.Node) is null)
+            {
+                join.Answer(new JoinAnswer(NoSpares, JoinRefusal.None, NoSpares.Detail));
+                continue;
+            }
+
+            // A dropped member has lost its place, unless nobody has taken it.
+            bool isSpare = join.Met.IsSpare || (present.Dropped.Contains(join.Met.Node) && !Repairs.LacksVoters(present));
+            Member member = (present.Find(join.Met.Node) ?? new Member(join.Met.Node, "", "") { IsSpare = isSpare }) with
+            {
+                RaftAddress = join.Request.RaftAddress, ApiAddress = join.Request.ApiAddress ?? join.Met.ApiAddress,
+            };
             foreach (NodeId old in present.Learners.Where(l => l != member.Id && present.Find(l)!.RaftAddress == member.RaftAddress))
                 present = present.WithoutLearner(old);
             join.Index = core.ProposeConfiguration(present.WithLearnerOrAddresses(member));
@@ -130,11 +150,11 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
         Member? holder = present.Members.FirstOrDefault(m => m.RaftAddress == join.Request.RaftAddress && m.Id != joiner.Node);
         string api = join.Request.ApiAddress ?? joiner.ApiAddress;
         if (same is null && IsFull(present)) join.Answer(new JoinAnswer(TooManyMembers, JoinRefusal.None, TooManyMembers.Detail));
-        else if (same is null && !joiner.Shard.IsNone)
+        else if (same is null && !joiner.Shard.IsNone && !present.Dropped.Contains(joiner.Node))
         {
             // The node also gets this message over the raft port. Then it sets its data aside by itself and asks again, so this refusal is
             // not final.
-            if (present.Removed.Contains(joiner.Node)) peers.TellRemoved(joiner); // a node that an operator removed then ends; it may not find that port by itself
+            peers.TellRemoved(joiner); // it may not find that port by itself
             string words = $"node {joiner.Node} was removed from this shard. It can join again when its data folder is set aside";
             join.Answer(new JoinAnswer(new Refusal(RefusalCode.NotServing, words, RetryAfter: TimeSpan.FromSeconds(1)), JoinRefusal.None, words));
         }
@@ -170,7 +190,8 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
 
     private JoinAnswer Welcome(NodeId node)
     {
-        string words = string.Create(CultureInfo.InvariantCulture, $"node {node} is a member. It becomes a voter by itself when it has caught up");
+        string when = core.Configuration.Find(node) is { IsSpare: true } ? "the shard needs it" : "it has caught up";
+        string words = string.Create(CultureInfo.InvariantCulture, $"node {node} is a member. It becomes a voter by itself when {when}");
         return new JoinAnswer(null, JoinRefusal.None, words, identity.Cluster, identity.Shard, node) { Slots = slots() };
     }
 }

@@ -49,6 +49,11 @@ internal sealed class KnownPeers(RaftCore core, ITransport transport, PeerIdenti
     /// <summary>Returns the latest feature level that a member's program knows. Null if none of its processes has dialled since this process began.</summary>
     public uint? LevelOf(NodeId member) => (member == identity.Node ? identity : met.GetValueOrDefault(member))?.FeatureLevel;
 
+    /// <summary>Returns a member with the zone that its latest process has stated.</summary>
+    public Member WithPresentZone(Member member) =>
+        (member.Id == identity.Node ? identity : Find(member.Id)) is { } process && process.Zone != member.Zone
+            ? member with { Zone = process.Zone } : member;
+
     /// <summary>Describes the members that cannot apply commands of a level, or of which it is unknown.</summary>
     public IEnumerable<string> WithoutLevel(uint level) =>
         from member in core.Configuration.Members

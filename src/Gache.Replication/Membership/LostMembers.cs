@@ -81,6 +81,8 @@ internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdent
     /// say so.</summary>
     public void TellRemoved(NodeId stranger, long tick)
     {
+        if (core.Configuration.Dropped.Contains(stranger)) return; // it keeps its data, and asks to join again
+
         // A leader that was deposed may know less than the other node does. Then its term is lower, and the notice is ignored.
         if (!core.HasCommittedInTerm || core.IsConfigurationChanging || !lost.TryAdd(stranger, tick + NoticeForTicks)) return;
         pace.Hurry(tick);

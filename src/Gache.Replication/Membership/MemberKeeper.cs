@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Membership;
 using Gache.Replication.Transport;
+using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Microsoft.Extensions.Logging;
 
@@ -10,20 +11,26 @@ namespace Gache.Replication.Membership;
 /// <summary>Keeps the members of the shard. The leader proposes one change at a time, the most urgent first. Owned by the step.</summary>
 internal sealed class MemberKeeper
 {
+    private readonly StepState state;
     private readonly RaftCore core;
     private readonly PeerIdentity identity;
     private readonly ILogger logger;
-    private readonly CatchUp catchUp = new();
+    private readonly CatchUp catchUp;
+    private readonly Repairs repairs;
 
-    public MemberKeeper(RaftCore core, ITransport transport, PeerIdentity identity, ILogger logger, Action<Action> post, Func<SlotSet> slots, Func<uint> level)
+    public MemberKeeper(StepState state, Func<uint> level)
     {
-        (this.core, this.identity, this.logger) = (core, identity, logger);
+        (this.state, core, identity, logger) = (state, state.Core, state.Identity, state.Logger);
         var pace = new NoticePace();
-        Lost = new LostMembers(core, transport, identity, pace, () => Peers!.Connect());
-        Peers = new KnownPeers(core, transport, identity, Lost, post);
-        Own = new OwnStanding(core, transport, identity, Peers, pace);
-        Joins = new Joins(core, identity, Peers, slots, level);
+        Lost = new LostMembers(core, state.Transport, identity, pace, () => Peers!.Connect());
+        Peers = new KnownPeers(core, state.Transport, identity, Lost, state.Post);
+        Own = new OwnStanding(core, state.Transport, identity, Peers, pace);
+        Joins = new Joins(core, identity, Peers, () => state.IsLoading ? new SlotSet() : state.Store.ServedSlots(), level);
         Removal = new MemberRemoval(core, identity, Peers, Lost, logger);
+        Silences = new Silences(core);
+        Maintenance = new Maintenance(state);
+        catchUp = new CatchUp(core);
+        repairs = new Repairs(state, Silences, catchUp);
     }
 
     /// <summary>Whether this node may take part.</summary>
@@ -41,10 +48,21 @@ internal sealed class MemberKeeper
     /// <summary>The removal under way.</summary>
     public MemberRemoval Removal { get; }
 
+    /// <summary>How long each member has been silent.</summary>
+    public Silences Silences { get; }
+
+    /// <summary>Whether an operator holds repairs.</summary>
+    public Maintenance Maintenance { get; }
+
+    /// <summary>True if the configuration may have a size, spares and zones. Earlier versions cannot read those.</summary>
+    private bool MakesRepairs => !state.IsLoading && state.Store.FeatureLevel >= FeatureLevels.Fifth;
+
     /// <summary>Handles a change of the configuration in force.</summary>
     public void ConfigurationChanged()
     {
         Peers.Connect();
+        Silences.ConfigurationChanged();
+        catchUp.Restart();
         if (core.Configuration.Members.Length > 0) logger.ConfigurationChanged(core.Configuration, core.ConfigurationIndex); // otherwise the configuration is not known yet
     }
 
@@ -52,6 +70,7 @@ internal sealed class MemberKeeper
     public void StartLeading()
     {
         catchUp.Restart();
+        repairs.StartLeading();
         Lost.Clear();
     }
 
@@ -59,6 +78,7 @@ internal sealed class MemberKeeper
     public void StopLeading(Refusal refusal)
     {
         Joins.StopLeading(refusal);
+        Maintenance.Continue(isLeader: false);
         Lost.Clear();
         Removal.End(whyNot: new Refusal(
             RefusalCode.LeadershipLost, "leadership changed while the member was being removed. /cluster tells whether it is still a member. If it is, try again"));
@@ -71,30 +91,70 @@ internal sealed class MemberKeeper
         Own.Tick(tick);
         Removal.Tick(tick);
         Joins.Tick(tick);
+        Silences.Tick(tick);
         if (Own.IsMute) Own.TellMembers(tick);
         if (core.Role != Role.Leader) return;
         Lost.Tick(tick);
+        Maintenance.Continue(isLeader: true);
+        catchUp.Tick(tick);
         if (!core.HasCommittedInTerm || core.IsConfigurationChanging || !core.TakesProposals) return;
         if (Own.NotServing is not null) return; // this address may be another shard's: it must stay new, and nobody may join here
-        _ = Lost.Replace() || Promote(tick) || Joins.AdmitNext() || CorrectOwnAddress();
+        _ = Lost.Replace() || Promote() || Joins.AdmitNext(MakesRepairs) || CorrectOwnAddress()
+            || (MakesRepairs && (RecordZone() || RaiseSize() || EndMaintenance() || Repair()));
     }
 
-    /// <summary>Makes a learner a voter if it keeps up. If it replaces a member (with the same raft address), the same change removes that one.</summary>
-    private bool Promote(long tick)
+    /// <summary>
+    /// Makes a learner a voter if it keeps up. If it has the raft address of a voter, the same change removes that one. Only then does a
+    /// spare get its vote here.
+    /// </summary>
+    private bool Promote()
     {
         Configuration present = core.Configuration;
-        foreach (NodeId learner in present.Learners)
+        foreach (NodeId id in present.Learners)
         {
-            if (Lost.Contains(learner) || core.FindFollower(learner) is not { } status) continue;
-            if (!catchUp.IsCaughtUp(status, core.LastIndex, tick, core.MaxElectionTicks)) continue;
-            string address = present.Find(learner)!.RaftAddress;
-            IEnumerable<NodeId> staying = present.Voters.Where(v => present.Find(v)!.RaftAddress != address);
-            if (core.ProposeConfiguration(present.ChangeVoters([.. staying, learner])) == 0) return false;
-            logger.Promotes(learner);
+            if (Lost.Contains(id) || !catchUp.IsCaughtUp(id)) continue;
+            Member learner = present.Find(id)!;
+            NodeId[] staying = [.. present.Voters.Where(v => present.Find(v)!.RaftAddress != learner.RaftAddress)];
+            if (learner.IsSpare && staying.Length == present.Voters.Length) continue;
+            Configuration next = present.ChangeVoters([.. staying, id]);
+            if (core.ProposeConfiguration(MakesRepairs ? WithRaisedSize(next) : next) == 0) return false;
+            logger.Promotes(id);
             return true;
         }
 
         return false;
+    }
+
+    /// <summary>Returns the configuration with a larger size if more of its voters are heard together.</summary>
+    private Configuration WithRaisedSize(Configuration next)
+    {
+        int heard = 0;
+        foreach (NodeId voter in next.Voters) heard += core.Hears(voter) ? 1 : 0;
+        return heard >= next.Size + 2 ? next.WithSize(heard) : next;
+    }
+
+    private bool RaiseSize() =>
+        WithRaisedSize(core.Configuration) is var next && next.Size != core.Configuration.Size && core.ProposeConfiguration(next) != 0;
+
+    /// <summary>Writes the zone that a member's process states into the configuration. Its zone must be known when it is dead.</summary>
+    private bool RecordZone()
+    {
+        foreach (Member member in core.Configuration.Members)
+        {
+            if (Peers.WithPresentZone(member) is var stated && stated.Zone != member.Zone)
+                return core.ProposeConfiguration(core.Configuration.WithLearnerOrAddresses(stated)) != 0;
+        }
+
+        return false;
+    }
+
+    private bool EndMaintenance() => Maintenance.IsOver && core.ProposeConfiguration(core.Configuration.WithHold(0)) != 0;
+
+    private bool Repair()
+    {
+        if (repairs.Next() is not { } repair || core.ProposeConfiguration(repair.Next) == 0) return false;
+        logger.Repairs(repair.Reason);
+        return true;
     }
 
     /// <summary>
@@ -104,6 +164,7 @@ internal sealed class MemberKeeper
     {
         if (core.Configuration.Find(identity.Node) is not { } own) return false;
         if (own.RaftAddress == identity.RaftAddress && own.ApiAddress == identity.ApiAddress) return false;
-        return core.ProposeConfiguration(core.Configuration.WithLearnerOrAddresses(new Member(identity.Node, identity.RaftAddress, identity.ApiAddress))) != 0;
+        Member moved = own with { RaftAddress = identity.RaftAddress, ApiAddress = identity.ApiAddress };
+        return core.ProposeConfiguration(core.Configuration.WithLearnerOrAddresses(moved)) != 0;
     }
 }

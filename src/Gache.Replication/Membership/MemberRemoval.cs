@@ -26,19 +26,21 @@ internal sealed class MemberRemoval(RaftCore core, PeerIdentity identity, KnownP
         Member? member = present.Find(node);
         if (removal is not null || !core.HasCommittedInTerm || core.IsConfigurationChanging || !core.TakesProposals) answer.SetResult(MemberAnswer.ChangeUnderWay);
         else if (member is null && present.Removed.Contains(node)) answer.SetResult(MemberAnswer.Done($"node {node} was already removed"));
-        else if (member is null) answer.SetResult(MemberAnswer.No(MemberRefusal.UnknownNode, $"node {node} is not a member of shard {identity.Shard}"));
+        else if (member is null && !present.Dropped.Contains(node))
+            answer.SetResult(MemberAnswer.No(MemberRefusal.UnknownNode, $"node {node} is not a member of shard {identity.Shard}"));
         else if (present.IsVoter(node) && present.Voters.Length == 1) answer.SetResult(MemberAnswer.No(MemberRefusal.LastVoter, $"node {node} is the only voter of shard {identity.Shard}. Without it, the shard's data would be lost"));
         else if (present.IsVoter(node) && !WouldHaveQuorum(present.Voters.Where(v => v != node))) answer.SetResult(MemberAnswer.Not(NoQuorumLeft));
         else
         {
-            Configuration next = present.IsLearner(node) ? present.WithoutLearner(node) : present.ChangeVoters([.. present.Voters.Where(v => v != node)]);
+            Configuration next = present.IsVoter(node) ? present.ChangeVoters(present.Voters.Remove(node)) : present.WithoutLearner(node);
+            if (member is not null && next.Members.Length < next.Size) next = next.WithSize(next.Members.Length); // spares may fill the place
             if (core.ProposeConfiguration(next.WithRemoved(node)) == 0)
             {
                 answer.SetResult(MemberAnswer.ChangeUnderWay);
                 return;
             }
 
-            lost.NoteRemoval(member);
+            if (member is not null) lost.NoteRemoval(member);
             removal = (node, answer, tick + DeadlineTicks);
             logger.Removes(node);
         }

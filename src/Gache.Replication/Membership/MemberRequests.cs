@@ -10,7 +10,7 @@ namespace Gache.Replication.Membership;
 internal sealed class MemberRequests(StepState state, MemberKeeper members, LeadershipTransfer transfer, LevelSwitch levels)
 {
     private readonly ConcurrentQueue<(JoinRequest Request, TaskCompletionSource<JoinAnswer> Answer)> joins = new();
-    private readonly ConcurrentQueue<(NodeId Node, bool IsRemoval, TaskCompletionSource<MemberAnswer> Answer)> wishes = new();
+    private readonly ConcurrentQueue<Wish> wishes = new();
     private readonly ConcurrentQueue<TaskCompletionSource<LevelAnswer>> upgrades = new();
 
     /// <summary>Queues a request to join. Wake the step after this call.</summary>
@@ -21,13 +21,14 @@ internal sealed class MemberRequests(StepState state, MemberKeeper members, Lead
         return answer.Task;
     }
 
-    /// <summary>Queues an operator's wish: to remove a member, or to hand leadership to it. Wake the step after this call.</summary>
-    public Task<MemberAnswer> Wish(NodeId node, bool isRemoval)
-    {
-        var answer = new TaskCompletionSource<MemberAnswer>(TaskCreationOptions.RunContinuationsAsynchronously);
-        wishes.Enqueue((node, isRemoval, answer));
-        return answer.Task;
-    }
+    /// <summary>Queues an operator's wish to remove a member. Wake the step after this call.</summary>
+    public Task<MemberAnswer> Remove(NodeId node) => Queue(answer => members.Removal.Begin(node, answer, state.NowTick));
+
+    /// <summary>Queues an operator's wish to hand leadership to a member. Wake the step after this call.</summary>
+    public Task<MemberAnswer> Transfer(NodeId node) => Queue(answer => transfer.Begin(node, answer));
+
+    /// <summary>Queues an operator's wish to hold repairs. Wake the step after this call.</summary>
+    public Task<MemberAnswer> HoldRepairs(TimeSpan time) => Queue(answer => members.Maintenance.Begin(time, answer));
 
     /// <summary>Queues an operator's wish to raise the feature level. Wake the step after this call.</summary>
     public Task<LevelAnswer> Upgrade()
@@ -53,12 +54,11 @@ internal sealed class MemberRequests(StepState state, MemberKeeper members, Lead
             else members.Joins.Begin(join.Request, join.Answer, state.NowTick);
         }
 
-        while (wishes.TryDequeue(out (NodeId Node, bool IsRemoval, TaskCompletionSource<MemberAnswer> Answer) wish))
+        while (wishes.TryDequeue(out Wish? wish))
         {
             if (state.IsStopping) wish.Answer.SetResult(MemberAnswer.Not(Refusals.ShuttingDown));
             else if (!state.IsLeader) wish.Answer.SetResult(MemberAnswer.Not(Refusals.NotLeading(state)));
-            else if (wish.IsRemoval) members.Removal.Begin(wish.Node, wish.Answer, state.NowTick);
-            else transfer.Begin(wish.Node, wish.Answer);
+            else wish.Begin(wish.Answer);
         }
 
         while (upgrades.TryDequeue(out TaskCompletionSource<LevelAnswer>? upgrade))
@@ -73,10 +73,17 @@ internal sealed class MemberRequests(StepState state, MemberKeeper members, Lead
     public void RefuseAll()
     {
         transfer.End(MemberAnswer.Not(Refusals.ShuttingDown));
-        while (wishes.TryDequeue(out (NodeId Node, bool IsRemoval, TaskCompletionSource<MemberAnswer> Answer) wish)) wish.Answer.SetResult(MemberAnswer.Not(Refusals.ShuttingDown));
+        while (wishes.TryDequeue(out Wish? wish)) wish.Answer.SetResult(MemberAnswer.Not(Refusals.ShuttingDown));
         while (upgrades.TryDequeue(out TaskCompletionSource<LevelAnswer>? upgrade)) upgrade.SetResult(LevelAnswer.Not(Refusals.ShuttingDown));
         while (joins.TryDequeue(out (JoinRequest Request, TaskCompletionSource<JoinAnswer> Answer) join))
             join.Answer.SetResult(new JoinAnswer(Refusals.ShuttingDown, JoinRefusal.None, Refusals.ShuttingDown.Detail));
+    }
+
+    private Task<MemberAnswer> Queue(Action<TaskCompletionSource<MemberAnswer>> begin)
+    {
+        var answer = new TaskCompletionSource<MemberAnswer>(TaskCreationOptions.RunContinuationsAsynchronously);
+        wishes.Enqueue(new Wish(begin, answer));
+        return answer.Task;
     }
 
     /// <summary>Returns true if the joiner was sent here by mistake: its folder is empty, and it was started for slots that this shard does not have.
@@ -86,4 +93,6 @@ internal sealed class MemberRequests(StepState state, MemberKeeper members, Lead
 
     private string OtherSlots(JoinRequest request) =>
         $"shard {state.Identity.Shard} has slots {state.Store.ServedSlots()}, but the joining node was started with --cluster-slot {request.Slots}. Give --raft-join the address of a node of the right shard";
+
+    private sealed record Wish(Action<TaskCompletionSource<MemberAnswer>> Begin, TaskCompletionSource<MemberAnswer> Answer);
 }

@@ -81,15 +81,14 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
     /// Raises an alarm, because a node says that this one was replaced, and is no member as far as this one knows. A person must decide that. No data
     /// is set aside.
     /// </summary>
-    public void HearStranger(NodeId from)
-    {
-        string at = peers.Find(from) is { } known ? $" at {known.ApiAddress}" : "";
-        unconfirmed = new Alarm(
-            AlarmCode.UnconfirmedReplacement,
-            $"node {from}{at} says that this node was replaced in shard {identity.Shard}. "
-            + $"But as far as this node knows, node {from} is not a member. "
-            + $"If node {from} is right, move this data folder away and start this node with --raft-join to join again");
-    }
+    public void HearStranger(NodeId from) => unconfirmed = Unconfirmed(from, peers.Find(from)?.ApiAddress, identity.Shard);
+
+    /// <summary>Returns that alarm.</summary>
+    public static Alarm Unconfirmed(NodeId from, string? apiAddress, ShardId shard) => new(
+        AlarmCode.UnconfirmedReplacement,
+        $"node {from}{(apiAddress is null ? "" : $" at {apiAddress}")} says that this node was replaced in shard {shard}. "
+        + $"But as far as this node knows, node {from} is not a member. "
+        + $"If node {from} is right, move this data folder away and start this node with --raft-join to join again");
 
     /// <summary>Tells all members why this node is silent. The leader may have changed, and the new one must replace this node as well.</summary>
     public void TellMembers(long tick)

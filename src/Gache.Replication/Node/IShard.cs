@@ -103,6 +103,9 @@ public interface IShard
     /// <summary>Transfers leadership to another member; see <see cref="Replica.TransferLeadershipAsync"/>.</summary>
     Task<MemberAnswer> TransferLeadershipAsync(NodeId to);
 
+    /// <summary>Holds the replacement of silent members for a time; see <see cref="Replica.HoldRepairsAsync"/>.</summary>
+    Task<MemberAnswer> HoldRepairsAsync(TimeSpan time);
+
     /// <summary>Lets the shard use all commands that this version knows; see <see cref="Replica.UpgradeAsync"/>.</summary>
     Task<LevelAnswer> UpgradeAsync();
 }

@@ -1,5 +1,6 @@
 using Gache.Raft.Messages;
 using Gache.Replication.Health;
+using Gache.Replication.Membership;
 using Gache.Replication.Space;
 
 namespace Gache.Replication.Transport;
@@ -23,6 +24,9 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
 
     /// <summary>The space that a leader's heartbeats carry.</summary>
     public ShardSpace Space { get; set; }
+
+    /// <summary>The attendance that a leader's heartbeats carry.</summary>
+    public Attendance Attendance { get; set; }
 
     /// <summary>The report that a follower's answers carry.</summary>
     public MemberReport Report { get; set; }
@@ -73,6 +77,7 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
             ShardCommitIndex = isFromLeader ? ShardCommitIndex : 0,
             Condition = message.Kind == MessageKind.Heartbeat ? Condition : default,
             Space = message.Kind == MessageKind.Heartbeat ? Space : default,
+            Attendance = message.Kind == MessageKind.Heartbeat ? Attendance : default,
             Report = isAnswer ? Report : default,
         });
     }

@@ -13,6 +13,9 @@ namespace Gache.Replication.Transport;
 /// <param name="ApiAddress">The node's advertised API address.</param>
 public sealed record PeerIdentity(NodeId Node, ShardId Shard, ClusterId Cluster, ulong Nonce, string RaftAddress, string ApiAddress)
 {
+    /// <summary>The most characters of a <see cref="Zone"/>.</summary>
+    public const int MaxZoneLength = 63;
+
     /// <summary>
     /// The latest commands that the node can apply (<see cref="FeatureLevels"/>). It is sent as the newest version of the peer protocol that the node
     /// speaks.
@@ -27,6 +30,12 @@ public sealed record PeerIdentity(NodeId Node, ShardId Shard, ClusterId Cluster,
 
     /// <summary>The node's options that must be equal at all members.</summary>
     public SharedOptions Options { get; init; } = SharedOptions.None;
+
+    /// <summary>The zone that the node was given, in lower case; empty for none.</summary>
+    public string Zone { get; init; } = "";
+
+    /// <summary>True if the node joins as a spare.</summary>
+    public bool IsSpare { get; init; }
 
     /// <summary>Returns true if the node can read a message.</summary>
     public bool Knows(PeerMessage message) => message switch

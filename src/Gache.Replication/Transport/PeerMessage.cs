@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Raft.Messages;
 using Gache.Replication.Health;
+using Gache.Replication.Membership;
 using Gache.Replication.Space;
 
 namespace Gache.Replication.Transport;
@@ -39,6 +40,9 @@ public sealed record CoreMessage : PeerMessage
 
     /// <summary>The space of the shard; set in a leader's heartbeats.</summary>
     public ShardSpace Space { get; init; }
+
+    /// <summary>The members that the leader hears; set in its heartbeats.</summary>
+    public Attendance Attendance { get; init; }
 
     /// <summary>The report of a follower; set in its answers.</summary>
     public MemberReport Report { get; init; }

@@ -28,11 +28,14 @@ internal static class NodeStart
             RaftAddress = options.AdvertisedRaft?.ToString(),
             ApiAddress = options.AdvertisedApi.ToString(),
             JoinAddresses = [.. options.RaftJoin.Select(address => address.ToString())],
+            IsSpare = options.IsSpare,
+            Zone = options.Zone,
             RoutesOnly = ClusterPart.RoutesOnly(options),
             Slots = options.ClusterSlots,
             Replica = memory.Replica with
             {
                 RequestTimeout = options.RequestTimeout,
+                ReplaceAfter = options.ReplaceAfter,
                 Settings = settings,
                 MaxGroupBytes = memory.LargeCommandHeapBytes,
                 Evict = options.Evict,

@@ -51,6 +51,15 @@ internal abstract record GivenOptions
     /// <summary>The least time for which a leader may be silent before an election begins.</summary>
     public TimeSpan ElectionTimeout { get; set; } = OptionTable.DefaultElectionTimeout;
 
+    /// <summary>True if the node joins as a spare.</summary>
+    public bool IsSpare { get; set; }
+
+    /// <summary>The node's zone, in lower case; empty if its host is its zone.</summary>
+    public string Zone { get; set; } = "";
+
+    /// <summary>How long a member may be silent before it is replaced; zero for never.</summary>
+    public TimeSpan ReplaceAfter { get; set; } = TimeSpan.FromMinutes(2);
+
     /// <summary>The password of <c>--requirepass</c>; null if the option was not given.</summary>
     public Passwords? Passwords { get; set; }
 

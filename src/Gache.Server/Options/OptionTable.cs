@@ -55,6 +55,13 @@ internal static class OptionTable
             "API addresses of nodes of the shard to join; one DNS name may stand for several. This node asks until one of them accepts it. "
             + "If all nodes have the same list, the node that advertises the first address founds the shard, after all others have said that their folders are empty",
             OptionValues.RaftJoin) { MayRepeat = true },
+        new("spare", null, "off", "joins without a vote: the node keeps a copy and serves clients, and takes the place of a dead voter",
+            OptionValues.Spare),
+        new("zone", "NAME", "the node's host", "the rack or data centre of this node; a spare of a dead voter's zone is preferred",
+            OptionValues.Zone),
+        new("replace-after", "TIME", "2m",
+            "a member that is silent for this long is replaced, if a successor or a spare is up to date; 0 for never, or at least 1s",
+            OptionValues.ReplaceAfter),
         new("cluster-port", "PORT", "9000 with the options below, else none", "port at which the nodes of all shards reach each other; members of one shard find each other's port by themselves", OptionValues.ClusterPort),
         new("cluster-slot", "SLOTS", "0-16383 for a first node",
             "slots of a new shard, as in 0-5000, or none; with --raft-join the slots that the joined shard should have. Ignored unless the data folder is empty",

@@ -4,6 +4,7 @@ using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Replication.Transport;
 using Gache.Store;
 using Gache.Store.Eviction;
 using Gache.Store.Slots;
@@ -101,6 +102,24 @@ internal static class OptionValues
     {
         if (!TryPort(value, out int port)) return value.Contains(':') ? $"{PortForm}; see --listen and --sentinel-advertise" : PortForm;
         draft.SentinelPort = port;
+        return null;
+    }
+
+    public static string? Spare(OptionsDraft draft, string value) => Switch(value, isOn => draft.IsSpare = isOn);
+
+    public static string? Zone(OptionsDraft draft, string value)
+    {
+        if (value.Length is 0 or > PeerIdentity.MaxZoneLength || !value.All(c => char.IsAsciiLetterOrDigit(c) || "-_.:/".Contains(c)))
+            return $"use one name of 1 to {PeerIdentity.MaxZoneLength} ASCII letters, digits and - _ . : /, as in eu-west-1a";
+        draft.Zone = value.ToLowerInvariant();
+        return null;
+    }
+
+    public static string? ReplaceAfter(OptionsDraft draft, string value)
+    {
+        if (!Duration.TryParse(value, out TimeSpan time) || time.TotalSeconds is > 0 and < 1)
+            return "use 0 for never, or a time of at least 1s, as in 2m";
+        draft.ReplaceAfter = time;
         return null;
     }
 

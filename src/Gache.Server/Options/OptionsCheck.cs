@@ -21,6 +21,7 @@ internal static class OptionsCheck
             return "both --requirepass and --requirepass-file are given, as options or variables: keep one; the file takes two passwords";
         if (draft.RaftJoin.Count > 0 && draft.RaftAddress is null)
             return "--raft-join needs --raft-addr: the members must be able to reach this node";
+        if (draft.IsSpare && draft.RaftJoin.Count == 0) return "--spare needs --raft-join: a spare joins a shard, and founds none";
         if (draft.RaftAddress is { } raft && !LetsOthersIn(draft) && !HostNames.IsLoopback(raft.Host))
         {
             return $"--raft-addr {raft} is not loopback: anybody who reaches it could read and write everything; "

@@ -87,6 +87,12 @@ internal sealed class Seat(Room room, string name) : IBackground
     /// <summary>The level of commands that its program can apply, from the next start on.</summary>
     public uint KnownLevel { get; set; } = FeatureLevels.Latest;
 
+    /// <summary>Its <c>--zone</c>, from the next start on.</summary>
+    public string Zone { get; set; } = "";
+
+    /// <summary>Whether it joins as a spare.</summary>
+    public bool IsSpare { get; set; }
+
     /// <summary>The level of commands that its store allows.</summary>
     public uint FeatureLevel => start!.Store.FeatureLevel;
 
@@ -108,7 +114,10 @@ internal sealed class Seat(Room room, string name) : IBackground
     /// <returns>The member's answer.</returns>
     public Task<JoinAnswer> AskToJoin(Seat member)
     {
-        Identity = new PeerIdentity(NodeId.New(room.Random), default, default, room.NextNonce(), RaftAddress, ApiAddress) { FeatureLevel = KnownLevel };
+        Identity = new PeerIdentity(NodeId.New(room.Random), default, default, room.NextNonce(), RaftAddress, ApiAddress)
+        {
+            FeatureLevel = KnownLevel, IsSpare = IsSpare,
+        };
         return member.Replica.JoinAsync(new JoinRequest(RaftAddress, Node, ApiAddress, default, default));
     }
 
@@ -125,7 +134,10 @@ internal sealed class Seat(Room room, string name) : IBackground
     public void Start()
     {
         FolderIdentity who = Data.ReadIdentity() ?? throw new InvalidOperationException($"the folder of {name} names no shard");
-        Identity = new PeerIdentity(who.Node, who.Shard, who.Cluster, room.NextNonce(), RaftAddress, ApiAddress) { FeatureLevel = KnownLevel };
+        Identity = new PeerIdentity(who.Node, who.Shard, who.Cluster, room.NextNonce(), RaftAddress, ApiAddress)
+        {
+            FeatureLevel = KnownLevel, Zone = Zone, IsSpare = IsSpare,
+        };
         End = null;
         start = ReplicaStart.OpenOrStaySilent(Disk, Data, who, Room.LogSizes, Room.CoreSizes, room.Random);
         Replica = new Replica(new ReplicaParts

@@ -5,6 +5,7 @@ using Gache.Replication;
 using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Transport;
+using Gache.Store.Commands;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Life.Bootstrap;
@@ -162,6 +163,12 @@ internal sealed class ShardSeeker
                     continue;
                 }
 
+                if (options.IsSpare && !member.Shard.IsNone && member.FeatureLevel < FeatureLevels.Fifth)
+                {
+                    words += $"{JoinRequest.NoSpares}; "; // a leader of an earlier version would give it a vote
+                    continue;
+                }
+
                 JoinAnswer? answer = await options.JoinClient.AskAsync(address, request, stop).ConfigureAwait(false);
                 if (answer is { Refusal: null, Verdict: JoinRefusal.None })
                 {
@@ -244,6 +251,7 @@ internal sealed class ShardSeeker
     /// <summary>Returns why this node must not found a shard, whatever the others say about their folders; null if it may.</summary>
     private string? Veto() =>
         SignOfShard
+            ?? (options.IsSpare ? "it is a --spare; put a voter first in --raft-join" : null)
             ?? (consent is { } given
                 ? $"this node agreed that node {given.Founder} at {given.ApiAddress} founds shard {given.Shard}"
                 : null);

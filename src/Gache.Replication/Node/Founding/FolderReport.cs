@@ -81,6 +81,9 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
     /// </summary>
     public ulong LastIndex { get; init; }
 
+    /// <summary>The feature level of the node's shard; 0 without a shard, or from an earlier version.</summary>
+    public uint FeatureLevel { get; init; }
+
     /// <summary>Returns true if the node's shard takes no more writes because another one, which it was recovered from, continues.</summary>
     internal bool HasGivenWayTo(ShardId old) => Stopped is not null && (StoppedFor.IsNone || StoppedFor == old);
 

@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Messages;
 using Gache.Replication.Health;
+using Gache.Replication.Membership;
 using Gache.Replication.Space;
 
 namespace Gache.Replication.Transport.Wire;
@@ -27,7 +28,7 @@ internal static class CoreMessageBody
     public static void Write(ByteWriter writer, CoreMessage core)
     {
         Message message = core.Message;
-        MemberReport report = message.Kind == MessageKind.Heartbeat ? InPlaceOfReport(core.Space) : core.Report;
+        MemberReport report = message.Kind == MessageKind.Heartbeat ? InPlaceOfReport(core.Space, core.Attendance) : core.Report;
         writer.WriteByte((byte)message.Kind);
         writer.WriteByte((byte)((message.IsRejected ? Bits.Rejected : Bits.None) | (message.IsTransfer ? Bits.Transfer : Bits.None)
             | (report.IsSpaceLow ? Bits.SpaceLow : Bits.None)));
@@ -101,14 +102,15 @@ internal static class CoreMessageBody
             ShardCommitIndex = shardCommit,
             Condition = isLeadersBeat ? (LeaderCondition)(byte)logTerm : LeaderCondition.Serves,
             Space = isLeadersBeat ? new ShardSpace(report.MaxMemoryBytes, report.AppliedIndex != 0, report.IsSpaceLow) : default,
+            Attendance = isLeadersBeat ? new Attendance(report.ChecksumIndex, (ulong)report.Checksum) : default,
             Report = isLeadersBeat ? default : report,
         };
         return true;
     }
 
     /// <summary>A heartbeat has no report, and earlier versions ignore that place in it.</summary>
-    private static MemberReport InPlaceOfReport(ShardSpace space) =>
-        new(AppliedIndex: space.IsMemoryFull ? 1UL : 0, ChecksumIndex: 0, Checksum: 0, space.LimitBytes, space.IsDiskLow);
+    private static MemberReport InPlaceOfReport(ShardSpace space, Attendance attendance) =>
+        new(AppliedIndex: space.IsMemoryFull ? 1UL : 0, attendance.ConfigurationIndex, attendance.Heard, space.LimitBytes, space.IsDiskLow);
 
     private static bool HasReport(MessageKind kind) => kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;
 

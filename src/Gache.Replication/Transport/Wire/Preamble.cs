@@ -80,6 +80,8 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         writer.WriteBoolean(identity.KnowsSpeedTests); // earlier versions end before one of these bytes, and ignore the rest
         writer.WriteBoolean(identity.KnowsReadIndex);
         writer.WriteText(identity.Options.Text);
+        writer.WriteText(identity.Zone);
+        writer.WriteBoolean(identity.IsSpare);
     }
 
     internal static PeerIdentity? ReadIdentity(ref ByteReader reader, ushort maxVersion)
@@ -93,6 +95,9 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         bool knowsSpeedTests = reader.Remaining > 0 && reader.ReadBoolean();
         bool knowsReadIndex = reader.Remaining > 0 && reader.ReadBoolean();
         ReadOnlySpan<byte> options = reader.Remaining > 0 ? reader.ReadBlob() : default;
+        ReadOnlySpan<byte> zone = reader.Remaining > 0 ? reader.ReadBlob() : default;
+        bool isSpare = reader.Remaining > 0 && reader.ReadBoolean();
+        if (zone.Length > PeerIdentity.MaxZoneLength || zone.ContainsAnyExceptInRange((byte)'!', (byte)'~')) return null;
         if (!reader.IsValid || node.IsNone || raftAddress.Length > MaxAddressBytes || apiAddress.Length > MaxAddressBytes) return null;
         return new PeerIdentity(node, shard, cluster, nonce, Encoding.UTF8.GetString(raftAddress), Encoding.UTF8.GetString(apiAddress))
         {
@@ -100,6 +105,8 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
             KnowsSpeedTests = knowsSpeedTests,
             KnowsReadIndex = knowsReadIndex,
             Options = new SharedOptions(Encoding.UTF8.GetString(options)),
+            Zone = Encoding.UTF8.GetString(zone),
+            IsSpare = isSpare,
         };
     }
 }

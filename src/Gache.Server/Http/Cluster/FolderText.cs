@@ -28,6 +28,7 @@ internal static class FolderText
                 if (report.Conflict is { } conflict) json.WriteString("conflict", conflict);
                 json.WriteNumber("lastTerm", report.LastTerm);
                 json.WriteNumber("lastIndex", report.LastIndex);
+                if (report.FeatureLevel != 0) json.WriteNumber("featureLevel", report.FeatureLevel);
                 if (report.Clock != default) json.WriteString("clock", report.Clock);
                 if (report.Members.Count > 0)
                 {
@@ -82,6 +83,7 @@ internal static class FolderText
             Up = TimeSpan.FromMilliseconds(Math.Min(Number(root, "up"), long.MaxValue / TimeSpan.TicksPerMillisecond)),
             IsLeaderHeard = IsTrue(root, "leader"), IsSilent = IsTrue(root, "silent"),
             Conflict = Text(root, "conflict"), LastTerm = Number(root, "lastTerm"), LastIndex = Number(root, "lastIndex"),
+            FeatureLevel = (uint)Math.Min(Number(root, "featureLevel"), uint.MaxValue),
             Succeeds = root.TryGetProperty("succeeds", out JsonElement old) ? ReadSucceeded(old) : [],
             Recovers = root.TryGetProperty("recovers", out JsonElement claim) ? ReadClaim(claim) : null,
             Outlived = root.TryGetProperty("outlived", out JsonElement outlived) && outlived.ValueKind == JsonValueKind.Array ? [.. outlived.EnumerateArray().Select(ReadShard).Where(one => !one.IsNone)] : [],

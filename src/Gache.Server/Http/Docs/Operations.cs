@@ -578,6 +578,7 @@ internal static class Operations
         new("first", "string", "the node that is first in its --raft-join"), new("objection", "string", "why nobody may found a shard"), new("consent", "object", "the founding that it agreed to"),
         new("process", "string", "a random number of its process; two processes with the same node id run from copies of one folder"), new("up", "integer", "for how many milliseconds that process runs"), new("leader", "boolean", "whether it hears a leader of its shard"),
         new("lastTerm", "integer", "the term of the last entry of its log"), new("lastIndex", "integer", "the index of the last entry of its log"),
+        new("featureLevel", "integer", "the feature level of its shard"),
         new("succeeds", "array", "the shards that its own shard was recovered from"), new("recovers", "object", "the shard that it is about to recover"),
         new("succeededBy", "object", "the shard that replaced its own: it neither votes nor serves"), new("leaderTimes", "array", "when it heard a leader: each time has since and last"),
         new("clock", "string", "its time"), new("silent", "boolean", "true if it lost data, and takes no part until it is replaced"),
