@@ -54,6 +54,8 @@ public class PlantedFaultsTests
             : fault == PlantedFault.ChangeDuringReadMissed ? RedisSeedsTests.OfCaches with { Planted = fault }
             : fault == PlantedFault.RehearsalTakesWholeBatch ? FairnessSeedsTests.Options with { Planted = fault }
             : fault == PlantedFault.EventOvertakesDerived ? RedisSeedsTests.OfNotifications with { Planted = fault }
+            : fault is PlantedFault.RemovedBeforeSuccessorCaughtUp or PlantedFault.RemovedWithoutSuccessor
+            ? HealingSeedsTests.Options with { Planted = fault }
             : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
             : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
         if (SeedVariables.One is ulong one)

@@ -50,6 +50,7 @@ public sealed class World
     private readonly SlotEchoes? echoes;
     private readonly ForeignCluster? foreigners;
     private readonly Disasters? disasters;
+    private readonly Deaths? deaths;
     private readonly Nemesis nemesis;
     private Violation? violation;
     private int machinesMade;
@@ -79,6 +80,7 @@ public sealed class World
         if (IsCluster) foreigners = new ForeignCluster(this, random.Fork());
         ServerPart = this.options.ServerPart?.Invoke(this, random.Fork());
         if (IsCluster && this.options.HasDisasters) disasters = new Disasters(this, random.Fork(), this.options.Workload);
+        if (HasDeaths) deaths = new Deaths(this, random.Fork());
         Network.Sent = SeeSent;
     }
 
@@ -102,6 +104,9 @@ public sealed class World
 
     /// <inheritdoc cref="WorldOptions.Events"/>
     internal KeyEvents KeyEvents => options.Events;
+
+    /// <inheritdoc cref="WorldOptions.HasDeaths"/>
+    internal bool HasDeaths => options.HasDeaths;
 
     /// <inheritdoc cref="WorldOptions.FollowersRead"/>
     internal bool FollowersRead => options.FollowersRead;
@@ -161,6 +166,7 @@ public sealed class World
             Scans = scanners.Sum(scanner => scanner.Scans),
             LoadedIn = LoadedIn, ReadsAtFollowers = ReadsAtFollowers,
             Judged = ServerPart?.Judged ?? 0,
+            Deaths = deaths?.Count ?? 0,
         };
     }
 
@@ -253,8 +259,8 @@ public sealed class World
     private void FollowAdvice()
     {
         foreach (Machine machine in Machines.Where(machine => machine.HasOldFolder
-            && machine.Run?.Replica is { } replica
-            && replica.Status.Has(AlarmCode.UnconfirmedReplacement)))
+            && machine.Run?.Shard is { } node
+            && node.Status.Has(AlarmCode.UnconfirmedReplacement)))
         {
             machine.LosePower();
             machine.Wipe();
@@ -295,6 +301,7 @@ public sealed class World
         new UpgradeOperator(this, random.Fork()).Begin();
         nemesis.Begin();
         disasters?.Begin();
+        deaths?.Begin();
         RunFor(options.Duration);
         nemesis.StopAndHeal();
         IsHealed = true;

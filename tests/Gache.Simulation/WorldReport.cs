@@ -31,6 +31,9 @@ public sealed record WorldReport(
     IReadOnlyDictionary<FaultKind, int> Faults,
     IReadOnlyCollection<string> Trace)
 {
+    /// <summary>The number of machines that died for good, or for long.</summary>
+    public int Deaths { get; init; }
+
     /// <summary>The number of changes that watches reported.</summary>
     public int Watched { get; init; }
 

@@ -56,7 +56,7 @@ internal sealed class SimulatedJoins(World world, SimulatedNode own) : IJoinClie
         if (cancel.IsCancellationRequested) return Task.FromCanceled<T?>(cancel);
         var result = new TaskCompletionSource<T?>();
         SimulatedEvent deadline = from.Process.After(timeout, () => result.TrySetResult(null));
-        Machine to = world.Machines.First(machine => machine.ApiAddress == address);
+        if (world.Machines.Find(machine => machine.ApiAddress == address) is not { } to) return result.Task; // it is dead for good
         Carry(from.Machine, to, () =>
         {
             if (to is { IsUp: true, Run: { Shard: not null } there }) there.Run(() => handle(there, Answer));

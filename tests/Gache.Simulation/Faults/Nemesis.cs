@@ -71,6 +71,9 @@ internal sealed class Nemesis
     /// <summary>How often each kind happened.</summary>
     public IReadOnlyDictionary<FaultKind, int> Counts => counts;
 
+    /// <summary>True while the world must have no new faults.</summary>
+    public bool IsQuiet => world.Scheduler.Now < quietUntil;
+
     /// <summary>Starts to cause faults.</summary>
     public void Begin()
     {

@@ -44,6 +44,7 @@ internal sealed class Machine : IEndpoint
         (this.world, Shard) = (world, shard);
         this.random = random;
         Name = $"n{number}";
+        Zone = !world.HasDeaths ? "" : $"zone-{(isOfTheBeginning ? number % 3 : random.Next(3))}";
         Clock = new MachineClock(world.Scheduler);
         Speed = new DiskSpeed(random.Fork());
         Disk = new SimulatedFileSystem(random.Fork());
@@ -57,7 +58,13 @@ internal sealed class Machine : IEndpoint
     /// <summary>The shard that the machine belongs to.</summary>
     public SimulatedShard Shard { get; private set; }
 
-    /// <summary>True from a disaster until the operator starts the machine again.</summary>
+    /// <summary>The value of <c>--zone</c>.</summary>
+    public string Zone { get; }
+
+    /// <summary>The value of <c>--spare</c>.</summary>
+    public bool IsSpare { get; set; }
+
+    /// <summary>True from a death or a disaster until the machine is started again.</summary>
     public bool IsGone { get; set; }
 
     /// <summary>The address of the raft port.</summary>
@@ -126,7 +133,7 @@ internal sealed class Machine : IEndpoint
     public IReadOnlyList<string> ChooseJoinList()
     {
         bool needsNone = Folder is not null || (this == Shard.Machines[0] && !Shard.IsFounded);
-        return needsNone && leavesOutList ? [] : [.. Shard.Machines.Select(machine => machine.ApiAddress)];
+        return needsNone && leavesOutList && !IsSpare ? [] : [.. Shard.Machines.Select(machine => machine.ApiAddress)];
     }
 
     /// <summary>Called when a process has loaded the data of a member.</summary>

@@ -157,6 +157,8 @@ internal sealed class SimulatedNode : INodeThreads
         ApiAddress = Machine.ApiAddress,
         JoinAddresses = Machine.ChooseJoinList(),
         Slots = world.IsCluster && Machine == Machine.Shard.Machines[0] && !Machine.Shard.IsFounded ? Machine.Shard.Slots : null,
+        IsSpare = Machine.IsSpare,
+        Zone = Machine.Zone,
         KnownLevel = KnownLevel,
         BootstrapLevel = Machine.FoundsAt,
         Replica = world.ReplicaOptions with { Settings = new(new() { Events = world.KeyEvents }) },

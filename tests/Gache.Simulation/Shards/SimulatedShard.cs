@@ -53,6 +53,9 @@ internal sealed class SimulatedShard
     /// <summary>The number of terms that had a leader.</summary>
     public int LedTerms => elections.LedTerms;
 
+    /// <summary>The highest term that had a leader.</summary>
+    public ulong LastLedTerm { get; private set; }
+
     /// <summary>The highest index that any of the replicas called committed.</summary>
     public ulong LastCommitted => committed.LastIndex;
 
@@ -100,17 +103,20 @@ internal sealed class SimulatedShard
             && core.LastIndex == core.CommitIndex;
 
     /// <summary>
-    /// Returns true if the members of a leader's configuration are exactly these machines, all of them vote, and all have applied what the
-    /// leader has committed.
+    /// Returns true if the members of a leader's configuration are exactly these machines, and all have applied what the leader has
+    /// committed. All but spares must vote, and the voters must be at least the shard's size.
     /// </summary>
     public bool IsWhole()
     {
         if (Machines.FirstOrDefault(m => m.IsLeader && m.Process!.IsRunning) is not { Run.Core: RaftCore leader }) return false;
         Configuration configuration = leader.Configuration;
         return !leader.IsConfigurationChanging && leader.HasCommittedInTerm && configuration.Members.Length == Machines.Count
+            && configuration.Voters.Length >= configuration.Size
+            && configuration.Members.All(member => member.IsSpare || configuration.IsVoter(member.Id))
             && Machines.All(m =>
                 m is { Folder: not null, Process.IsRunning: true, Run: { Core: RaftCore core, Store: KeyValueStore store } }
-                && configuration.Voters.Contains(m.Folder.Node) && core.Term == leader.Term && store.AppliedIndex == leader.CommitIndex);
+                && configuration.Find(m.Folder.Node) is not null && core.Term == leader.Term
+                && store.AppliedIndex == leader.CommitIndex);
     }
 
     /// <summary>Called when a client was told that the write of this value was surely not applied.</summary>
@@ -144,6 +150,7 @@ internal sealed class SimulatedShard
         if (core.Role == Role.Leader && (seen.Role != Role.Leader || seen.Term != core.Term))
         {
             world.Trace?.Add(run.Process.Name, $"leads term {core.Term}");
+            LastLedTerm = Math.Max(LastLedTerm, core.Term);
             if (elections.See(core) is Violation twice) world.Fail(twice);
             if (committed.SeeNewLeader(core) is Violation lost) world.Fail(lost);
         }
@@ -205,6 +212,8 @@ internal sealed class SimulatedShard
         {
             if (!leader.TryGetCached(index, out Entry entry)) continue;
             refused.See(entry);
+            if (entry.Kind == EntryKind.Configuration && SafeRepairs.See(leader, entry, cores.GetValueOrDefault) is Violation rash)
+                world.Fail(rash);
             world.SeeProposal(this, entry);
         }
     }

@@ -1,0 +1,29 @@
+using Gache.Simulation.Nodes;
+using Xunit;
+
+namespace Gache.Simulation.Tests;
+
+/// <summary>
+/// Machines die for good among all other faults, and nobody removes them. Each shard must swap them and return to its size (P15), while
+/// P1, P7 and P9 hold. A member that comes back must keep its data.
+/// </summary>
+public class HealingSeedsTests
+{
+    internal static WorldOptions Options { get; } = new()
+    {
+        HasDeaths = true,
+        Replica = NodeSizes.Replica with { ReplaceAfter = TimeSpan.FromSeconds(3) },
+        Duration = TimeSpan.FromMinutes(3),
+        TraceLines = SeedVariables.TraceLines,
+    };
+
+    [Fact]
+    public void A_shard_outlives_any_number_of_deaths_in_turn() => HaveDeaths(PlayedSeeds.Play(Options, 3));
+
+    [Fact]
+    public void Shards_outlive_deaths_while_slots_move() =>
+        HaveDeaths(PlayedSeeds.Play(ShardSeedsTests.Options with { HasDeaths = true, Replica = Options.Replica }, 1));
+
+    private static void HaveDeaths(IReadOnlyList<WorldReport> reports) =>
+        Assert.True(reports.Sum(report => report.Deaths) >= 2 * reports.Count, "hardly any machine died");
+}
