@@ -33,7 +33,7 @@ public sealed class GacheClientOptions
     /// <summary>True if a call fails at once when no address accepts a connection. By default it waits for a node to come back.</summary>
     public bool FailsFastWhenUnreachable { get; set; }
 
-    /// <summary>True if the client never looks for the owner of a key. The nodes at <see cref="Addresses"/> then forward.</summary>
+    /// <summary>True if the client looks neither for new nodes nor for the owner of a key. The given nodes then forward.</summary>
     public bool UsesOnlyGivenAddresses { get; set; }
 
     /// <summary>

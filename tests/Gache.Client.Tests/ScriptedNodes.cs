@@ -27,6 +27,12 @@ internal sealed class ScriptedNodes : HttpMessageHandler
     /// <summary>If it is set, all nodes answer <c>/livez</c> by themselves, except those for whose host it returns true.</summary>
     public Func<string, bool>? IsPaused { get; set; }
 
+    /// <summary>False if the nodes refuse <c>/nodes</c> by themselves, as released versions do.</summary>
+    public bool HaveListOfNodes { get; init; }
+
+    /// <summary>Timeouts of this length never end, for requests in the background that race with the test's clock.</summary>
+    public TimeSpan? EndlessTimeout { get => clock.Endless; init => clock.Endless = value; }
+
     public bool HasRequest => requests.Reader.TryPeek(out _);
 
     public void Configure(GacheClientOptions options) => (options.WrapHandler, options.TimeProvider) = (_ => this, Clock);
@@ -73,6 +79,7 @@ internal sealed class ScriptedNodes : HttpMessageHandler
         string body = request.Content is null ? "" : await request.Content.ReadAsStringAsync(CancellationToken.None);
         var scripted = new ScriptedRequest(request, body);
         if (scripted.Line == "GET /livez" && IsPaused is { } isPaused) _ = isPaused(scripted.Host) || scripted.Answer(200);
+        else if (scripted.Line == "GET /nodes" && !HaveListOfNodes) scripted.Refuse(404, "path-unknown");
         else if (Intercept?.Invoke(scripted) != true) requests.Writer.TryWrite(scripted);
         return await scripted.Answered.WaitAsync(cancellationToken);
     }
@@ -82,8 +89,11 @@ internal sealed class ScriptedNodes : HttpMessageHandler
     {
         public ConcurrentQueue<TimeSpan> Pauses { get; } = new();
 
+        public TimeSpan? Endless { get; set; }
+
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
+            if (state is not Task && dueTime == Endless) dueTime = Timeout.InfiniteTimeSpan;
             ITimer timer = base.CreateTimer(callback, state, dueTime, period);
             if (state is Task) Pauses.Enqueue(dueTime);
             return timer;

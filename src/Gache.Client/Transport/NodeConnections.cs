@@ -62,9 +62,13 @@ internal sealed class NodeConnections : IDisposable
     }
 
     /// <summary>Sends a message, and returns when the headers of the answer are there.</summary>
-    public Task<HttpResponseMessage> SendAsync(HttpRequestMessage message, CancellationToken cancel)
+    public Task<HttpResponseMessage> SendAsync(HttpRequestMessage message, CancellationToken cancel) =>
+        SendAsync(message, withLogin: true, cancel);
+
+    /// <summary>Sends a message with the login or without it, and returns when the headers of the answer are there.</summary>
+    public Task<HttpResponseMessage> SendAsync(HttpRequestMessage message, bool withLogin, CancellationToken cancel)
     {
-        if (authorization is not null && !message.Headers.NonValidated.Contains("Authorization"))
+        if (withLogin && authorization is not null && !message.Headers.NonValidated.Contains("Authorization"))
             message.Headers.TryAddWithoutValidation("Authorization", authorization);
 
         // The handler silently repeats a message without content if its connection ends. "Not applied" could then be a lie.

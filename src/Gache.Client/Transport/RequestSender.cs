@@ -9,6 +9,7 @@ internal sealed class RequestSender : IDisposable
 {
     private const string RoutingHeader = "Gache-Routing";
     private const int MaxRedirects = 5;
+    private const int MaxLearnedTries = 8; // of a raw request, beyond one for each given address
 
     /// <summary>The nodes keep the answer to an Idempotency-Key for ten minutes. All tries must fall well into that time.</summary>
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(5);
@@ -20,6 +21,7 @@ internal sealed class RequestSender : IDisposable
 
     private readonly NodeConnections connections;
     private readonly RouteTable nodes;
+    private readonly NodeDiscovery? discovery; // null if the client uses only the given addresses
     private readonly CancellationTokenSource disposal = new();
     private readonly Action<GacheException>? onRetry;
     private readonly TimeSpan tryTimeout;
@@ -39,8 +41,9 @@ internal sealed class RequestSender : IDisposable
         var login = new ClientLogin(options);
         Uri[] addresses = AddressList.Parse(options.Addresses, login.PrefersTls);
         connections = new NodeConnections(login, options.WrapHandler);
-        var check = new MembershipCheck(connections, Clock);
-        nodes = new RouteTable(addresses, Clock, node => check.BelongsAsync(node, nodes!.Choose(null).Node));
+        var pages = new NodePages(connections, Clock);
+        nodes = new RouteTable(addresses, Clock, pages);
+        discovery = usesOnlyGivenAddresses ? null : new NodeDiscovery(nodes, pages, Clock);
         Disposed = disposal.Token;
     }
 
@@ -88,7 +91,8 @@ internal sealed class RequestSender : IDisposable
                 {
                     message.RequestUri = uri;
                     HttpResponseMessage response = await connections.SendAsync(message, cancel).ConfigureAwait(false);
-                    if (redirects == MaxRedirects || LocationOf(response, uri) is not { } location) return response;
+                    if (node is not null) discovery?.Start();
+                    if (redirects == MaxRedirects || IsForeign(node) || LocationOf(response, uri) is not { } location) return response;
                     response.Dispose();
                     uri = location;
                 }
@@ -96,7 +100,13 @@ internal sealed class RequestSender : IDisposable
             catch (Exception failure) when (IsOfNetwork(failure) && !cancel.IsCancellationRequested)
             {
                 if (node is not null) nodes.Failed(node, null, hasAnswered: false);
-                if (node is not null && tries < nodes.GivenCount && NodeConnections.IsBeforeSending(failure)) continue;
+                bool mayRepeat = node is not null && NodeConnections.IsBeforeSending(failure);
+                if (mayRepeat && (await nodes.FindNodeAsync(cancel).ConfigureAwait(false) || tries < nodes.GivenCount)
+                    && tries < nodes.GivenCount + MaxLearnedTries)
+                {
+                    continue;
+                }
+
                 GacheException error = NodeConnections.Describe(failure, AddressList.NameOf(uri), message.Method != HttpMethod.Get);
                 throw error.Outcome == GacheOutcome.Unknown ? ApiErrors.WithUnknownOutcome(error) : error;
             }
@@ -122,6 +132,7 @@ internal sealed class RequestSender : IDisposable
     public void Dispose()
     {
         _ = disposal.CancelAsync(); // the source has no timer, so it needs no disposal
+        discovery?.Dispose();
         connections.Dispose();
     }
 
@@ -133,6 +144,9 @@ internal sealed class RequestSender : IDisposable
         response is { StatusCode: HttpStatusCode.TemporaryRedirect, Headers.Location: { IsAbsoluteUri: true, IsFile: false } location }
             ? new Uri($"{asked.Scheme}://{AddressList.NameOf(location)}{asked.PathAndQuery}")
             : null;
+
+    /// <summary>Returns true if the login must not follow a redirect of this node, because it belongs to another cluster.</summary>
+    private bool IsForeign(ApiNode? node) => node is not null && connections.HasToken && nodes.IsForeign(node);
 
     private async Task<ApiReply> MeasureAsync(ApiRequest request, Func<Task<ApiReply>> send)
     {
@@ -163,7 +177,7 @@ internal sealed class RequestSender : IDisposable
             mayBeApplied |= error.Outcome == GacheOutcome.Unknown;
             if (!NodeConnections.IsBeforeSending(error.InnerException)) refusedConnections = 0;
             else if (nodes.IsGiven(reply.Address)) refusedConnections++;
-            bool hasAskedAll = refusedConnections >= nodes.GivenCount;
+            bool hasAskedAll = refusedConnections >= nodes.GivenCount && !await nodes.FindNodeAsync(cancel).ConfigureAwait(false);
             bool mayRepeat = error.Code == GacheException.CertificateRefused
                 ? !hasAskedAll
                 : ApiErrors.IsTemporary(error) && !(failsFast && hasAskedAll);
@@ -176,6 +190,7 @@ internal sealed class RequestSender : IDisposable
     private async Task<ApiReply> TryAsync(ApiRequest request, TimeSpan within, CancellationToken cancel)
     {
         ObjectDisposedException.ThrowIf(Disposed.IsCancellationRequested, typeof(GacheClient));
+        await nodes.FindNodeAsync(cancel).ConfigureAwait(false);
         using var timeout = new CancellationTokenSource(within, Clock);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancel, timeout.Token, Disposed);
         int? slot = usesOnlyGivenAddresses ? null : request.Slot;
@@ -191,13 +206,14 @@ internal sealed class RequestSender : IDisposable
                 using HttpRequestMessage message = CreateMessage(request, node, mustForward);
                 Uri asked = message.RequestUri!;
                 HttpResponseMessage response = await connections.SendAsync(message, end.Token).ConfigureAwait(false);
+                discovery?.Start();
                 if (request.IsStreamed && response.Content.Headers.ContentType?.MediaType == "text/event-stream")
                     return new ApiReply(request, node.Name) { Status = (int)response.StatusCode, Stream = response };
 
                 using (response)
                 {
                     Uri? location = LocationOf(response, asked);
-                    if (location is null || redirects == MaxRedirects)
+                    if (location is null || redirects == MaxRedirects || IsForeign(node))
                     {
                         reply = location is null
                             ? await ApiReply.ReadAsync(request, node.Name, response, Clock, end.Token).ConfigureAwait(false)

@@ -199,6 +199,7 @@ internal sealed partial class Dispatcher
             case "/livez": return HealthPages.AnswerLiveAsync(context, node.Shard?.Status);
             case "/readyz": return HealthPages.AnswerReadyAsync(context, this, grant, target.Query);
             case "/cluster": return cluster.AnswerAsync(context, Judged(permit), node.Shard, router, target.Query);
+            case NodesPage.Path: return NodesPage.AnswerAsync(context, grant, node.Shard?.Status, router.Cluster, settings);
             case AlarmsPage.Path: return AlarmsPage.AnswerAsync(context, Judged(permit), node.ClusterAlarms, target.Query);
             case "/join" when context.Request.Method == HttpMethods.Get && OriginRule.CheckChangingGet(context) is { } refused: return refused;
             case "/join": return join.AnswerAsync(context, node.Shard, target.Query);

@@ -90,6 +90,7 @@ public sealed partial class ContractTests
         { "GET", "/ui/none.js", "", "", "/ui/{file}", 404, "path-unknown" },
         { "GET", "/openapi.json", "", "", "/openapi.json", 200, "" },
         { "GET", "/cluster", "", "", "/cluster", 200, "" },
+        { "GET", "/nodes", "", "", "/nodes", 200, "" },
         { "GET", "/cluster", "Host: evil.test\r\nSec-Fetch-Site: same-origin\r\n", "", "/cluster", 403, "cross-origin" },
         { "GET", "/cluster/moves?x", "", "", "/cluster/moves", 400, "parameter-unknown" },
         { "POST", "/cluster/move", "", "{}", "/cluster/move", 400, "body-malformed" },

@@ -350,6 +350,14 @@ internal static class Operations
                 IsArray = true,
             })],
             [NodeUnknown, NodeSilent], "ADDRESS/cluster"),
+        .. Read("/nodes", Rights.None, Cluster, "List the addresses of all nodes, for clients", [],
+            [new(200, "the nodes", new Content(Json, "the nodes",
+                new("cluster", "string", "the cluster's id") { IsRequired = true },
+                new("nodes", "array", "their API addresses; absent without --observe or a right for some key")
+                {
+                    Item = new("", "string", "an address"),
+                }))],
+            [NotServing], "ADDRESS/nodes"),
         .. Read("/backup", AccessGate.ToBackUp, Cluster, "Copy the slots of this node's shard, for a backup",
             QueryParameters.OfBackup,
             [
