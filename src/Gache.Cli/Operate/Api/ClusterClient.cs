@@ -20,6 +20,9 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
     /// <summary>How long a node may take to ask another one.</summary>
     private static readonly TimeSpan RelayTimeout = TimeSpan.FromSeconds(2);
 
+    private static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(5);
+
     private readonly GacheClient client = new ClusterTarget([at], login).Connect();
 
     /// <summary>The address of the node.</summary>
@@ -28,17 +31,27 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
     /// <summary>The longest wait for an answer. A node answers a change when it is committed, and gives up before the default.</summary>
     public TimeSpan Timeout { get; init; } = DefaultTimeout;
 
-    /// <summary>Returns a client for the first of the addresses that answers, or for the last one.</summary>
+    /// <summary>Returns a client for the first of the addresses whose node is ready, else that answers, else for the last one.</summary>
+    /// <remarks>A silent address delays the next one only by <see cref="HeadStart"/>. Its machine may be gone for good.</remarks>
     public static async Task<ClusterClient> OpenAsync(ClusterTarget target)
     {
-        foreach (string address in target.Addresses.SkipLast(1))
+        IReadOnlyList<string> addresses = target.Addresses;
+        if (addresses.Count == 1) return new ClusterClient(addresses[0], target.Login);
+        using var end = new CancellationTokenSource();
+        List<Task<Reply>> probes = [];
+        Reply? ready = null;
+        while (ready is null && (probes.Count < addresses.Count || probes.Exists(static probe => !probe.IsCompleted)))
         {
-            var node = new ClusterClient(address, target.Login);
-            if ((await node.GetAsync("/livez", CancellationToken.None).ConfigureAwait(false)).IsSuccess) return node;
-            node.Dispose();
+            if (probes.Count < addresses.Count) probes.Add(ProbeAsync(addresses[probes.Count], target.Login, end.Token));
+            Task turn = Task.Delay(HeadStart, end.Token);
+            await Task.WhenAny([probes.FindLast(static probe => !probe.IsCompleted) ?? Task.CompletedTask, turn]).ConfigureAwait(false);
+            ready = await FirstAsync(probes, static reply => reply.IsSuccess).ConfigureAwait(false);
         }
 
-        return new ClusterClient(target.Addresses[^1], target.Login);
+        ready ??= await FirstAsync(probes, static reply => reply.IsSuccess).ConfigureAwait(false)
+            ?? await FirstAsync(probes, static reply => reply.Status != 0).ConfigureAwait(false);
+        await end.CancelAsync().ConfigureAwait(false);
+        return new ClusterClient(ready?.From ?? addresses[^1], target.Login);
     }
 
     /// <summary>Returns a client for another node, with the same login.</summary>
@@ -98,6 +111,16 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
             return new Reply(at, 0, [], $"no answer within {Timeout.TotalSeconds:0} s");
         }
     }
+
+    private static async Task<Reply> ProbeAsync(string address, Login? login, CancellationToken cancel)
+    {
+        using var node = new ClusterClient(address, login) { Timeout = ProbeTimeout };
+        return await node.GetAsync("/readyz", cancel).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the first reply that has come and fits, or null.</summary>
+    private static async Task<Reply?> FirstAsync(List<Task<Reply>> probes, Predicate<Reply> fits) =>
+        Array.Find(await Task.WhenAll(probes.Where(static probe => probe.IsCompleted)).ConfigureAwait(false), fits);
 
     /// <summary>Returns why a request got no whole answer.</summary>
     private static string Describe(Exception failure) =>
