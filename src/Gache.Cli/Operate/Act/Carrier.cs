@@ -27,7 +27,8 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
         Explain(intention);
         if (isDryRun)
         {
-            foreach (Request request in intention.Requests.Concat(intention.Upgrades.Select(upgrade => upgrade.Request)))
+            IEnumerable<Request> first = intention.Handovers.Select(HandoverProgress.RequestOf).Concat(intention.Requests);
+            foreach (Request request in first.Concat(intention.Upgrades.Select(upgrade => upgrade.Request)))
                 terminal.Output.WriteLine($"would send: {Curl(client, request)}");
             if (intention.Removal is { } removal) terminal.Output.WriteLine($"would send: {Curl(client, removal.Request)}");
             if (intention.Replacement is { } replacement)
@@ -37,8 +38,11 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
 
         if (!isAgreed && AskConsent() is { } code) return code;
         using var signals = new StopSignals();
+        int led = await new HandoverProgress(client, terminal, clock).FollowAsync(intention.Handovers, signals.End).ConfigureAwait(false);
+        if (intention.Handovers.Count > 0 && (intention.Requests.Count == 0 || signals.End.IsCancellationRequested)) return led;
         (Reply? last, int? failed) = await SendAsync(client, intention, signals.End).ConfigureAwait(false);
-        return failed ?? await FollowAsync(client, intention, last, signals.End).ConfigureAwait(false);
+        int rest = failed ?? await FollowAsync(client, intention, last, signals.End).ConfigureAwait(false);
+        return rest == ToolExitCode.Done ? led : rest;
     }
 
     private static string Curl(ClusterClient target, Request request) => $"curl -L -X {request.Method} {target.At}{request.Path} -d '{Encoding.UTF8.GetString(request.Body)}'";

@@ -1,4 +1,5 @@
 using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.Balance;
 
 namespace Gache.Cli.Operate.Act;
 
@@ -40,6 +41,9 @@ internal sealed record Intention
 
     /// <summary>The shard that is retired. After the moves, the command waits until that shard has finished its part of them.</summary>
     public Retirement? Retirement { get; init; }
+
+    /// <summary>The changes of leaders. They come before the requests.</summary>
+    public IReadOnlyList<Handover> Handovers { get; init; } = [];
 
     /// <summary>The shards to upgrade. Each is asked by itself.</summary>
     public IReadOnlyList<ShardUpgrade> Upgrades { get; init; } = [];

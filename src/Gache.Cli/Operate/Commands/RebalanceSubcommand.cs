@@ -28,15 +28,19 @@ internal static class RebalanceSubcommand
                 if (!TryParse(token.Value, out _, out _)) result.AddError($"--weight '{token.Value}' is not valid: give SHARD=N, with N from 0 to {MaxWeight}");
         });
         var tidy = new Option<bool>("--tidy") { Description = "Gives each shard its share in one range of slots, even if that takes many moves" };
+        var keepLeaders = new Option<bool>("--keep-leaders") { Description = "Does not spread the leaders over the hosts" };
         return common.Acting(
-            "rebalance", "Spreads the slots evenly over the shards, with as few moves as possible. The cluster does not remember weights",
+            "rebalance",
+            "Spreads the slots evenly over the shards, with as few moves as possible, and the leaders over the hosts. "
+            + "The cluster does not remember weights",
             async (parse, client, view) =>
             {
                 int moving = (await ClusterCommand.MovesAsync(client).ConfigureAwait(false))?.Left ?? 0;
                 Plan plan = Rebalance(view, moving, parse.GetValue(drain) ?? [], parse.GetValue(weight) ?? [], parse.GetValue(tidy));
-                return await MoveSubcommand.WarnAsync(client, view, plan).ConfigureAwait(false);
+                plan = await MoveSubcommand.WarnAsync(client, view, plan).ConfigureAwait(false);
+                return parse.GetValue(keepLeaders) ? plan : await LeaderSpread.AddAsync(client, view, plan).ConfigureAwait(false);
             },
-            drain, weight, tidy);
+            drain, weight, tidy, keepLeaders);
     }
 
     /// <summary>Returns the plan that gives each shard its share.</summary>
