@@ -86,10 +86,11 @@ public sealed class DiscoveryTests : IDisposable
         Assert.All(seen, static request => Assert.Equal("balancer", request.Host));
 
         clusterAt.TryRemove("balancer", out _);
-        Task<string> call = AskedForKeyAsync(gache);
+        Task<GacheEntry?> call = gache.GetAsync("k", Cancel);
         await nodes.RunUntilAsync(() => seen.Any(static request => request.Host == "a"));
         Run(Ours, "balancer");
-        Assert.Equal("balancer", await call);
+        await nodes.RunUntilAsync(() => call.IsCompleted);
+        Assert.Equal("balancer", $"{(await call)?.Value}");
     }
 
     [Fact]

@@ -350,14 +350,6 @@ internal static class Operations
                 IsArray = true,
             })],
             [NodeUnknown, NodeSilent], "ADDRESS/cluster"),
-        .. Read("/nodes", Rights.None, Cluster, "List the addresses of all nodes, for clients", [],
-            [new(200, "the nodes", new Content(Json, "the nodes",
-                new("cluster", "string", "the cluster's id") { IsRequired = true },
-                new("nodes", "array", "their API addresses; absent without --observe or a right for some key")
-                {
-                    Item = new("", "string", "an address"),
-                }))],
-            [NotServing], "ADDRESS/nodes"),
         .. Read("/backup", AccessGate.ToBackUp, Cluster, "Copy the slots of this node's shard, for a backup",
             QueryParameters.OfBackup,
             [
@@ -479,6 +471,14 @@ internal static class Operations
             Problems = [.. OfAccess, UserUnknown],
             Curl = "-K op.curl -X DELETE ADDRESS/access/shop/tokens/3f9ac1d2",
         },
+        .. Read("/nodes", Rights.None, Cluster, "List the addresses of all nodes, for clients", [],
+            [new(200, "the nodes", new Content(Json, "the nodes",
+                new("cluster", "string", "the cluster's id") { IsRequired = true },
+                new("nodes", "array", "their API addresses; absent without --observe or a right for some key")
+                {
+                    Item = new("", "string", "an address"),
+                }))],
+            [NotServing], "ADDRESS/nodes"),
         .. Read("/livez", Rights.None, Health, "Check that the process works", [], [new(200, "ok", new Content(Plain, "ok"))], [], "ADDRESS/livez"),
         .. Read("/readyz", Rights.None, Health, "Check whether this node can serve requests",
             [Scope],
