@@ -140,7 +140,11 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
     {
         CancellationToken gone = context.RequestAborted;
         using CancellationTokenSource? link = write.Permit.LinkTo(ref gone);
+        bool hasLed = shard.Status.Role == ReplicaRole.Leader;
         WriteAnswer answer = await shard.WriteAsync(write.Permit, command.Bytes, wait.Left, gone).ConfigureAwait(false);
+
+        // The request had found its leader, so it is in no loop. A long wait may follow any number of handovers.
+        if (hasLed && ForwardedHop.CountOf(context) > 1) context.Features.Set(new ForwardedHop(1));
         if (answer.Refusal is { Code: RefusalCode.DeadlineInQueue } && write.Permit.Ended.IsCancellationRequested)
         {
             await Refused.OfEnded(write.Permit).SendAsync(context).ConfigureAwait(false); // it gave up before anything was proposed

@@ -226,7 +226,11 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
             request = request with { Headers = HeadersOf(context, wait) };
             (ForwardedAnswer? answer, CallResult result) =
                 await AskAsync(permit, peer, request, wait, read, context.RequestAborted).ConfigureAwait(false);
-            return last = AttemptOf(new Reply(peer, answer, result), left - wait?.Left);
+
+            // A long wait may follow several handovers in a row. Each new leader starts the timeout again.
+            bool followsHandover = left > router.LeaderTimeout && peer.Node != last.Result?.Peer.Node;
+            Attempt<Reply?> next = AttemptOf(new Reply(peer, answer, result), left - wait?.Left);
+            return last = next with { MadeProgress = next.MadeProgress || followsHandover };
         }, context.RequestAborted, (last, began));
 
     private async Task PassBackAsync(HttpContext context, ForwardedAnswer answer, object? held, object? alsoHeld)
