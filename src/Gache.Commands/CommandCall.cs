@@ -107,7 +107,12 @@ public sealed class CommandCall
     public string? Client { get; set; }
 
     /// <summary>True if the call may be split if its keys belong to several shards.</summary>
-    public bool CanBeSplit => !IsTransaction && !IsOnOneSlot && Commands[0].Row.Merge != ReplyMerge.None;
+    public bool CanBeSplit => !IsTransaction && !IsOnOneSlot && Commands[0].Row.Merge switch
+    {
+        ReplyMerge.None => false,
+        ReplyMerge.Ok => Options.SplitsMset && HasValidPairs(Commands[0].Args),
+        _ => true,
+    };
 
     /// <summary>Lists the stored keys that the call names. A key may come several times.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Keys()
@@ -147,6 +152,15 @@ public sealed class CommandCall
         return hasWatchedChanged || (!IsTransaction && HasWatchedChanged(context.Stored));
     }
 
+    /// <summary>A wrong command stays whole. Otherwise one shard would refuse its part after another has written.</summary>
+    private bool HasValidPairs(in RespArgs args)
+    {
+        for (int i = 2; i < args.Count; i += 2)
+            if (args.Span(i).Length > Options.MaxValueBytes) return false;
+
+        return args.Count % 2 == 1;
+    }
+
     private bool HasWatchedChanged(Keyspace keys)
     {
         bool hasChanged = false;
@@ -172,6 +186,9 @@ public readonly record struct CallOptions(bool IsVersion3, int MaxValueBytes, in
 
     /// <summary>True if the client tracks keys, so that its node needs to know which ones the call has used.</summary>
     public bool ReportsKeys { get; init; }
+
+    /// <summary>True if <c>MSET</c> may name keys of several shards. A client that sees one server cannot know the shards.</summary>
+    public bool SplitsMset { get; init; }
 
     /// <summary>For a blocking command that has waited: when it came to its node, in ticks of the date. Otherwise 0.</summary>
     public long Arrival { get; init; }

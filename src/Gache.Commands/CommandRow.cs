@@ -127,6 +127,9 @@ public enum ReplyMerge
 
     /// <summary>Each part replies with an array that has one element for each key.</summary>
     ByKey,
+
+    /// <summary>Each part sets keys to the values that follow them, and replies OK. See <see cref="CallOptions.SplitsMset"/>.</summary>
+    Ok,
 }
 
 /// <summary>The groups of commands in the manual.</summary>

@@ -41,7 +41,7 @@ public static class StringCommands
             AccessOf = static args => args.Count == 2 ? Read : ReadWrite,
         },
         Row("MGET", "key…", -2, "returns the values", Read, GetAll, Fast) with { Keys = KeyPositions.All, Merge = ReplyMerge.ByKey },
-        Row("MSET", "key value…", -3, "sets several keys at once", Write, SetAll) with { Keys = Pairs },
+        Row("MSET", "key value…", -3, "sets several keys at once", Write, SetAll) with { Keys = Pairs, Merge = ReplyMerge.Ok },
         Row("MSETNX", "key value…", -3, "sets several keys if none of them exists", Write, SetAll) with
         {
             Keys = Pairs, HasCondition = static _ => true,

@@ -10,6 +10,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
+using Gache.Store.Commands;
 
 namespace Gache.Node.Commands;
 
@@ -56,7 +57,9 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
 
         async Task<ShardResult[]> SendAsync(ReceiptWait? wait, CancellationToken until)
         {
-            var request = new ForwardedCalls(calls, wait?.Term ?? 0, wait?.Id) { IsLong = isLong };
+            bool tellsSplit = calls.Exists(static call => call is { IsOnOneSlot: false, Commands: [{ Row.Merge: ReplyMerge.Ok }] })
+                && router.Cluster?.View.Find(peer.Node)?.Record.FeatureLevel >= FeatureLevels.Fifth;
+            var request = new ForwardedCalls(calls, wait?.Term ?? 0, wait?.Id) { IsLong = isLong, TellsSplit = tellsSplit };
             ReadOnlyMemory<byte> body = RequestWire.Encode(request, texts, isLong ? calls[0].Client : null);
             CallResult result = await CallAsAsync(isLong ? CallKind.LongCommands : CallKind.Commands, body, until).ConfigureAwait(false);
             if (isLong && result.IsOfUnknownKind)

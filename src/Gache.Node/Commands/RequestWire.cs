@@ -20,6 +20,9 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
     /// <summary>True for one call that has taken too long for the leader's step.</summary>
     public bool IsLong { get; init; }
 
+    /// <summary>True if the leader may be told <see cref="CallOptions.SplitsMset"/>. Released versions refuse that flag.</summary>
+    public bool TellsSplit { get; init; }
+
     /// <summary>True if the leader does not know a script. The calls cannot run then.</summary>
     public bool LacksScripts => Calls.Any(static call => call.Commands.Any(static one => one.Script?.Error is not null));
 }
@@ -49,6 +52,7 @@ internal static class RequestWire
     private const byte RightsFlag = 4; // of a call: it has the caller's prefixes
     private const byte ArrivalFlag = 8; // of a call: it has waited
     private const byte ReportFlag = 16; // of a call: it wants a KeyReport. Of a reply: one follows. Only from feature level 4 on
+    private const byte SplitFlag = 32; // of a call: the leader hands an MSET on several shards back. Only from feature level 5 on
     private const byte TellsKindsFlag = 32; // of a reply: an error without a kind is an ordinary one. Released leaders never set it
     private const byte KindsFlag = 64; // of a reply: its ReplyKinds follow
     private const int BytesOfEnd = 2 + sizeof(uint);
@@ -92,6 +96,7 @@ internal static class RequestWire
             KeyRights? rights = call.Options.Rights;
             int parts = (rights is null ? 0 : RightsFlag) | (call.Options.Arrival == 0 ? 0 : ArrivalFlag);
             if (call.Options.ReportsKeys) parts |= ReportFlag;
+            if (request.TellsSplit && call.Options.SplitsMset) parts |= SplitFlag;
             writer.WriteByte((byte)(Flags(call.Options.IsVersion3, call.IsTransaction) | parts));
             writer.WriteUInt32((uint)call.Options.MaxValueBytes);
             writer.WriteUInt32((uint)call.Options.MaxReplyBytes);
@@ -293,6 +298,7 @@ internal static class RequestWire
         int maxValueBytes = (int)Math.Min(reader.ReadUInt32(), StoreLimits.MaxValueBytes);
         var options = new CallOptions((flags & FirstFlag) != 0, maxValueBytes, (int)Math.Min(reader.ReadUInt32(), maxReplyBytes));
         if ((flags & ReportFlag) != 0) options = options with { ReportsKeys = true };
+        if ((flags & SplitFlag) != 0) options = options with { SplitsMset = true };
         if ((flags & ArrivalFlag) != 0) options = options with { Arrival = (long)reader.ReadUInt64() };
         if ((flags & RightsFlag) != 0) options = options with { Rights = new KeyRights(ReadList(ref reader), ReadList(ref reader)) };
         WatchedKey[] watched = ReadCount(ref reader) is var keys and > 0 ? new WatchedKey[keys] : [];
@@ -315,7 +321,7 @@ internal static class RequestWire
         }
 
         var call = new CommandCall(commands, watched) { Options = options, IsTransaction = (flags & SecondFlag) != 0 };
-        bool isValid = flags < 2 * ReportFlag && call.Slot >= 0 && (call.IsTransaction || commands.Length == 1);
+        bool isValid = flags < 2 * SplitFlag && call.Slot >= 0 && (call.IsTransaction || commands.Length == 1);
         return reader.IsValid && isValid ? call : null;
     }
 

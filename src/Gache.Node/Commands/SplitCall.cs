@@ -8,8 +8,8 @@ using Gache.Store.Slots;
 
 namespace Gache.Node.Commands;
 
-/// <summary>Splits a command such as MGET or DEL whose keys belong to several shards, and merges the replies.</summary>
-/// <remarks>Each part is atomic. A part is a list of indexes of the command's arguments.</remarks>
+/// <summary>Splits a command such as MGET, DEL or MSET whose keys belong to several shards, and merges the replies.</summary>
+/// <remarks>Each part is atomic. A part is a list of the indexes of its keys among the command's arguments.</remarks>
 internal static class SplitCall
 {
     /// <summary>Splits a call by the leaders that this node knows. Returns null if it needs no split, or allows none.</summary>
@@ -82,7 +82,8 @@ internal static class SplitCall
     {
         Invocation command = call.Commands[0];
         var places = new Dictionary<int, TPlace>(); // asked once, so that the keys of a slot stay together
-        IEnumerable<int> keys = Enumerable.Range(1, command.Args.Count - 1);
+        int step = command.Row.Keys.Step;
+        IEnumerable<int> keys = Enumerable.Range(0, (command.Args.Count - 1) / step).Select(i => 1 + (i * step));
         return [.. keys.GroupBy(i => PlaceOf(Slot.Of(command.KeyAt(i).Span))).Select(static group => group.ToList())];
 
         TPlace PlaceOf(int slot) => places.TryGetValue(slot, out TPlace? known) ? known : places[slot] = placeOf(slot);
@@ -92,12 +93,14 @@ internal static class SplitCall
     {
         Invocation whole = call.Commands[0];
         WatchedKey[] watched = allWatched.Count == 0 ? [] : [.. part.SelectMany(i => allWatched[whole.KeyAt(i)]).Distinct()];
-        return new CommandCall([whole with { Args = whole.Args.Only(part) }], watched) { Options = call.Options };
+        List<int> arguments = whole.Row.Merge == ReplyMerge.Ok ? [.. part.SelectMany(static i => (int[])[i, i + 1])] : part;
+        return new CommandCall([whole with { Args = whole.Args.Only(arguments) }], watched) { Options = call.Options };
     }
 
     private static ReadOnlyMemory<byte> Merge(CommandCall call, List<int>[] parts, CommandOperation[] operations)
     {
         (CommandRow row, RespArgs args) = call.Commands[0];
+        if (row.Merge == ReplyMerge.Ok) return "+OK\r\n"u8.ToArray();
         var elements = new ReadOnlyMemory<byte>[row.Merge == ReplyMerge.ByKey ? args.Count : 0];
         long sum = 0;
         for (int i = 0; i < parts.Length; i++)

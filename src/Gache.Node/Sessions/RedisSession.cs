@@ -3,6 +3,7 @@ using Gache.Commands.Scripts;
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Channels;
+using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Tracking;
 using Gache.Primitives;
@@ -106,8 +107,11 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     public BlockedClient? Blocked { get; set; }
 
     /// <summary>The options of the client's commands.</summary>
-    public CallOptions Options =>
-        new(reply.IsVersion3, host.Settings.MaxValueBytes, host.Settings.MaxReplyBytes) { ReportsKeys = IsTracking };
+    public CallOptions Options => new(reply.IsVersion3, host.Settings.MaxValueBytes, host.Settings.MaxReplyBytes)
+    {
+        ReportsKeys = IsTracking,
+        SplitsMset = IsStandalone || host.Settings.RedisMode == RedisMode.Standalone,
+    };
 
     /// <summary>True if a follower may answer reads from what it has applied.</summary>
     /// <remarks>EXEC compares the leader's versions of watched keys. An older value than those would lose an update.</remarks>

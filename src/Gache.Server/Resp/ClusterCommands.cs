@@ -19,12 +19,15 @@ namespace Gache.Server.Resp;
 /// <summary>Commands with which clients learn which node leads which slots.</summary>
 internal static class ClusterCommands
 {
+    private const string Syntax = "SLOTS \\| SHARDS \\| NODES \\| REPLICAS id \\| SLAVES id \\| INFO \\| MYID \\| MYSHARDID "
+        + "\\| KEYSLOT key \\| COUNTKEYSINSLOT slot \\| GETKEYSINSLOT slot count";
+
     private static readonly AnswerAtOnce Nothing = static (RedisSession _, in RespArgs _, RespWriter reply) => reply.Ok();
 
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("CLUSTER", "SLOTS \\| SHARDS \\| NODES \\| INFO \\| MYID \\| KEYSLOT key \\| COUNTKEYSINSLOT slot", -2, "describes the cluster") with { Needs = Rights.Observe, Later = AnswerAsync },
+        Of("CLUSTER", Syntax, -2, "describes the cluster") with { Needs = Rights.Observe, Later = AnswerAsync },
         Of("READONLY", "", 1, "lets a follower answer reads, as `level=stale` does, while no key is watched", Fast) with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
@@ -73,8 +76,7 @@ internal static class ClusterCommands
     private static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         RedisServer server = session.Server;
-        bool showsSlots = server.Settings.RedisMode != RedisMode.Standalone;
-        if (showsSlots && args.Is(1, "KEYSLOT"u8) && args.Count == 3) reply.Number(Slot.Of(args.Span(2)));
+        if (args.Is(1, "KEYSLOT"u8) && args.Count == 3) reply.Number(Slot.Of(args.Span(2)));
         else if (!server.Settings.ShowsRedisCluster || session.IsStandalone) reply.Error("ERR This instance has cluster support disabled");
         else if (args.Is(1, "SLOTS"u8) && args.Count == 2) WriteSlots(await ShardsAsync(server).ConfigureAwait(false), reply);
         else if (args.Is(1, "SHARDS"u8) && args.Count == 2) WriteShards(await ShardsAsync(server).ConfigureAwait(false), reply);
@@ -82,7 +84,40 @@ internal static class ClusterCommands
         else if (args.Is(1, "INFO"u8) && args.Count == 2) reply.Bulk(Info(server, await ShardsAsync(server).ConfigureAwait(false)));
         else if (args.Is(1, "MYID"u8) && args.Count == 2) reply.Bulk(InfoText.IdOf(server.Shard?.Status.Node.ToString() ?? ""));
         else if (args.Is(1, "COUNTKEYSINSLOT"u8) && args.Count == 3) await CountInSlotAsync(session, args, reply).ConfigureAwait(false);
+        else if (args.Is(1, "GETKEYSINSLOT"u8) && args.Count == 4) await ListSlotAsync(session, args, reply).ConfigureAwait(false);
+        else if (args.Is(1, "MYSHARDID"u8) && args.Count == 2) reply.Bulk(ShardIdOf(server.Shard?.Status));
+        else if ((args.Is(1, "REPLICAS"u8) || args.Is(1, "SLAVES"u8)) && args.Count == 3)
+            WriteReplicas(server, await ShardsAsync(server).ConfigureAwait(false), args.Text(2), reply);
         else reply.Error(RedisCommands.UnknownSubcommand(args));
+    }
+
+    /// <summary>A node that only forwards shows itself as a master without slots, so it is a shard of its own.</summary>
+    private static string ShardIdOf(ReplicaStatus? status) =>
+        InfoText.IdOf(status is { Shard.IsNone: false } ? status.Shard.ToString() : status?.Node.ToString() ?? "");
+
+    private static async Task ListSlotAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        if (!Numbers.TryParse(args.Span(2), out long slot) || !Numbers.TryParse(args.Span(3), out long count))
+            reply.Error(CommandErrors.NotANumber);
+        else if (slot is < 0 or >= Slot.Count || count < 0) reply.Error("ERR Invalid slot or number of keys");
+        else await ScanCommands.ListSlotAsync(session, (int)slot, count, reply).ConfigureAwait(false);
+    }
+
+    private static void WriteReplicas(RedisServer server, List<SeenShard> shards, string id, RespWriter reply)
+    {
+        // A line of CLUSTER NODES has the id first, and the master's id as its fourth field.
+        string[][] lines =
+            [.. Nodes(server, shards).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split(' '))];
+        string[]? named = Array.Find(lines, fields => fields[0] == id);
+        if (named is not [_, _, _, "-", ..])
+        {
+            reply.Error(named is null ? "ERR Unknown node: CLUSTER NODES lists the ids" : "ERR The specified node is not a master");
+            return;
+        }
+
+        string[][] replicas = Array.FindAll(lines, fields => fields[3] == id);
+        reply.Array(replicas.Length);
+        foreach (string[] fields in replicas) reply.Bulk(string.Join(' ', fields));
     }
 
     private static async Task CountInSlotAsync(RedisSession session, RespArgs args, RespWriter reply)

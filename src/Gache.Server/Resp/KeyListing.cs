@@ -39,6 +39,9 @@ internal sealed class KeyListing
     /// <summary>The type that the keys must have; null for any.</summary>
     public ValueKind? Kind { get; init; }
 
+    /// <summary>The slot that the keys must have; null for any.</summary>
+    public int? OnlySlot { get; init; }
+
     /// <summary>The keys that were found so far, as the client names them.</summary>
     public List<ReadOnlyMemory<byte>> Found { get; } = [];
 
@@ -92,7 +95,7 @@ internal sealed class KeyListing
             return (empty, RedisErrors.Of(Refused.OfKeys(grant, Rights.Read)));
 
         if (session.FindKeys(grant, out bool isOfAllShards, out RespError none) is not { } own) return (empty, none);
-        SlotSpan span = SlotSpan.Of(prefix);
+        SlotSpan span = OnlySlot is { } slot ? new SlotSpan(slot, slot) : SlotSpan.Of(prefix);
         ScanPosition begin = span.Begin(from);
         if (begin.Slot > span.Last || (hiddenBytes == 0 && ReservedKeys.IsReserved(prefix))) return (empty, null);
         var query = new ScanQuery(prefix, begin, span.Last, count, ScanQuery.MaxBytesOfPage, WithValues: false, !isOfAllShards)

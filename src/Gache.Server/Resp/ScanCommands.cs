@@ -33,6 +33,10 @@ internal static class ScanCommands
         Of("DBSIZE", "", 1, "counts the keys", CountAsync, Fast) with { NeedsInManual = "`--observe` or `--read ''`" },
     ];
 
+    /// <summary>Replies with the first keys of a slot. That needs the same right as <c>KEYS *</c> (P13).</summary>
+    public static Task ListSlotAsync(RedisSession session, int slot, long maxKeys, RespWriter reply) =>
+        ListAsync(session, new KeyListing(session, "*"u8.ToArray()) { OnlySlot = slot }, maxKeys, reply);
+
     private static RedisCommand Of(
         string name, string syntax, int arity, string summary, AnswerLater answer, CommandTraits traits = default) =>
         new(name, CommandGroup.Keys, syntax, arity, summary) { Later = answer, Traits = traits, NeedsInManual = "`--read`" };
@@ -96,9 +100,11 @@ internal static class ScanCommands
         return NoType;
     }
 
-    private static async Task ListAsync(RedisSession session, RespArgs args, RespWriter reply)
+    private static Task ListAsync(RedisSession session, RespArgs args, RespWriter reply) =>
+        ListAsync(session, new KeyListing(session, args.Span(1).ToArray()), long.MaxValue, reply);
+
+    private static async Task ListAsync(RedisSession session, KeyListing listing, long maxKeys, RespWriter reply)
     {
-        var listing = new KeyListing(session, args.Span(1).ToArray());
         await session.Server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
         ApiSettings settings = session.Server.Settings;
         long endsAt = session.Server.NowMilliseconds + (long)session.Server.Live.Values.MaxCommandTime.TotalMilliseconds;
@@ -106,9 +112,10 @@ internal static class ScanCommands
         var page = new ByteWriter();
         var writer = new RespWriter(page);
         int count = 0, bytes = 0;
-        for (ScanPosition at = ScanPosition.Start; !at.IsEnd; session.Deadline.Start())
+        for (ScanPosition at = ScanPosition.Start; !at.IsEnd && count < maxKeys; session.Deadline.Start())
         {
-            (at, RespError? error) = await listing.ReadAsync(at, ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
+            int wanted = (int)Math.Min(maxKeys - count, ScanQuery.MaxKeysOfPage);
+            (at, RespError? error) = await listing.ReadAsync(at, wanted).ConfigureAwait(false);
             foreach (ReadOnlyMemory<byte> key in listing.Found) writer.Bulk(key.Span);
             if (page.Length > 0) pages.Add(page.Written.ToArray());
             (count, bytes) = (count + listing.Found.Count, bytes + page.Length);

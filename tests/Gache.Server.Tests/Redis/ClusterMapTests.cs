@@ -49,6 +49,19 @@ public sealed class ClusterMapTests
         Assert.Equal("n0 master, n1 myself,slave, n2 slave", await FlagsAsync(client));
     }
 
+    [Fact]
+    public async Task The_replicas_of_a_master_are_its_lines_of_CLUSTER_NODES()
+    {
+        await using var shard = new Members();
+        using RespClient client = await shard.StartAsync();
+        string[] lines = (await client.AskLineAsync("CLUSTER NODES")).Trim('"').Split('\n');
+        string replicas = $"[\"{lines[1]}\" \"{lines[2]}\"]";
+        Assert.Equal(
+            [replicas, replicas], await client.AskLinesAsync($"CLUSTER REPLICAS {lines[0][..40]}", $"cluster slaves {lines[0][..40]}"));
+        Assert.Equal("-ERR The specified node is not a master", await client.AskLineAsync($"CLUSTER REPLICAS {lines[1][..40]}"));
+        Assert.StartsWith("-ERR Unknown node", await client.AskLineAsync("CLUSTER REPLICAS -"), StringComparison.Ordinal);
+    }
+
     /// <summary>A reply may be late on a busy machine. Node 1 never learns more by itself, so polling hides nothing.</summary>
     private static Task UntilAsync(RespClient client, string flags) => Polling.UntilAsync(async () => await FlagsAsync(client) == flags);
 

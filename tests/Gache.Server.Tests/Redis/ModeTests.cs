@@ -22,8 +22,9 @@ public sealed class ModeTests
         Assert.Matches("(?s)redis_mode:standalone.*role:master.*cluster_enabled:0", await client.AskAsync("INFO"));
         Assert.Equal("[\"master\" :0 []]", await client.AskAsync("ROLE"));
         Assert.All(
-            await client.AskLinesAsync("CLUSTER NODES", "CLUSTER INFO", "CLUSTER KEYSLOT a"),
+            await client.AskLinesAsync("CLUSTER NODES", "CLUSTER INFO", "CLUSTER MYSHARDID"),
             static reply => Assert.Equal("-ERR This instance has cluster support disabled", reply));
+        Assert.Equal(":15495", await client.AskLineAsync("CLUSTER KEYSLOT a"));
     }
 
     [Fact]

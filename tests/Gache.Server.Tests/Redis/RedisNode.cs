@@ -71,6 +71,9 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
     /// <summary>The shard with the upper half of the slots, if there are two.</summary>
     public MemoryShard Second => (MemoryShard)Shards[1];
 
+    /// <summary>The feature level that the two shards name with their next announcement; 0 as an earlier version does.</summary>
+    public uint AnnouncedLevel { get; set; }
+
     public static int ShardOf(string key) => Slot.Of(Encoding.UTF8.GetBytes(key)) / Half;
 
     /// <summary>Starts a node whose commands end at real replicas.</summary>
@@ -100,7 +103,7 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
         {
             List<SlotRange> slots = i == 0 ? [new SlotRange(0, Half - 1, 1)] : [];
             if (i == shard) slots.Add(new SlotRange(Half, Slot.Count - 1, epoch));
-            leaders[i].Gossip.Update(leaders[i].Gossip.Own with { Slots = slots });
+            leaders[i].Gossip.Update(leaders[i].Gossip.Own with { Slots = slots, FeatureLevel = AnnouncedLevel });
         }
 
         for (int ticks = 0; !Knows(0, 0) || !Knows(Half, shard); ticks++)

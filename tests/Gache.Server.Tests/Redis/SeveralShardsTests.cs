@@ -1,5 +1,7 @@
 using Gache.EndToEnd.Harness;
+using Gache.Node.Clients;
 using Gache.Replication;
+using Gache.Store.Commands;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -53,6 +55,62 @@ public sealed class SeveralShardsTests
         Assert.Equal((0, 0), (node.First.Writes, node.Second.Writes));
     }
 
+    [Fact]
+    public async Task In_standalone_mode_MSET_writes_once_at_each_shard()
+    {
+        await using RedisNode node = await RedisNode.StartAsync(Way.TwoShards, Standalone);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal(["OK", "[\"5\" \"a\" \"b\" \"4\"]"], await client.AskLinesAsync("MSET a 1 b a c b d 4 a 5", "MGET a b c d"));
+        Assert.Equal((1, 1), (node.First.Writes, node.Second.Writes));
+    }
+
+    [Theory]
+    [InlineData("-CROSSSLOT", "MSETNX a 1 b 1")]
+    [InlineData("-CROSSSLOT", "MSETEX 2 a 1 b 1 EX 9")]
+    [InlineData("-CROSSSLOT", "MULTI", "MSET a 1 b 1", "EXEC")]
+    [InlineData("-ERR wrong number", "MSET a 1 b 1 c")]
+    [InlineData("-ERR", "MSET a 1 b 123456789")]
+    public async Task In_standalone_mode_these_writes_on_two_shards_change_nothing(string error, params string[] lines)
+    {
+        await using RedisNode node =
+            await RedisNode.StartRealAsync(Way.TwoShards, static settings => Standalone(settings) with { MaxValueBytes = 8 });
+        using RespClient client = await node.ConnectAsync();
+        Assert.StartsWith(error, (await client.AskLinesAsync(lines))[^1], StringComparison.Ordinal);
+        Assert.Equal(":0", await client.AskLineAsync("EXISTS a b c"));
+    }
+
+    /// <summary>A released leader refuses a request with an unknown flag, so it is not told that the client's node can split.</summary>
+    [Theory]
+    [InlineData(FeatureLevels.Fifth, "OK", ":3")]
+    [InlineData(FeatureLevels.Fourth, "-CROSSSLOT", ":0")]
+    public async Task A_leader_of_level_5_hands_back_an_MSET_with_a_key_that_has_moved(uint level, string reply, string count)
+    {
+        await using RedisNode node = await RedisNode.StartAsync(Way.TwoShards, Standalone);
+        using RespClient client = await node.ConnectAsync();
+        node.AnnouncedLevel = level;
+        node.AnnounceUpperHalf(shard: 0, epoch: 2);
+        int requests = 0;
+        node.First.RefusalOf = _ =>
+        {
+            if (requests++ == 0) node.AnnounceUpperHalf(shard: 1, epoch: 3);
+            return null;
+        };
+        Assert.StartsWith(reply, await client.AskLineAsync("MSET b 1 a 2 c 3"), StringComparison.Ordinal);
+        Assert.Equal(count, await client.AskLineAsync("EXISTS a b c"));
+    }
+
+    [Fact]
+    public async Task An_MSET_that_only_one_shard_refuses_has_an_unknown_outcome()
+    {
+        await using RedisNode node = await RedisNode.StartAsync(Way.TwoShards);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal("OK", await client.AskLineAsync("CLIENT STANDALONE"));
+        node.First.Refusal = new Refusal(RefusalCode.NoQuorum, "the reason");
+        Assert.StartsWith("-ERR outcome unknown", await client.AskLineAsync("MSET a 1 b 1"), StringComparison.Ordinal);
+        node.Second.Refusal = node.First.Refusal;
+        Assert.Equal("-TRYAGAIN the reason", await client.AskLineAsync("MSET a 1 b 1"));
+    }
+
     /// <summary>A client that repeats it would remove a key that another client has set again meanwhile.</summary>
     [Fact]
     public async Task A_removal_that_one_shard_refuses_may_be_repeated_only_if_the_other_has_removed_nothing()
@@ -100,4 +158,6 @@ public sealed class SeveralShardsTests
         await client.ReadAsync();
         Assert.Equal(((1, 0), 1), (begun, node.Second.Waiting));
     }
+
+    private static ApiSettings Standalone(ApiSettings settings) => settings with { RedisMode = RedisMode.Standalone };
 }

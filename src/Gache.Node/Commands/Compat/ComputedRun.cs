@@ -86,7 +86,9 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
             return [.. writes.Select((write, i) => EndOf(write, steps[i].Call!))];
         }
 
-        if (!IsRemoval(first) || FitsOneTxn(first))
+        // Other shards may have written their parts of this MSET, so it must not be refused for its slots.
+        bool isPartOfMset = steps[0].IsPart && first.CanBeSplit && !IsRemoval(first);
+        if (!isPartOfMset && (!IsRemoval(first) || FitsOneTxn(first)))
             return [first.IsOnOneSlot ? await ComputeAsync(own, steps[0], TooLarge, gone).ConfigureAwait(false) : Error(CrossSlot)];
 
         IEnumerable<int[]> parts = SplitCall.BySlot(first).SelectMany(static keys => keys.Chunk(TxnCommand.MaxOperations));
