@@ -174,6 +174,9 @@ public enum PlantedFault
 
     /// <summary>A silent voter is removed although nobody takes its place.</summary>
     RemovedWithoutSuccessor,
+
+    /// <summary>A member says that a request was not executed, although its ring has lost receipts. The write runs twice.</summary>
+    MissingReceiptTrusted,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -157,7 +157,8 @@ public sealed class Replica : ITransportEvents
         if (parts.Options.Evict is { } cache) evictor = new Evictor(state, space, rehearser, cache);
         turns = new ProposalTurns(state, evictor, rehearser, writes, proposer, expiry, parts.Pacer);
         stoppedRequests = new StoppedRequests(state, incoming, writes, rehearser, reads, answers);
-        receipts = new Receipts(parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, answers.AfterStep);
+        receipts = new Receipts(
+            parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, parts.Options.MaxReceiptBytes, answers.AfterStep);
         applier = new Applier(
             state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, parts.RememberAdopted);
         quiet = new QuietTime(state, expiry);
@@ -276,6 +277,9 @@ public sealed class Replica : ITransportEvents
 
     /// <inheritdoc cref="Receipts.Expect"/>
     public ReceiptWait ExpectReceipt(ulong term) => receipts.Expect(term);
+
+    /// <inheritdoc cref="Receipts.Find"/>
+    public Receipt FindReceipt(in ForeignRequest request, out Task? later) => receipts.Find(request, out later);
 
     /// <summary>Writes as <see cref="WriteAsync(byte[])"/> does, once the command's condition holds. Writes that wait for the same key go in order of
     /// arrival.</summary>

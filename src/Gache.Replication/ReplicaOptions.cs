@@ -52,6 +52,9 @@ public sealed record ReplicaOptions
     /// <summary>The most bytes of the entry that has the effects of Redis commands. The log's own limit counts, too.</summary>
     public long MaxEffectsBytes { get; init; } = 16 << 20;
 
+    /// <summary>The most bytes of the latest receipts that are kept for nodes of other shards.</summary>
+    public long MaxReceiptBytes { get; init; } = 4 << 20;
+
     /// <summary>The most commands that are proposed in one batch.</summary>
     public int MaxBatchEntries { get; init; } = 1_024;
 

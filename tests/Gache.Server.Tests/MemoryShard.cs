@@ -161,6 +161,12 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     public ReceiptWait? ExpectReceipt(ulong term) => null;
 
+    public Receipt FindReceipt(in ForeignRequest request, out Task? later)
+    {
+        later = null;
+        return default;
+    }
+
     public Replication.Waiting.ItemWaits? ItemWaits => null;
 
     public Replication.History.ChangeHistory? History => null;

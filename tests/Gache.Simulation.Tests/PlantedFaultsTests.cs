@@ -56,6 +56,7 @@ public class PlantedFaultsTests
             : fault == PlantedFault.EventOvertakesDerived ? RedisSeedsTests.OfNotifications with { Planted = fault }
             : fault is PlantedFault.RemovedBeforeSuccessorCaughtUp or PlantedFault.RemovedWithoutSuccessor
             ? HealingSeedsTests.Options with { Planted = fault }
+            : fault == PlantedFault.MissingReceiptTrusted ? RedisSeedsTests.OfLostReceipts with { Planted = fault }
             : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
             : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
         if (SeedVariables.One is ulong one)

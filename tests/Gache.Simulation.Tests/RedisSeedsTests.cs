@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Gache.Commands;
+using Gache.Replication;
 using Gache.Simulation.Redis;
 using Gache.Simulation.Workload;
 using Xunit;
@@ -24,6 +25,14 @@ public class RedisSeedsTests
 
     internal static WorldOptions OfShards { get; } =
         Options with { Shards = 2, Workload = ShardSeedsTests.Options.Workload with { Clients = 1 } };
+
+    /// <summary>Shards whose leaders are killed, and whose members keep hardly a receipt.</summary>
+    internal static WorldOptions OfLostReceipts { get; } = OfShards with
+    {
+        MovesSlots = false,
+        Faults = [Faults.FaultKind.Kill, Faults.FaultKind.Reset],
+        Replica = OfShards.Replica with { MaxReceiptBytes = 0 },
+    };
 
     /// <summary>Queues in a shard without faults.</summary>
     internal static WorldOptions OfQueues { get; } = Options with
@@ -105,11 +114,17 @@ public class RedisSeedsTests
     }
 
     [Fact]
-    public void Clients_at_a_living_member_see_no_failover()
+    public void Clients_at_a_living_member_see_no_failover() =>
+        MetFailovers(Play(Options with { Faults = [] }, RedisPlot.LostLeaders, count: 2));
+
+    [Fact]
+    public void Clients_at_a_living_node_see_no_failover_of_another_shard()
     {
-        if (Play(Options with { Faults = [] }, RedisPlot.LostLeaders, count: 2) is not { } counts) return;
-        Assert.True(counts[RedisCounts.LostLeaders] > 10, "few leaders were lost");
-        Assert.True(counts[RedisCounts.ThroughFailover] > 10, "few requests were under way when their leader was lost");
+        WorldOptions options = OfShards with
+        {
+            Faults = [], MovesSlots = false, Replica = OfShards.Replica with { MaxReceiptBytes = new ReplicaOptions().MaxReceiptBytes },
+        };
+        MetFailovers(Play(options, RedisPlot.LostLeaders, count: 2));
     }
 
     [Fact]
@@ -121,6 +136,13 @@ public class RedisSeedsTests
     [InlineData(true)]
     public void The_same_seed_gives_the_same_history_of_Redis_clients(bool hasShards) =>
         PlayedSeeds.AreRepeatable((hasShards ? OfShards : Options) with { Duration = TimeSpan.FromSeconds(12) }, 1);
+
+    private static void MetFailovers(RedisCounts? counts)
+    {
+        if (counts is null) return;
+        Assert.True(counts[RedisCounts.LostLeaders] > 10, "few leaders were lost");
+        Assert.True(counts[RedisCounts.ThroughFailover] > 10, "few requests were under way when their leader was lost");
+    }
 
     /// <summary>Plays worlds, and fails if a workload has checked little. Returns null if a variable chose a single seed.</summary>
     private static RedisCounts? Play(

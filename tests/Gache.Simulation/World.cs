@@ -268,7 +268,8 @@ public sealed class World
         }
     }
 
-    private bool IsWhole() => Shards.TrueForAll(shard => shard.IsWhole());
+    /// <summary>Returns true if all shards are whole.</summary>
+    internal bool IsWhole() => Shards.TrueForAll(shard => shard.IsWhole());
 
     private void Live()
     {
@@ -295,7 +296,7 @@ public sealed class World
         for (int i = 0; i < options.Bankers; i++) bankers.Add(new Banker(i + 1, this, random.Fork(), ledgers[i % ledgers.Count]));
         for (int i = 0; i < options.Scanners; i++) scanners.Add(new Scanner(this, random.Fork(), options.Workload));
         BeginShortLived();
-        SlotOperator? mover = IsCluster ? BeginMoves() : null;
+        SlotOperator? mover = IsCluster && options.MovesSlots ? BeginMoves() : null;
         if (!IsCluster && random.Chance(0.5)) Scheduler.After(random.Between(TimeSpan.Zero, options.Duration), Recover);
         ServerPart?.Begin();
         new UpgradeOperator(this, random.Fork()).Begin();

@@ -29,6 +29,9 @@ public sealed record WorldOptions
     /// </summary>
     public int Machines { get; init; }
 
+    /// <summary>False if the slots of a cluster stay where they are, and no shard joins later.</summary>
+    public bool MovesSlots { get; init; } = true;
+
     /// <summary>The number of clients that watch keys. They exist only in a world of several shards.</summary>
     public int Watchers { get; init; }
 

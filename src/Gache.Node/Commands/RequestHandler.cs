@@ -36,7 +36,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     private static readonly Refusal Starting = new(RefusalCode.NotServing, "the node is starting");
     private static readonly Refusal Unreadable = new(RefusalCode.MemberTooOld, "the leader runs a version that does not know this command");
 
-    /// <summary>Sends calls to a leader. If its answer does not come, a member of the same shard finds their outcome in its log.</summary>
+    /// <summary>Sends calls to a leader. If its answer does not come, the log of its shard tells their outcome.</summary>
     /// <remarks>Scripts go as their hashes. If the leader lacks one, the calls go again with the texts.</remarks>
     public static async Task<ShardResult[]> CallAsync(
         Router router, IShard own, ClusterPeer peer, List<CommandCall> calls, bool isLong, TimeSpan timeout, CancellationToken gone)
@@ -48,25 +48,25 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         return logged.Kind switch
         {
             ReceiptKind.Executed => RequestWire.ReadEnds(logged.Content, calls) ?? ends,
-            ReceiptKind.NotExecuted => [.. calls.Select(static _ => RequestWire.NoEffect)],
+            ReceiptKind.NotExecuted => [.. calls.Select(_ => ends is [{ IsUnknown: false } why] ? why : RequestWire.NoEffect)],
             _ => ends,
         };
 
-        Task<CallResult> CallAsAsync(CallKind kind, ReadOnlyMemory<byte> body, CancellationToken until) =>
-            router.CallAsync(peer, calls[0].Slot, kind, body, isRead, until, timeout);
-
-        async Task<ShardResult[]> SendAsync(ReceiptWait? wait, CancellationToken until)
+        async Task<ShardResult[]> SendAsync(TermTicket? ticket, CancellationToken until)
         {
+            Task<CallResult> CallAsAsync(CallKind kind, ReadOnlyMemory<byte> body) =>
+                router.CallAsync(peer, calls[0].Slot, kind, body, isRead || ticket is { IsForeign: true }, until, timeout);
+
             bool tellsSplit = calls.Exists(static call => call is { IsOnOneSlot: false, Commands: [{ Row.Merge: ReplyMerge.Ok }] })
                 && router.Cluster?.View.Find(peer.Node)?.Record.FeatureLevel >= FeatureLevels.Fifth;
-            var request = new ForwardedCalls(calls, wait?.Term ?? 0, wait?.Id) { IsLong = isLong, TellsSplit = tellsSplit };
+            var request = new ForwardedCalls(calls, ticket?.Term ?? 0, ticket?.Id) { IsLong = isLong, TellsSplit = tellsSplit };
             ReadOnlyMemory<byte> body = RequestWire.Encode(request, texts, isLong ? calls[0].Client : null);
-            CallResult result = await CallAsAsync(isLong ? CallKind.LongCommands : CallKind.Commands, body, until).ConfigureAwait(false);
+            CallResult result = await CallAsAsync(isLong ? CallKind.LongCommands : CallKind.Commands, body).ConfigureAwait(false);
             if (isLong && result.IsOfUnknownKind)
             {
                 bool fits = body.Length <= CallLimits.MaxBodyBytes && RequestWire.HasShortCounts(calls[0]);
                 if (!fits) return [ShardResult.Error(RedisErrors.LeaderTooOld)];
-                result = await CallAsAsync(CallKind.Commands, RequestWire.Encode(request, texts), until).ConfigureAwait(false);
+                result = await CallAsAsync(CallKind.Commands, RequestWire.Encode(request, texts)).ConfigureAwait(false);
             }
 
             if (result.IsTooLarge && calls.Count == 1) return [ShardResult.Error(RedisErrors.TooLargeForLeader(result.Detail))];
@@ -76,7 +76,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
                 if (texts.Count > 0) return [ShardResult.Error(ScriptCache.Busy)];
                 await router.Yield(); // the texts may be large
                 calls = TakeWithTexts(calls, texts, isLong ? MaxLongBytes : RequestWire.MaxCallBytes);
-                if (calls.Count > 0) return await SendAsync(wait, until).ConfigureAwait(false);
+                if (calls.Count > 0) return await SendAsync(ticket, until).ConfigureAwait(false);
                 return [isLong ? ShardResult.Error(ScriptsTooLarge) : new ShardResult(ShardResultKind.MustRunLong)];
             }
 

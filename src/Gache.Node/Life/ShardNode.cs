@@ -190,6 +190,13 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     public ReceiptWait? ExpectReceipt(ulong term) => Replica?.ExpectReceipt(term);
 
     /// <inheritdoc/>
+    public Receipt FindReceipt(in ForeignRequest request, out Task? later)
+    {
+        later = null;
+        return Replica is { } replica ? replica.FindReceipt(request, out later) : default;
+    }
+
+    /// <inheritdoc/>
     public ItemWaits? ItemWaits => Replica?.ItemWaits;
 
     /// <inheritdoc/>

@@ -36,6 +36,12 @@ internal enum NodeQuestion : byte
     /// <summary>Returns the members of the node's shard, if the node leads it.</summary>
     ListMembers = 36,
 
+    /// <summary>Returns the node's shard, term and commit index, if the node leads.</summary>
+    LogPosition = 44,
+
+    /// <summary>Returns the outcome of a request that the asking node has sent to the leader of the node's shard.</summary>
+    FindReceipt = 45,
+
     /// <summary>Gives invalidations to a Redis client that another one redirects to.</summary>
     Invalidate = 48,
 }
@@ -101,12 +107,14 @@ internal sealed class AllNodes(Router router, string ownAddress) : ICallHandler
     }
 
     /// <summary>Asks one node. A null peer stands for this one.</summary>
-    public async Task<NodeReply> AskAsync(ClusterPeer? peer, NodeQuestion question, ReadOnlyMemory<byte> body, TimeSpan timeout)
+    /// <remarks>A question <paramref name="isForLeader"/> ends as soon as another node is known to lead the peer's shard.</remarks>
+    public async Task<NodeReply> AskAsync(
+        ClusterPeer? peer, NodeQuestion question, ReadOnlyMemory<byte> body, TimeSpan timeout, bool isForLeader = false)
     {
         if (peer is null) return new NodeReply(ownAddress, await ReplyAsync(question, body).ConfigureAwait(false));
         byte[] request = [(byte)question, .. body.Span];
         CallResult result = await router
-            .CallAsync(peer, Router.NoSlot, CallKind.Question, request, isRead: false, CancellationToken.None, timeout)
+            .CallAsync(peer, Router.NoSlot, CallKind.Question, request, isRead: isForLeader, CancellationToken.None, timeout)
             .ConfigureAwait(false);
         bool isAnswered = result.Outcome == CallOutcome.Answered;
         if (isAnswered && result.Body.Span is [1, ..]) return new NodeReply(peer.ApiAddress, result.Body[1..]);

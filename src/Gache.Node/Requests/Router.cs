@@ -12,6 +12,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Requests;
+using Gache.Store.Effects;
 using Gache.Store.Slots;
 
 namespace Gache.Node.Requests;
@@ -21,6 +22,16 @@ namespace Gache.Node.Requests;
 /// <param name="Nowhere">Why no node can be asked.</param>
 /// <remarks>If both are null, ask this node.</remarks>
 internal readonly record struct SlotLeader(ClusterPeer? Peer = null, Declined? Nowhere = null);
+
+/// <summary>Binds writes to one term, and names the receipt that tells their outcome.</summary>
+internal readonly record struct TermTicket(ReceiptId Id, ulong Term)
+{
+    /// <summary>True if the leader is of another shard. The sender cannot see in its own log that the term is over.</summary>
+    public bool IsForeign => (Id.Number & ForeignRequest.KeptFlag) != 0;
+}
+
+/// <summary>Sends writes to a leader. The ticket is null if nobody could tell their outcome after a failover.</summary>
+internal delegate Task<ShardResult[]> SendInTerm(TermTicket? ticket, CancellationToken until);
 
 /// <summary>Finds the leader of a slot and calls it, for every protocol.</summary>
 /// <remarks>Its result is a hint: the asked node decides by its own log. See DESIGN.md, "The router".</remarks>
@@ -52,6 +63,9 @@ internal sealed class Router
 
     /// <summary>Repeats requests until a leader takes them.</summary>
     public RequestLoop Loop { get; }
+
+    /// <summary>Sends writes to the leaders of other shards; null in a node that asks no questions.</summary>
+    public OtherShardWrites? OtherShards { get; set; }
 
     /// <summary>The node's clock.</summary>
     public TimeProvider Time { get; }
@@ -210,23 +224,29 @@ internal sealed class Router
         return call.Task;
     }
 
-    /// <summary>Sends writes that are bound to their leader's term. If the answer is lost, this member's own log tells it (P11).</summary>
+    /// <summary>Sends writes that are bound to their leader's term. If the answer is lost, the shard's log tells it (P11).</summary>
     /// <param name="own">This node's shard.</param>
     /// <param name="peer">The leader; null for this node.</param>
-    /// <param name="send">Sends the writes with the term and the id of the wait. That is null if this node lacks the leader's log.</param>
+    /// <param name="send">Sends the writes.</param>
     /// <param name="timeout">How long the answer and the log may take together.</param>
     /// <param name="gone">Cancelled when the caller no longer needs the answer.</param>
-    /// <returns>The results; none if nothing was sent. They count only if the receipt is <see cref="ReceiptKind.Unknown"/>.</returns>
+    /// <returns>
+    /// The results. They count only if the receipt is <see cref="ReceiptKind.Unknown"/>. If nothing was sent, there is at most one,
+    /// which says why.
+    /// </returns>
     public async Task<(ShardResult[] Ends, Receipt Receipt)> WriteInTermAsync(
-        IShard own, ClusterPeer? peer, Func<ReceiptWait?, CancellationToken, Task<ShardResult[]>> send, TimeSpan timeout,
-        CancellationToken gone)
+        IShard own, ClusterPeer? peer, SendInTerm send, TimeSpan timeout, CancellationToken gone)
     {
         (ReplicaStatus status, long began) = (own.Status, Time.GetTimestamp());
-        using ReceiptWait? wait = status.MayServe && IsOfOwnShard(peer, status) ? own.ExpectReceipt(status.Term) : null;
+        bool isOwn = IsOfOwnShard(peer, status);
+        if (!isOwn && Cluster is not null && OtherShards is { } others)
+            return await others.WriteAsync(peer!, send, timeout, gone).ConfigureAwait(false);
+
+        using ReceiptWait? wait = status.MayServe && isOwn ? own.ExpectReceipt(status.Term) : null;
         if (wait is null) return (await send(null, gone).ConfigureAwait(false), default);
         if (wait.TermOver.IsCancellationRequested) return ([], new Receipt(ReceiptKind.NotExecuted));
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(gone, peer is null ? default : wait.TermOver);
-        ShardResult[] ends = await send(wait, ending.Token).ConfigureAwait(false);
+        ShardResult[] ends = await send(new TermTicket(wait.Id, wait.Term), ending.Token).ConfigureAwait(false);
         if (!Array.Exists(ends, static end => end.IsUnknown)) return (ends, default);
 
         var left = TimeSpan.FromTicks(Math.Max(0, (timeout - Time.GetElapsedTime(began)).Ticks));

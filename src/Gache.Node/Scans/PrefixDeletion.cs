@@ -120,12 +120,12 @@ internal sealed class PrefixDeletion(
 
         // A slice leaves no receipt. So the log tells only that an entry of a later term is applied.
         if (logged.Kind != ReceiptKind.NotExecuted) return ends[0];
-        HasLostSlice |= ends.Length > 0;
+        HasLostSlice |= ends is [{ IsUnknown: true }];
         return RequestWire.NoEffect;
 
-        Task<ShardResult[]> SendAsync(ReceiptWait? wait, CancellationToken until)
+        Task<ShardResult[]> SendAsync(TermTicket? ticket, CancellationToken until)
         {
-            slice.Term = wait?.Term ?? 0;
+            slice.Term = ticket?.Term ?? 0;
             return work.RunAsync(own, peer, [slice], until);
         }
     }

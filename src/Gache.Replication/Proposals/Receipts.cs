@@ -3,14 +3,18 @@ using Gache.Store.Effects;
 
 namespace Gache.Replication.Proposals;
 
-/// <summary>Finds the outcome of requests that this member has forwarded to its leader, in the entries that it applies (P11).</summary>
+/// <summary>Finds the outcome of requests that were forwarded to a leader, in the entries that this member applies (P11).</summary>
+/// <remarks>It waits for the receipts of this member's own requests, and keeps those for nodes of other shards until they ask.</remarks>
 /// <param name="process">Differs between all processes, and between the members that one process is in turn.</param>
 /// <param name="applied">The index that is applied when the replica starts.</param>
+/// <param name="maxKeptBytes">The most bytes of the receipts that are kept for other nodes.</param>
 /// <param name="afterStep">Runs an action after the step.</param>
-internal sealed class Receipts(ulong process, ulong applied, Action<Action> afterStep)
+internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, Action<Action> afterStep)
 {
     private readonly Lock gate = new();
     private readonly SortedDictionary<ulong, ReceiptWait> waits = []; // one for each call under way, so the bound on calls limits them
+    private readonly ReceiptRing kept = new(maxKeptBytes, applied);
+    private TaskCompletionSource? nextTerm; // only while somebody waits
     private ulong lastNumber;
     private ulong lastIndex = applied;
     private ulong lastTerm;
@@ -29,15 +33,42 @@ internal sealed class Receipts(ulong process, ulong applied, Action<Action> afte
         }
     }
 
+    /// <summary>Looks for the outcome of a request of a node of another shard. Any thread may call this.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="later">Null if the result is final. Otherwise it completes when this member applies an entry of a new term.</param>
+    public Receipt Find(in ForeignRequest request, out Task? later)
+    {
+        later = null;
+        lock (gate)
+        {
+            if (kept.Find(request) is { } content) return new Receipt(ReceiptKind.Executed, content);
+            if (!kept.Covers(request) || lastTerm == ulong.MaxValue) return default;
+            if (lastTerm > request.Term) return new Receipt(ReceiptKind.NotExecuted);
+            later = (nextTerm ??= new TaskCompletionSource()).Task;
+            return default;
+        }
+    }
+
     /// <summary>Looks at an applied entry, given the applied index before it or before its group. Called in the step.</summary>
     public void Applied(in Entry entry, ulong before)
     {
         bool hasGap = before != lastIndex; // a snapshot was loaded, and may hide any receipt
         lastIndex = entry.Index;
+        if (hasGap)
+        {
+            lock (gate) kept.NoteGap(before);
+        }
+
         if (hasGap || entry.Term != lastTerm) EndWaits(entry.Term, hasGap);
         if (entry.Kind != EntryKind.Command || !EffectsEntry.TryOpen(entry.Payload.Span, out EffectsEntry effects)) return;
         while (effects.TryReadReceipt(out ReceiptId id, out ReadOnlySpan<byte> content))
         {
+            if ((id.Number & ForeignRequest.KeptFlag) != 0)
+            {
+                lock (gate) kept.Add(id, entry.Index, content);
+                continue;
+            }
+
             if (id.Process != process) continue;
             ReceiptWait? wait;
             lock (gate) wait = waits.GetValueOrDefault(id.Number);
@@ -53,6 +84,8 @@ internal sealed class Receipts(ulong process, ulong applied, Action<Action> afte
         lock (gate)
         {
             lastTerm = Math.Max(lastTerm, term);
+            if (nextTerm is not null) afterStep(nextTerm.SetResult);
+            nextTerm = null;
             foreach (ReceiptWait wait in waits.Values)
             {
                 bool isOver = wait.Term < term;
@@ -120,7 +153,7 @@ public readonly record struct Receipt(ReceiptKind Kind, ReadOnlyMemory<byte> Con
 /// <summary>The kinds of <see cref="Receipt"/>.</summary>
 public enum ReceiptKind
 {
-    /// <summary>The log cannot tell: this member has loaded a snapshot, or has ended.</summary>
+    /// <summary>The log cannot tell: this member has loaded a snapshot, has dropped the receipt, or has ended.</summary>
     Unknown,
 
     /// <summary>The request has changed keys.</summary>

@@ -42,6 +42,7 @@ internal static class NodeSizes
         KeptBeforeSnapshotBytes = 8 << 10,
         ReservedDiskBytes = 0,
         ChecksumEvery = 16, // so that snapshots also have states from the middle of a batch
+        MaxReceiptBytes = 512, // so that members often cannot tell the outcome
         HistoryBytes = 192 << 10,
         CheckFilesEvery = TimeSpan.FromMinutes(1),
     };

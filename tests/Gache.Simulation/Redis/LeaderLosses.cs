@@ -18,14 +18,14 @@ internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
     /// <summary>The world's time at which a leader came back from its pause for the last time.</summary>
     public TimeSpan ResumedAt { get; private set; }
 
-    /// <summary>Kills or pauses the leader soon, if the shard is whole and has feature level 3.</summary>
+    /// <summary>Kills or pauses the leader of a shard soon, if all shards are whole and have feature level 3.</summary>
     public void LoseLeaderAfter(TimeSpan delay)
     {
         World world = redis.World;
-        if (world.IsHealed || absent is not null || !world.Shards[0].IsWhole()) return;
+        if (world.IsHealed || absent is not null || !world.IsWhole()) return;
         if (world.Machines.Exists(static machine => machine.Run!.Replica!.Status.FeatureLevel < FeatureLevels.Third)) return;
         if (judgedSince == TimeSpan.MaxValue) (judgedSince, world.Network.Conditions) = (redis.Now, NetworkConditions.Healed);
-        Machine leader = absent = world.Shards[0].Leader!;
+        Machine leader = absent = (world.IsCluster ? random.Pick(world.Shards) : world.Shards[0]).Leader!;
         backSince[leader] = TimeSpan.MaxValue;
         world.Scheduler.After(delay, () =>
         {
@@ -47,7 +47,7 @@ internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
     {
         if (!HasSpared(asked, began)) return null;
         if (began <= lostAt) redis.Count(RedisCounts.ThroughFailover);
-        return !Array.TrueForAll(replies, static reply => reply.IsExecuted) ? "a client at a living member saw a failover"
+        return !Array.TrueForAll(replies, static reply => reply.IsExecuted || reply.IsCrossSlot) ? "a client at a living member saw a failover"
             : !mayWait && redis.Now - began > MostWait ? "a client at a living member waited too long"
             : null;
     }
@@ -59,7 +59,7 @@ internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
         lost.Start();
         redis.World.Scheduler.After(TimeSpan.FromMilliseconds(500), () =>
         {
-            if (redis.World.Shards[0].IsWhole()) (backSince[lost], absent) = (redis.Now, null);
+            if (lost.Shard.IsWhole()) (backSince[lost], absent) = (redis.Now, null);
             else BringBack(lost);
         });
     }

@@ -49,6 +49,7 @@ internal sealed class RedisPart : SessionHost, ICallHandler
     private readonly RequestHandler requests;
     private readonly WaitHandler waits;
     private readonly ManyHandler batches;
+    private readonly AllNodes questions;
     private IShard? shard;
 
     private RedisPart(SimulatedNode node, ApiSettings settings, Router router, CommandParts parts, ByteBudget lasting, FaultLog faults)
@@ -56,6 +57,8 @@ internal sealed class RedisPart : SessionHost, ICallHandler
     {
         (this.node, ByteBudget memory) = (node, settings.Memory);
         requests = new RequestHandler(() => shard, router, memory, parts);
+        questions = new AllNodes(router, node.Machine.ApiAddress);
+        router.OtherShards = new OtherShardWrites(router, questions, () => shard);
         waits = new WaitHandler(() => shard, router, parts);
         reports = new RemoteSubscribers(router, parts.Subscribers, lasting.Part(1 << 20));
         Channels = new ChannelHub(router, () => node.Cluster?.Watches, parts.Subscribers, lasting, faults);
@@ -110,6 +113,7 @@ internal sealed class RedisPart : SessionHost, ICallHandler
         else if (kind == CallKind.AwaitItems) waits.Handle(from, kind, body, answer, abandoned);
         else if (kind == CallKind.Subscribers) reports.Handle(from, kind, body, answer, abandoned);
         else if (kind == CallKind.ChangedKeys) new ChangedKeysHandler(Router, () => shard).Handle(from, kind, body, answer, abandoned);
+        else if (kind == CallKind.Question) questions.Handle(from, kind, body, answer, abandoned);
         else batches.Handle(from, kind, body, answer, abandoned);
     }
 

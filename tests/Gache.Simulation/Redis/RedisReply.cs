@@ -25,6 +25,9 @@ internal sealed record RedisReply(string Wire)
     /// <summary>True if the command was refused because its shard is below feature level 3.</summary>
     public bool NeedsUpgrade => IsError && Wire.Contains("cluster upgrade", StringComparison.Ordinal);
 
+    /// <summary>True if the command was refused because its keys are in several shards.</summary>
+    public bool IsCrossSlot => Wire.StartsWith("-CROSSSLOT", StringComparison.Ordinal);
+
     /// <summary>True for an invalidation, which answers no command.</summary>
     public bool IsPush => Wire[0] == '>';
 

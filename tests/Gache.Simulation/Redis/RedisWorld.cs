@@ -196,7 +196,7 @@ internal enum RedisPlot
     /// <summary>All faults of the world.</summary>
     AnyFaults,
 
-    /// <summary>One shard without other faults loses leaders. Clients must not notice.</summary>
+    /// <summary>Shards without other faults lose leaders. Clients must not notice.</summary>
     LostLeaders,
 
     /// <summary>A world without faults has only queues. Workers must be woken in time while slots move and leaders change.</summary>

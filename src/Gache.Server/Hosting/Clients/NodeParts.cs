@@ -32,6 +32,7 @@ internal sealed class NodeParts
             LeaderTimeout = settings.LeaderTimeout, MaxValueBytes = () => settings.MaxValueBytes,
         };
         AllNodes = new AllNodes(Router, settings.AdvertisedApi);
+        Router.OtherShards = new OtherShardWrites(Router, AllNodes, () => Shard);
         Top = new NodeTop(settings.AdvertisedApi, Router, () => Shard);
         Clients = new SlowClients(TimeProvider.System, settings.BufferBytes);
         Commands = new CommandParts(settings.Memory, log)

@@ -1,0 +1,177 @@
+using Gache.Cluster.Slots;
+using Gache.Node.Batches;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Proposals;
+using Gache.Store.Effects;
+
+namespace Gache.Node.Requests;
+
+/// <summary>
+/// Sends writes to the leader of another shard, and asks that shard's members for the outcome if the answer is lost (P11). It has both
+/// ends of these questions. See ../Commands/DESIGN.md, "Receipts".
+/// </summary>
+internal sealed class OtherShardWrites
+{
+    /// <summary>An older position is as safe, but a member that has restarted since could not tell the outcome.</summary>
+    private static readonly TimeSpan PositionLasts = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a member waits for the end of a term before it says that it cannot tell yet.</summary>
+    private static readonly TimeSpan MemberWait = TimeSpan.FromSeconds(1);
+
+    private const byte NotYet = byte.MaxValue; // in place of a kind of receipt
+
+    private readonly Lock gate = new();
+    private readonly Dictionary<NodeId, (Task<NodeReply> Reply, long Asked)> positions = []; // by leader
+    private readonly Router router;
+    private readonly AllNodes nodes;
+    private readonly Func<IShard?> shard;
+    private ulong lastNumber = ForeignRequest.KeptFlag;
+
+    /// <summary>Creates the part, and lets this node reply to the questions of others.</summary>
+    /// <param name="router">Knows the other nodes.</param>
+    /// <param name="nodes">Asks them.</param>
+    /// <param name="shard">Returns this node's shard; null while the node starts.</param>
+    public OtherShardWrites(Router router, AllNodes nodes, Func<IShard?> shard)
+    {
+        (this.router, this.nodes, this.shard) = (router, nodes, shard);
+        nodes.ReplyTo(NodeQuestion.LogPosition, _ => EncodePosition(shard()?.Status));
+        nodes.ReplyLaterTo(NodeQuestion.FindReceipt, ReplyAsync);
+    }
+
+    /// <inheritdoc cref="Router.WriteInTermAsync"/>
+    public async Task<(ShardResult[] Ends, Receipt Receipt)> WriteAsync(
+        ClusterPeer peer, SendInTerm send, TimeSpan timeout, CancellationToken gone)
+    {
+        long began = router.Time.GetTimestamp();
+        Task<NodeReply> asking = AskPositionAsync(peer, began);
+
+        // Each waiter needs a task of its own. Those of a shared task would continue on threads that nobody has handed in.
+        await ((Task)asking.WaitAsync(timeout, router.Time, gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        NodeReply position = asking.IsCompleted ? await asking.ConfigureAwait(false) : new(peer.ApiAddress, default, "it is late");
+        if (position.IsTooOld) return (await send(null, gone).ConfigureAwait(false), default);
+        if (!TryReadPosition(position.Body.Span, out ShardId owner, out ulong term, out ulong index))
+        {
+            if (asking.IsCompleted) Forget(peer, asking);
+            string why = $"could not ask {peer.ApiAddress}, the leader of the shard: {position.Fault ?? "it does not lead any more"}";
+            return ([ShardResult.Refused(new(RefusalCode.NotLeader, why))], new Receipt(ReceiptKind.NotExecuted));
+        }
+
+        var id = new ReceiptId(router.Cluster!.Identity.ProcessNonce, Interlocked.Increment(ref lastNumber));
+        ShardResult[] ends = await send(new TermTicket(id, term), gone).ConfigureAwait(false);
+        if (Array.Exists(ends, static end => end.IsUnknown || end.Answer.Refusal?.Code == RefusalCode.Superseded)) Forget(peer, asking);
+        if (!Array.Exists(ends, static end => end.IsUnknown)) return (ends, default);
+
+        ReadOnlyMemory<byte> question = EncodeQuestion(owner, new ForeignRequest(id, term, index));
+        return (ends, await router.Loop.RunAsync<Receipt>(TryAsync, gone).ConfigureAwait(false));
+
+        async ValueTask<Attempt<Receipt>> TryAsync(bool _)
+        {
+            Receipt? told = await AskMembersAsync(owner, question).ConfigureAwait(false);
+            bool hasTime = router.Time.GetElapsedTime(began) < timeout;
+            return new(told ?? default, WantsRetry: told is null && hasTime, MadeProgress: true);
+        }
+    }
+
+    private static ReadOnlyMemory<byte> EncodePosition(ReplicaStatus? status)
+    {
+        if (status is not { Role: ReplicaRole.Leader }) return default;
+        var writer = new ByteWriter();
+        writer.WriteUInt128(status.Shard.Value);
+        writer.WriteUInt64(status.Term);
+        writer.WriteUInt64(status.CommitIndex);
+        return writer.WrittenMemory;
+    }
+
+    private static bool TryReadPosition(ReadOnlySpan<byte> body, out ShardId owner, out ulong term, out ulong index)
+    {
+        var reader = new ByteReader(body);
+        (owner, term, index) = (new ShardId(reader.ReadUInt128()), reader.ReadUInt64(), reader.ReadUInt64());
+        return reader.IsValid;
+    }
+
+    private static ReadOnlyMemory<byte> EncodeQuestion(ShardId owner, ForeignRequest request)
+    {
+        var writer = new ByteWriter();
+        writer.WriteUInt128(owner.Value);
+        foreach (ulong number in (ulong[])[request.Id.Process, request.Id.Number, request.Term, request.AfterIndex])
+            writer.WriteUInt64(number);
+
+        return writer.WrittenMemory;
+    }
+
+    private static (ShardId Owner, ForeignRequest Request)? ReadQuestion(ReadOnlySpan<byte> body)
+    {
+        var reader = new ByteReader(body);
+        var owner = new ShardId(reader.ReadUInt128());
+        var request = new ForeignRequest(new ReceiptId(reader.ReadUInt64(), reader.ReadUInt64()), reader.ReadUInt64(), reader.ReadUInt64());
+        return reader.IsValid ? (owner, request) : null;
+    }
+
+    /// <summary>Returns a leader's term and commit index. All writes of a few seconds share one question.</summary>
+    private Task<NodeReply> AskPositionAsync(ClusterPeer leader, long now)
+    {
+        lock (gate)
+        {
+            if (positions.TryGetValue(leader.Node, out var known) && IsRecent(known.Asked)) return known.Reply;
+            foreach ((NodeId node, (_, long asked)) in positions)
+            {
+                if (!IsRecent(asked)) positions.Remove(node);
+            }
+
+            Task<NodeReply> reply = nodes.AskAsync(leader, NodeQuestion.LogPosition, default, router.LeaderTimeout, isForLeader: true);
+            positions[leader.Node] = (reply, now);
+            return reply;
+        }
+
+        bool IsRecent(long asked) => router.Time.GetElapsedTime(asked, now) < PositionLasts;
+    }
+
+    private void Forget(ClusterPeer leader, Task<NodeReply> reply)
+    {
+        lock (gate)
+        {
+            if (positions.GetValueOrDefault(leader.Node).Reply == reply) positions.Remove(leader.Node);
+        }
+    }
+
+    /// <summary>Returns the first word of a member that knows the outcome. Returns null if one may still learn it.</summary>
+    private async Task<Receipt?> AskMembersAsync(ShardId owner, ReadOnlyMemory<byte> question)
+    {
+        List<Task<NodeReply>> asking =
+        [
+            .. router.Cluster!.View.Nodes.Where(node => node.IsAlive && node.Record.Shard == owner).Select(node => nodes.AskAsync(
+                new ClusterPeer(node.Record.Node, node.Record.ApiAddress, node.Record.ClusterAddress),
+                NodeQuestion.FindReceipt, question, MemberWait + AllNodes.Timeout)),
+        ];
+        bool mayLearn = false;
+        while (asking.Count > 0)
+        {
+            Task<NodeReply> first = await Task.WhenAny(asking).ConfigureAwait(false);
+            asking.Remove(first);
+            ReadOnlyMemory<byte> body = (await first.ConfigureAwait(false)).Body;
+            if (body.Span is [(byte)ReceiptKind.Executed or (byte)ReceiptKind.NotExecuted, ..])
+                return new Receipt((ReceiptKind)body.Span[0], body[1..]);
+
+            mayLearn |= body.Span is [NotYet];
+        }
+
+        return mayLearn ? null : default(Receipt);
+    }
+
+    private async Task<ReadOnlyMemory<byte>> ReplyAsync(ReadOnlyMemory<byte> body)
+    {
+        if (ReadQuestion(body.Span) is not var (owner, request) || shard() is not { } own || own.Status.Shard != owner) return default;
+        Receipt receipt = own.FindReceipt(request, out Task? later);
+        if (later is not null)
+        {
+            await later.WaitAsync(MemberWait, router.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await router.Yield(); // this thread may have run the replica's step
+            receipt = own.FindReceipt(request, out later);
+        }
+
+        // A node that has joined another shard meanwhile has looked into the wrong log.
+        return own.Status.Shard != owner ? default : (byte[])[later is null ? (byte)receipt.Kind : NotYet, .. receipt.Content.Span];
+    }
+}
