@@ -130,7 +130,8 @@ internal sealed class Announcement(
             said.Add($"{member.Address}: {Understand(answer)}");
         }
 
-        Say(isKnown || IsAlone(status) ? null // as the only member, it commits its own address
+        bool hasMoved = !isKnown && status.Members.Any(m => m.Node == who.Node); // one that is not listed is catching up
+        Say(!hasMoved || IsAlone(status) ? null // as the only member, it commits its own address
             : said.Count == 0 ? "this node knows no address of another member: give one with --raft-join" : string.Join("; ", said));
         return isKnown && isLost;
     }

@@ -11,6 +11,7 @@ namespace Gache.Replication.Membership;
 internal sealed class Repairs(StepState state, Silences silences, CatchUp catchUp)
 {
     private const int LeastVoters = 3; // two voters outlive no failure, whatever the size says
+    private const long LeastJoinTicks = 2_000; // a joiner on a busy machine needs a while to start, and would return as a spare
 
     private readonly RaftCore core = state.Core;
     private readonly long replaceTicks = ReplicaOptions.InTicks(state.Options.ReplaceAfter);
@@ -61,9 +62,13 @@ internal sealed class Repairs(StepState state, Silences silences, CatchUp catchU
             $"voter {Name(dead)} {Silence(dead)}, so spare {Name(spare)} takes its place");
     }
 
-    private (Configuration, string)? Drop(Member learner) => (
-        core.Configuration.WithoutLearner(learner.Id).WithDropped(learner.Id),
-        $"{(learner.IsSpare ? "spare" : "learner")} {Name(learner)} {Silence(learner)} and is dropped");
+    private (Configuration, string)? Drop(Member learner)
+    {
+        if (!learner.IsSpare && silences.TicksOf(learner.Id) < LeastJoinTicks) return null;
+        return (
+            core.Configuration.WithoutLearner(learner.Id).WithDropped(learner.Id),
+            $"{(learner.IsSpare ? "spare" : "learner")} {Name(learner)} {Silence(learner)} and is dropped");
+    }
 
     /// <summary>Gives a spare the vote of a member that was removed or lost its data. It waits, because such a member often rejoins.</summary>
     private (Configuration, string)? FillVacancy()
