@@ -53,7 +53,7 @@ public sealed class World
     private readonly Deaths? deaths;
     private readonly Nemesis nemesis;
     private Violation? violation;
-    private int machinesMade;
+    private readonly List<MachineClock> clocks = []; // also of machines that have died
 
     /// <summary>Creates the world of a seed.</summary>
     /// <param name="seed">The seed, which decides everything.</param>
@@ -172,7 +172,8 @@ public sealed class World
 
     internal Machine AddMachine(SimulatedShard shard)
     {
-        var machine = new Machine(this, shard, ++machinesMade, random.Fork(), isOfTheBeginning: Scheduler.Now == TimeSpan.Zero);
+        var machine = new Machine(this, shard, clocks.Count + 1, random.Fork(), isOfTheBeginning: Scheduler.Now == TimeSpan.Zero);
+        clocks.Add(machine.Clock);
         Machines.Add(machine);
         shard.Machines.Add(machine);
         return machine;
@@ -244,7 +245,7 @@ public sealed class World
     /// <summary>Returns at least the time that the fastest monotonic clock has counted since the world began.</summary>
     private TimeSpan FastestClock() =>
         (Scheduler.Now * (1 + MachineClock.MaxDriftPartsPerMillion / 1e6))
-            + Machines.Aggregate(TimeSpan.Zero, (sum, machine) => sum + machine.Clock.Leapt);
+            + clocks.Aggregate(TimeSpan.Zero, (sum, clock) => sum + clock.Leapt);
 
     /// <summary>True once the time of faults is over.</summary>
     internal bool IsHealed { get; private set; }

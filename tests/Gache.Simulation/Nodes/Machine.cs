@@ -28,6 +28,7 @@ internal sealed class Machine : IEndpoint
     private readonly World world;
     private readonly SeededRandom random;
     private readonly bool leavesOutList;
+    private string? oldContact; // the one address of an old command line; that machine may have died since
     private int starts;
     private int reads;
 
@@ -132,6 +133,8 @@ internal sealed class Machine : IEndpoint
     /// <remarks>The machine that creates a shard needs no list, and neither does one whose folder knows the others.</remarks>
     public IReadOnlyList<string> ChooseJoinList()
     {
+        oldContact ??= Shard.Machines.Find(machine => machine != this)?.ApiAddress;
+        if (world.HasDeaths && Folder is not null && !leavesOutList && !IsSpare && oldContact is not null) return [oldContact];
         bool needsNone = Folder is not null || (this == Shard.Machines[0] && !Shard.IsFounded);
         return needsNone && leavesOutList && !IsSpare ? [] : [.. Shard.Machines.Select(machine => machine.ApiAddress)];
     }
