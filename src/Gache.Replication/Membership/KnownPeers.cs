@@ -41,7 +41,7 @@ internal sealed class KnownPeers(RaftCore core, ITransport transport, PeerIdenti
     public void Meet(PeerIdentity dialler)
     {
         if (met.TryGetValue(dialler.Node, out PeerIdentity? known) && known == dialler) return;
-        if (met.Count >= MaxMet && known is null && core.Configuration.Find(dialler.Node) is null) return;
+        if (known is null) MakeRoom();
         met[dialler.Node] = dialler;
         Connect();
     }
@@ -82,7 +82,7 @@ internal sealed class KnownPeers(RaftCore core, ITransport transport, PeerIdenti
     /// <summary>Tells a node that is no longer a member so, even if this node did not know its address.</summary>
     public void TellRemoved(PeerIdentity stranger)
     {
-        if (met.Count >= MaxMet && !met.ContainsKey(stranger.Node)) return;
+        if (!met.ContainsKey(stranger.Node)) MakeRoom();
         met[stranger.Node] = stranger;
         lost.TellRemoved(stranger.Node, nowTick);
     }
@@ -147,6 +147,12 @@ internal sealed class KnownPeers(RaftCore core, ITransport transport, PeerIdenti
 
         peers.Remove(identity.Node);
         transport.SetPeers([.. peers.Select(p => new PeerAddress(p.Key, p.Value))]);
+    }
+
+    /// <summary>Forgets a node that is no member if the table is full. Each replaced machine leaves one behind.</summary>
+    private void MakeRoom()
+    {
+        if (met.Count >= MaxMet) met.Remove(met.Keys.Where(node => core.Configuration.Find(node) is null).MinBy(lost.Contains));
     }
 
     private string AddressOf(Member member) => met.TryGetValue(member.Id, out PeerIdentity? known) ? known.RaftAddress : member.RaftAddress;
