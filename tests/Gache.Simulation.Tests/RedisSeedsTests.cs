@@ -114,6 +114,10 @@ public class RedisSeedsTests
     }
 
     [Fact]
+    public void No_seed_breaks_an_MSET_across_shards() =>
+        Play(OfShards with { Duration = TimeSpan.FromSeconds(40) }, RedisPlot.SplitWrites, count: 1);
+
+    [Fact]
     public void Clients_at_a_living_member_see_no_failover() =>
         MetFailovers(Play(Options with { Faults = [] }, RedisPlot.LostLeaders, count: 2));
 
@@ -156,6 +160,7 @@ public class RedisSeedsTests
             plot == RedisPlot.FullCache ? [RedisCounts.Evictions, RedisCounts.Tallies, RedisCounts.Jobs] :
             plot == RedisPlot.Notifications ? [RedisCounts.Messages] :
             plot is RedisPlot.Caches or RedisPlot.CalmCaches ? [RedisCounts.Invalidations] :
+            plot == RedisPlot.SplitWrites ? [RedisCounts.SplitWrites] :
             plot == RedisPlot.LargeCommands ? [RedisCounts.Groups, RedisCounts.Tallies] :
         [
             RedisCounts.Tallies, RedisCounts.Conflicts, RedisCounts.SumsAcrossSlots, RedisCounts.Orders, RedisCounts.Expiries,

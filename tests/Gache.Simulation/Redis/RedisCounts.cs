@@ -14,6 +14,7 @@ internal sealed class RedisCounts
     public const string SumsAcrossSlots = "sums across slots";
     public const string Scripts = "transfers by scripts";
     public const string Messages = "messages received";
+    public const string SplitWrites = "MSETs across shards";
     public const string Orders = "orders";
     public const string Expiries = "expiries";
     public const string Flushes = "flushes";

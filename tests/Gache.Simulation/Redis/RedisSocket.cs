@@ -58,6 +58,9 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     /// <summary>Chooses the database of the next commands.</summary>
     public void Select(int database) => session.Select(database);
 
+    /// <summary>Does what <c>CLIENT STANDALONE</c> does.</summary>
+    public void BecomeStandalone() => session.BecomeStandalone();
+
     /// <summary>Forgets the watched keys.</summary>
     public void Unwatch() => session.Unwatch();
 

@@ -47,6 +47,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
             plot == RedisPlot.FullCache ? [new CacheWrites(this), tallies, queues] :
             plot == RedisPlot.Notifications ? [new Publications(this, random.Fork()) { AreOfKeys = true }] :
             plot is RedisPlot.Caches or RedisPlot.CalmCaches ? [new CachingClients(this, random.Fork())] :
+            plot == RedisPlot.SplitWrites ? [new SplitWrites(this, random.Fork())] :
             plot == RedisPlot.LargeCommands ? [new LargeTransactions(this, random.Fork()), tallies] :
         [
             tallies, tallies, tallies, new Transfers(this, random.Fork()), new OrderedPairs(this, random.Fork()), modelled, modelled,
@@ -207,6 +208,9 @@ internal enum RedisPlot
 
     /// <summary>All faults of the world meet transactions that fill groups of entries.</summary>
     LargeCommands,
+
+    /// <summary>All faults of the world meet <c>MSET</c> on keys of several shards.</summary>
+    SplitWrites,
 
     /// <summary>All faults of the world meet subscribers of keyspace notifications.</summary>
     Notifications,

@@ -67,6 +67,9 @@ internal sealed class SimulatedSession : IClientConnection
     /// <summary>Chooses the database of the next commands.</summary>
     public void Select(int database) => session.Database = database;
 
+    /// <summary>Does what <c>CLIENT STANDALONE</c> does.</summary>
+    public void BecomeStandalone() => session.IsStandalone = true;
+
     /// <summary>Forgets the watched keys.</summary>
     public void Unwatch() => session.Watch.Clear();
 
