@@ -145,6 +145,22 @@ public sealed class DotnetClientTests
         Assert.Equal("key-empty", (await Assert.ThrowsAsync<GacheException>(() => gache.GetAsync("", Cancel))).Code);
     }
 
+    [Fact]
+    public async Task An_idle_client_goes_on_at_nodes_that_did_not_exist_when_it_started()
+    {
+        await using Shard shard = await Shard.StartAsync(1);
+        using var pages = new NodeListSpy();
+        using var gache = new GacheClient(new GacheClientOptions { Addresses = shard.First.Api, Timeout = Long, WrapHandler = pages.Over });
+        await gache.SetAsync("a", "1", cancel: Cancel);
+        await using Node second = shard.Another("node2"), third = shard.Another("node3");
+        await Task.WhenAll(second.StartReadyAsync(), third.StartReadyAsync());
+        await shard.VotersAsync(3);
+        await Wait.UntilAsync("the client has read a list with a new node", () => Task.FromResult(pages.HaveNamed(third.Api)));
+
+        await shard.First.Process.KillAsync();
+        Assert.Equal(2, (await gache.AddAsync("a", cancel: Cancel)).Sum);
+    }
+
     private static async Task RunToolAsync(TestFolder folder, params string[] arguments)
     {
         await using var tool = new ChildProcess(arguments[0], ServerBinary.Cli, arguments, folder.Path);
@@ -173,4 +189,25 @@ public sealed class DotnetClientTests
                 .Count(member => member.GetProperty("role").GetString() is "leader" or "voter");
             return voters == 3 ? nodes.SingleOrDefault(node => node.Api == shard.GetProperty("leader").GetString()) : null;
         });
+
+    /// <summary>Notes the last list of nodes that a client has read.</summary>
+    private sealed class NodeListSpy : DelegatingHandler
+    {
+        private volatile string last = "";
+
+        public HttpMessageHandler Over(SocketsHttpHandler inner)
+        {
+            InnerHandler = inner;
+            return this;
+        }
+
+        public bool HaveNamed(string address) => last.Contains(address, StringComparison.Ordinal);
+
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            HttpResponseMessage answer = await base.SendAsync(request, cancellationToken);
+            if (request.RequestUri!.AbsolutePath == "/nodes") last = await answer.Content.ReadAsStringAsync(cancellationToken);
+            return answer;
+        }
+    }
 }
