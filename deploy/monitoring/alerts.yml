@@ -43,6 +43,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} knows slots that no shard serves"
           description: "GET /readyz?scope=cluster names them. GET /cluster shows which shard has no leader."
+      - alert: GacheNoMachineMayFail
+        expr: gache_server_failures_tolerated == 0 and gache_raft_members > 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} knows a shard that stops if one more machine fails"
+          description: "gache cluster show names the shard. Start its silent member again, or start a new node with --raft-join, which takes its place. A shard needs three voters on three machines."
       - alert: GacheManyLeaderChanges
         expr: increase(gache_server_leader_changes_seen_total[15m]) > 4
         labels: { severity: warning }

@@ -72,7 +72,11 @@ internal sealed class OwnRecord(ClusterNodeOptions options, Lock gate, Action ch
         Succeeds = status.Shard.IsNone ? [] : options.Succeeds(), // what this node's last shard had replaced says nothing about the next one
         Revisions = Math.Min(status.Revision / RecoveryRaise.RevisionsASecond, GossipLimits.MaxRevisions),
         FeatureLevel = status.FeatureLevel,
-        Traits = options.Traits,
+        Traits = options.Traits | (status.Own is { IsSpare: true } ? NodeTraits.IsSpare : NodeTraits.None),
+        Zone = status.Own?.Zone ?? "",
+        Members = status.Members.Count <= GossipLimits.MaxMembers ? [.. status.Members.Select(static member => member.Node)] : [],
+        Size = byte.CreateSaturating(status.Size),
+        FailuresTolerated = status.Role == ReplicaRole.Leader ? (byte)Math.Min(status.FailuresTolerated, sbyte.MaxValue) : null,
     };
 
     /// <summary>Reads the slots that the shard has. Any thread may call this, without the lock.</summary>

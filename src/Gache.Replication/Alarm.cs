@@ -79,6 +79,9 @@ public enum AlarmCode
     /// <summary>Another member has not answered for over a minute.</summary>
     MemberMissing,
 
+    /// <summary>One zone has so many voters of this shard that its loss would stop the shard.</summary>
+    ZoneRisk,
+
     /// <summary>This node handed leadership over in the last ten minutes, because it was slow.</summary>
     SlowLeader,
 

@@ -113,6 +113,9 @@ public sealed record ReplicaStatus
     /// <summary>The time for which an operator still holds repairs.</summary>
     public TimeSpan MaintenanceLeft { get; init; }
 
+    /// <summary>This node among <see cref="Members"/>; null if it is no member.</summary>
+    public MemberStatus? Own => Members.FirstOrDefault(member => member.Node == Node);
+
     /// <summary>The first index in the log.</summary>
     public required ulong FirstIndex { get; init; }
 

@@ -58,6 +58,7 @@ public sealed partial class PrometheusTests
 
         await shard.Nodes[2].Process.KillAsync();
         await prometheus.FiresAsync("GacheDown", shard.Nodes[2]);
+        await prometheus.FiresAsync("GacheNoMachineMayFail", shard.Nodes[1]);
 
         await shard.Nodes[1].Process.KillAsync();
         await prometheus.FiresAsync("GacheNoLeader", shard.Nodes[0]);

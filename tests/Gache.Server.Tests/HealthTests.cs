@@ -14,7 +14,7 @@ public sealed class HealthTests
         Assert.Equal((200, "ready\n"), await ReadyAsync(status => status));
         Assert.Equal((200, "ready\n"), await ReadyAsync(status => status with { ShardCommitIndex = 9_000, IsStopped = true }));
         Assert.Equal((200, "ready\n"), await ReadyAsync(status => status with { ShardCommitIndex = 1_010, ShardCommitIndexSecondAgo = 1_000 }));
-        Assert.Equal((200, "ready\n"), await ReadyAsync(status => status, "/readyz?scope=cluster"));
+        Assert.Equal((200, "ready\nmachines that may still fail: 0\n"), await ReadyAsync(status => status, "/readyz?scope=cluster"));
     }
 
     [Fact]

@@ -66,6 +66,10 @@ public sealed class OperatorTests
     [InlineData("GET", "/cluster/upgrade", "", 405, "method-not-allowed")]
     [InlineData("POST", "/cluster/upgrade", """{"shard":"9"}""", 400, "body-malformed")]
     [InlineData("POST", "/cluster/upgrade", """{"level":"3"}""", 400, "body-malformed")]
+    [InlineData("POST", "/cluster/maintenance", """{}""", 400, "body-malformed")]
+    [InlineData("POST", "/cluster/maintenance", """{"for":"8d"}""", 400, "body-malformed")]
+    [InlineData("POST", "/cluster/maintenance", """{"for":"-1m"}""", 400, "body-malformed")]
+    [InlineData("POST", "/cluster/maintenance", """{"for":"1m","shard":"9"}""", 400, "body-malformed")]
     public async Task What_is_not_understood_or_not_there_is_refused(string method, string target, string body, int status, string code)
     {
         await using TestNode node = await TestNode.StartAsync();
@@ -263,6 +267,7 @@ public sealed class OperatorTests
     [Theory]
     [InlineData("POST", "/cluster/transfer", "{}")]
     [InlineData("POST", "/cluster/upgrade", "{}")]
+    [InlineData("POST", "/cluster/maintenance", """{"for":"30m"}""")]
     [InlineData("POST", "/cluster/members", """{"add":"127.0.0.1:7009"}""")]
     [InlineData("DELETE", "/cluster/move", """{"slots":[[0,1]]}""")]
     [InlineData("GET", "/cluster/moves", "")]
@@ -282,6 +287,15 @@ public sealed class OperatorTests
 
         node.Shard.LevelAnswer = new LevelAnswer(new Refusal(RefusalCode.MemberTooOld, "in words"), 0, 0);
         AssertProblem.Is(await node.AskAsync("POST", "/cluster/upgrade", body: "{}"), 503, "member-too-old", isRetryable: true);
+    }
+
+    [Fact]
+    public async Task Maintenance_is_answered_with_its_time()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        RawAnswer answer = await node.AskAsync("POST", "/cluster/maintenance", body: """{"for":"1H 30m"}""");
+        Assert.Equal((200, $$"""{"shard":"{{Own}}","seconds":5400}""" + "\n"), (answer.Status, answer.Text));
+        Assert.Equal(("hold 01:30:00", default), Assert.Single(node.Shard.Wishes));
     }
 
     /// <summary>Such a leader would answer that the path does not exist.</summary>

@@ -29,7 +29,8 @@ internal static class PlaygroundCommand
 
         var word = new Command(
             "playground",
-            "Starts a whole cluster on this machine, to try it.\nType the number of a node to kill it, and Ctrl-C to end everything.")
+            "Starts a whole cluster on this machine, to try it.\n"
+            + "Type the number of a node to kill it, r to see a repair, and Ctrl-C to end everything.")
         {
             shards, replicas, port, folder, secure, server,
         };

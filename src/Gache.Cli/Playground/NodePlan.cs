@@ -18,33 +18,48 @@ internal sealed record NodePlan(int Number, int Shard, (int First, int Last) Slo
     /// <summary>The address of its API.</summary>
     public string Api { get; } = Address(ApiPort);
 
-    /// <summary>Returns all nodes of a playground, with the arguments that docs/running.md shows.</summary>
-    public static IReadOnlyList<NodePlan> All(PlaygroundOptions options, PortBlock ports, string folder, string? key = null)
+    /// <summary>Returns the first nodes of a playground, with the arguments that docs/running.md shows.</summary>
+    public static IReadOnlyList<NodePlan> All(PlaygroundOptions options, PortBlock ports, string folder, string? key = null) =>
+        [.. Enumerable.Range(1, options.Nodes).Select(number => First(number, options, ports, folder, key))];
+
+    /// <summary>Returns a further node, which joins the shard of <paramref name="members"/> as a spare.</summary>
+    public static NodePlan Spare(
+        int number, IReadOnlyList<NodePlan> members, PlaygroundOptions options, PortBlock ports, string folder, string? key)
     {
-        IReadOnlyList<(int First, int Last)> slots = SlotSplit.Of(options.Shards);
-        List<NodePlan> nodes = [];
-        for (int number = 1; number <= options.Nodes; number++)
+        int[] known = [.. members.Select(static member => member.Number)];
+        NodePlan node = Create(number, members[0].Shard, known, known, options, ports, folder, key);
+        return node with { Arguments = [.. node.Arguments, "--spare"] };
+    }
+
+    private static NodePlan First(int number, PlaygroundOptions options, PortBlock ports, string folder, string? key)
+    {
+        int shard = ((number - 1) / options.Replicas) + 1;
+        int founder = ((shard - 1) * options.Replicas) + 1;
+
+        // The first node of a shard knows the first node of all. The others know the first node of their shard.
+        int[] joins = number == founder ? [] : [founder];
+        return Create(number, shard, joins, number == founder && number > 1 ? [1] : joins, options, ports, folder, key);
+    }
+
+    private static NodePlan Create(
+        int number, int shard, int[] joins, int[] gossipsWith, PlaygroundOptions options, PortBlock ports, string folder, string? key)
+    {
+        (int First, int Last) slots = SlotSplit.Of(options.Shards)[shard - 1];
+        List<string> arguments = ["-p", Text(ports.Api(number))];
+        if (options.Replicas > 1) arguments.AddRange(["--raft-addr", Address(ports.Raft(number))]);
+        arguments.AddRange(["--raft-dir", Path.Combine(folder, NameOf(number))]);
+        if (joins.Length > 0) arguments.AddRange(["--raft-join", Addresses(joins, ports.Api)]);
+        if (options.Shards > 1)
         {
-            int shard = (number - 1) / options.Replicas;
-            int founder = (shard * options.Replicas) + 1;
-            List<string> arguments = ["-p", Text(ports.Api(number))];
-            if (options.Replicas > 1) arguments.AddRange(["--raft-addr", Address(ports.Raft(number))]);
-            arguments.AddRange(["--raft-dir", Path.Combine(folder, NameOf(number))]);
-            if (number != founder) arguments.AddRange(["--raft-join", Address(ports.Api(founder))]);
-            if (options.Shards > 1)
-            {
-                arguments.AddRange(["--cluster-port", Text(ports.Cluster(number)), "--cluster-slot", $"{slots[shard].First}-{slots[shard].Last}"]);
-
-                // The first node of a shard knows the first node of all. The others know the first node of their shard.
-                if (number > 1) arguments.AddRange(["--cluster-members", Address(ports.Cluster(number == founder ? 1 : founder))]);
-            }
-
-            if (key is not null) arguments.AddRange(["--cluster-key", key]);
-            nodes.Add(new NodePlan(number, shard + 1, slots[shard], ports.Api(number), arguments));
+            arguments.AddRange(["--cluster-port", Text(ports.Cluster(number)), "--cluster-slot", $"{slots.First}-{slots.Last}"]);
+            if (gossipsWith.Length > 0) arguments.AddRange(["--cluster-members", Addresses(gossipsWith, ports.Cluster)]);
         }
 
-        return nodes;
+        if (key is not null) arguments.AddRange(["--cluster-key", key]);
+        return new NodePlan(number, shard, slots, ports.Api(number), arguments);
     }
+
+    private static string Addresses(int[] nodes, Func<int, int> portOf) => string.Join(',', nodes.Select(node => Address(portOf(node))));
 
     private static string NameOf(int number) => string.Create(CultureInfo.InvariantCulture, $"node{number}");
 

@@ -9,7 +9,7 @@ namespace Gache.Cli.Playground;
 
 /// <summary>Runs the nodes of a playground: starts them, waits until all slots are served, then kills and restarts nodes as the user types.</summary>
 /// <remarks>Every event (a typed line, an ended process, all slots served) is a step in one queue. The steps run one at a time.</remarks>
-internal sealed class PlaygroundLoop(string server, string folder, string? keyFile, IReadOnlyList<NodePlan> nodes, LinePrinter printer)
+internal sealed class PlaygroundLoop(string server, string folder, string? keyFile, PlaygroundNodes nodes, LinePrinter printer)
     : IDisposable
 {
     /// <summary>How long the nodes may take to stop before they are killed. The server has the same limit.</summary>
@@ -26,7 +26,8 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
     /// <summary>The maximum number of queued steps. If the queue is full, writers wait.</summary>
     private const int MaxWaitingSteps = 256;
 
-    private readonly NodeProcess?[] processes = new NodeProcess?[nodes.Count + 1]; // indexed by node number
+    private readonly Dictionary<int, NodeProcess> processes = []; // by node number
+    private readonly HashSet<int> givenUp = []; // the dead nodes for which a spare was started
     private readonly Stopwatch clock = Stopwatch.StartNew();
     private readonly Channel<Action> steps = Channel.CreateBounded<Action>(MaxWaitingSteps);
     private volatile bool isServed; // also read by the threads that print the nodes' output
@@ -40,7 +41,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         try
         {
             printer.Say("shows only warnings and errors of the nodes while they start; their whole log follows when all slots are served");
-            foreach (NodePlan node in nodes) Start(node);
+            foreach (NodePlan node in nodes.All) Start(node);
             new Thread(() => ReadTyped(input, over.Token)) { IsBackground = true, Name = "typed" }.Start();
             _ = AwaitServedAsync(over.Token);
             while (exitCode is null) (await steps.Reader.ReadAsync(end).ConfigureAwait(false))();
@@ -63,12 +64,13 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
     /// <inheritdoc/>
     public void Dispose()
     {
-        foreach (NodeProcess? process in processes) process?.Dispose();
+        foreach (NodeProcess process in processes.Values) process.Dispose();
     }
 
     private void Start(NodePlan node)
     {
-        processes[node.Number]?.Dispose();
+        processes.GetValueOrDefault(node.Number)?.Dispose();
+        givenUp.Remove(node.Number);
         NodeProcess process = NodeProcess.Start(server, node, folder, line => Pass(node, line));
         processes[node.Number] = process;
         printer.Say(node, $"process {process.Id}: gache {string.Join(' ', node.Arguments)}");
@@ -79,6 +81,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
     private void Pass(NodePlan node, string line)
     {
         if (isServed || !NodeLine.IsRoutine(line)) printer.Say(node, line);
+        if (NodeLine.IsRepair(line)) printer.Say($"\nshard {node.Shard} has repaired itself. A replaced node comes back as a spare\n");
     }
 
     private async Task TellEndAsync(NodePlan node, NodeProcess process)
@@ -112,9 +115,14 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         {
             exitCode = ToolExitCode.Done;
         }
-        else if (int.TryParse(typed, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && nodes.FirstOrDefault(node => node.Number == number) is { } node)
+        else if (typed is "r" or "R")
         {
-            NodeProcess process = processes[number]!;
+            ShowRepair();
+        }
+        else if (int.TryParse(typed, NumberStyles.None, CultureInfo.InvariantCulture, out int number)
+            && nodes.All.FirstOrDefault(node => node.Number == number) is { } node)
+        {
+            NodeProcess process = processes[number];
             if (process.Ended.IsCompleted) Start(node);
             else process.Kill();
         }
@@ -124,7 +132,43 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         }
     }
 
-    private string Keys => $"  {(nodes.Count == 1 ? "1" : $"1 to {nodes.Count}")} and Enter: kill that node (kill -9), or start it again.  q and Enter, or Ctrl-C: end everything";
+    /// <summary>Starts a spare for a dead node. If none is dead, it kills one.</summary>
+    private void ShowRepair()
+    {
+        if (!nodes.CanRepair || !isServed)
+        {
+            printer.Say(nodes.CanRepair ? "wait until all slots are served" : "a repair needs a playground with --replicas 3 or more");
+            return;
+        }
+
+        NodePlan[] candidates = [.. nodes.All.Where(node => !givenUp.Contains(node.Number))];
+        NodePlan victim = Array.Find(candidates, node => processes[node.Number].Ended.IsCompleted) ?? candidates[0];
+        if (PlanSpare(victim.Shard) is not { } spare) return;
+        printer.Say($"\n{victim.Name} is dead for good, and {spare.Name} joins as a spare. Watch it take the place in a few seconds\n");
+        givenUp.Add(victim.Number);
+        processes[victim.Number].Kill();
+        Start(spare);
+    }
+
+    private NodePlan? PlanSpare(int shard)
+    {
+        try
+        {
+            if (nodes.AddSpare(shard, PortBlock.IsFree) is { } spare) return spare;
+            printer.Say("this playground has no ports for another node");
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            printer.Say($"the folder cannot be used: {failure.Message}");
+        }
+
+        return null;
+    }
+
+    private string Keys =>
+        (nodes.CanRepair ? "  r and Enter: see a repair. A node dies for good, and a new one takes its place\n" : "")
+        + $"  {(nodes.All.Count == 1 ? "1" : $"1 to {nodes.All[^1].Number}")} and Enter: kill that node (kill -9), or start it again."
+        + "  q and Enter, or Ctrl-C: end everything";
 
     private async Task AwaitServedAsync(CancellationToken over)
     {
@@ -133,12 +177,15 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
             TimeSpan tell = Patience;
             while (true)
             {
-                string?[] reasons = await Task.WhenAll(nodes.Select(node => ReadyProbe.WhyNotReadyAsync(node, over))).ConfigureAwait(false);
+                IReadOnlyList<NodePlan> all = nodes.All;
+                string?[] reasons = await Task.WhenAll(all.Select(node => ReadyProbe.WhyNotReadyAsync(node, over))).ConfigureAwait(false);
                 if (Array.TrueForAll(reasons, reason => reason is null)) break;
                 if (clock.Elapsed >= tell)
                 {
                     tell += Patience;
-                    printer.Say(Waiting(clock.Elapsed, [.. nodes.Zip(reasons).Where(pair => pair.Second is not null).Select(pair => (pair.First.Name, pair.Second!))]));
+                    printer.Say(Waiting(
+                        clock.Elapsed,
+                        [.. all.Zip(reasons).Where(pair => pair.Second is not null).Select(pair => (pair.First.Name, pair.Second!))]));
                 }
 
                 await Task.Delay(ProbeInterval, over).ConfigureAwait(false);
@@ -160,14 +207,14 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
     private void TellServed()
     {
         printer.Say(string.Create(CultureInfo.InvariantCulture, $"\nall slots are served, {clock.Elapsed.TotalSeconds:0.0} s after the start\n"));
-        printer.Say($"  http://{nodes[0].Api}/ui shows the cluster and its keys in a browser\n");
-        foreach (IGrouping<int, NodePlan> shard in nodes.GroupBy(node => node.Shard))
+        printer.Say($"  http://{nodes.All[0].Api}/ui shows the cluster and its keys in a browser\n");
+        foreach (IGrouping<int, NodePlan> shard in nodes.All.GroupBy(node => node.Shard))
         {
             NodePlan first = shard.First();
             printer.Say($"  slots {$"{first.Slots.First}-{first.Slots.Last}",-11} {string.Join("  ", shard.Select(node => $"{node.Name} {node.Api}"))}");
         }
 
-        (string at, string last) = (nodes[0].Api, nodes[^1].Api);
+        (string at, string last) = (nodes.All[0].Api, nodes.All[^1].Api);
         string examples = keyFile is null
             ? $"  curl -L -d 'some value' {at}/key/greeting\n  curl -L {last}/key/greeting"
             : $"  {OwnCommand.Typed} access add ann --admin --at {at} --as {keyFile}      # prints a token for the browser\n  {OwnCommand.Typed} cluster show --at {at} --as {keyFile}\n  {OwnCommand.Typed} lock demo --server {at} --as {keyFile} -- echo locked\n  curl --cacert {KeyFiles.AuthorityOf(keyFile)} https://{last}/readyz";
@@ -177,7 +224,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
 
     private async Task StopAllAsync(CancellationToken endAtOnce)
     {
-        NodeProcess[] alive = [.. processes.OfType<NodeProcess>().Where(process => !process.Ended.IsCompleted)];
+        NodeProcess[] alive = [.. processes.Values.Where(process => !process.Ended.IsCompleted)];
         if (alive.Length == 0) return;
         printer.Say(string.Create(CultureInfo.InvariantCulture, $"ending {alive.Length} nodes"));
         foreach (NodeProcess process in alive) process.AskToStop();

@@ -40,10 +40,10 @@ internal static class PlaygroundRun
             string? key = options.IsSecure ? Path.Combine(folder, KeyFile) : null;
             if (key is not null && !File.Exists(key) && KeyFiles.Write(key, KeyFiles.AuthorityOf(key), ClusterKey.Create()) is { } fault)
                 return terminal.Refuse(ToolExitCode.Failed, fault);
-            IReadOnlyList<NodePlan> nodes = NodePlan.All(options, ports, folder, key);
+            var nodes = new PlaygroundNodes(options, ports, folder, key);
             using var gone = new CancellationTokenSource();
             using var end = CancellationTokenSource.CreateLinkedTokenSource(signals.End, gone.Token);
-            var printer = new LinePrinter(terminal.Output, terminal.HasColour, nodes, gone.Cancel);
+            var printer = new LinePrinter(terminal.Output, terminal.HasColour, nodes.All, gone.Cancel);
             printer.Say($"{Count(options.Shards, "shard")} of {Count(options.Replicas, "node")}, in {folder}{(options.Folder is null ? " (removed at the end)" : "")}");
             using var playground = new PlaygroundLoop(options.Server, folder, key, nodes, printer);
             return await playground.RunAsync(terminal.Input, end.Token, signals.EndAtOnce).ConfigureAwait(false);

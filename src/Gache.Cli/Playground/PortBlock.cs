@@ -55,13 +55,19 @@ internal readonly record struct PortBlock(int First)
     /// <summary>Returns true if nobody listens on this port at the machine's loopback addresses.</summary>
     public static bool IsFree(int port) => CanBind(IPAddress.Loopback, port) && (!Socket.OSSupportsIPv6 || CanBind(IPAddress.IPv6Loopback, port));
 
+    /// <summary>Returns a port of one node that is in use, or null if all are free.</summary>
+    public int? TakenOf(int node, PlaygroundOptions options, Func<int, bool> isFree)
+    {
+        if (!isFree(Api(node))) return Api(node);
+        if (options.Replicas > 1 && !isFree(Raft(node))) return Raft(node);
+        return options.Shards > 1 && !isFree(Cluster(node)) ? Cluster(node) : null;
+    }
+
     private int? FirstTaken(PlaygroundOptions options, Func<int, bool> isFree)
     {
         for (int node = 1; node <= options.Nodes; node++)
         {
-            if (!isFree(Api(node))) return Api(node);
-            if (options.Replicas > 1 && !isFree(Raft(node))) return Raft(node);
-            if (options.Shards > 1 && !isFree(Cluster(node))) return Cluster(node);
+            if (TakenOf(node, options, isFree) is { } taken) return taken;
         }
 
         return null;

@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Cli.Operate.Api;
+using Gache.Server.Http.Health;
 
 namespace Gache.Cli.Playground;
 
@@ -17,7 +18,8 @@ internal static class ReadyProbe
         Reply reply = await client.GetAsync("/readyz?scope=cluster", cancel).ConfigureAwait(false);
         if (reply.IsSuccess) return null;
         if (reply.Status == 0) return "does not answer";
-        string reasons = Encoding.UTF8.GetString(reply.Body).Trim().ReplaceLineEndings("; ");
+        string reasons = string.Join("; ", Encoding.UTF8.GetString(reply.Body).Trim().Split('\n')
+            .Where(static line => !line.StartsWith(Readiness.ToleranceLabel, StringComparison.Ordinal)));
         return reasons.Length > 0 ? reasons : $"HTTP {reply.Status}";
     }
 }

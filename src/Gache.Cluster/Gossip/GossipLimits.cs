@@ -24,6 +24,9 @@ public static class GossipLimits
     /// <summary>The most lost shards that one record may name.</summary>
     public const int MaxSucceeded = 16;
 
+    /// <summary>The most members that one record may name. A node of a larger shard names none.</summary>
+    public const int MaxMembers = byte.MaxValue;
+
     /// <summary>The highest <see cref="Records.NodeRecord.Revisions"/>. No revision or epoch that a recovery makes from it can overflow.</summary>
     public const ulong MaxRevisions = 1UL << 40;
 

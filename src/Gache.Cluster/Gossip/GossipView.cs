@@ -29,6 +29,21 @@ public sealed class GossipView
     /// <summary>The shard that founded the cluster, and those that continued it after a recovery, also if they are lost. Empty if this node never met one.</summary>
     public IReadOnlySet<ShardId> Founders { get; private init; }
 
+    /// <summary>Returns <see cref="Nodes"/> without the dead nodes that their shard has replaced or removed.</summary>
+    /// <remarks>Gossip keeps the record of such a node for a while, but the best informed live member no longer names it.</remarks>
+    public IReadOnlyList<NodeView> WithoutFormerMembers()
+    {
+        if (Nodes.All(static node => node.IsAlive)) return Nodes;
+        NodeRecord[] naming =
+        [
+            .. Nodes.Where(static node => node.IsAlive && node.Record.Members.Count > 0).Select(static node => node.Record)
+                .GroupBy(static record => record.Shard, static (_, all) => all.MaxBy(static one => (one.Term, one.Role))!),
+        ];
+        HashSet<ShardId> shards = [.. naming.Select(static record => record.Shard)];
+        HashSet<NodeId> named = [.. naming.SelectMany(static record => record.Members)];
+        return [.. Nodes.Where(node => node.IsAlive || !shards.Contains(node.Record.Shard) || named.Contains(node.Record.Node))];
+    }
+
     /// <summary>Returns the same view with what this node remembers.</summary>
     internal GossipView With(IReadOnlyCollection<NodeView> lost, IEnumerable<ShardId> founders) =>
         new(Number, Cluster, lost.Count == 0 ? Nodes : NodesWith(lost)) { Founders = new HashSet<ShardId>(Founders.Concat(founders)) };

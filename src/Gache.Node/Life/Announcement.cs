@@ -96,7 +96,10 @@ internal sealed class Announcement(
         List<string> foreign = [];
         if (FindOriginal(heard, status) is { } original) throw ForeignFolderException.OfCopy(options.Folder, who, original);
         ListedAnswer[] others = [.. heard.SelectMany(entry => entry.Answers).Where(answer => answer.Report?.Node != who.Node)];
-        string[] members = isKnown && !isLost ? []
+
+        // The listed nodes may all be dead, and then never confirm. A member that was dropped meanwhile must ask the others that it knows.
+        bool isAstray = !status.IsLeaderHeard && options.Time.GetElapsedTime(began) >= CheckEvery;
+        string[] members = isKnown && !isLost && !isAstray ? []
             : [.. status.Members.Where(m => m.Node != who.Node).Select(m => m.ApiAddress).Except(others.Select(answer => answer.Address))];
         IReadOnlyList<ListedEntry> ofMembers = await listed.AskAsync(members, cancel).ConfigureAwait(false);
         if (FindUnknownSuccessor([.. others, .. ofMembers.SelectMany(entry => entry.Answers)], status) is { } unknown)

@@ -5,6 +5,7 @@ using Gache.Cluster.Slots;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Membership;
 using Gache.Store.Slots;
 
 namespace Gache.Node.Operate;
@@ -36,6 +37,12 @@ internal sealed record ShardView
     /// <summary>True if the shard bootstrapped the cluster, or is the only one there can be. New shards need its consent.</summary>
     public required bool IsFounding { get; init; }
 
+    /// <summary>The number of voters that the shard keeps by itself; 0 below feature level 5.</summary>
+    public int Size { get; init; }
+
+    /// <summary>How many more machines may fail before the shard stops. In a cluster on one host, each node counts as one.</summary>
+    public int FailuresTolerated { get; init; }
+
     /// <summary>The slots of the shard.</summary>
     public required IReadOnlyList<SlotRange> Slots { get; init; }
 
@@ -48,13 +55,24 @@ internal sealed record ShardView
         var all = new List<ShardView>();
         SlotMap? map = cluster?.Map;
         if (status is { Shard.IsNone: false }) all.Add(Own(status, cluster, map, settings));
+        GossipView? view = cluster?.View;
+        IReadOnlyList<NodeView> nodes = view?.WithoutFormerMembers() ?? [];
         foreach (ShardId shard in map?.Shards ?? [])
         {
-            if (shard != status?.Shard) all.Add(Other(shard, cluster!.View, map!));
+            if (shard != status?.Shard) all.Add(Other(shard, view!, nodes, map!));
         }
 
-        return all.OrderBy(shard => shard.Slots.Count > 0 ? shard.Slots[0].First : Slot.Count);
+        IEnumerable<ShardView> counted = Hosts.AreOne(status, view) ? all : all.Select(CountMachines);
+        return counted.OrderBy(shard => shard.Slots.Count > 0 ? shard.Slots[0].First : Slot.Count);
     }
+
+    /// <summary>Returns <see cref="FailuresTolerated"/> of the worst shard that has slots; null if this node knows no such shard.</summary>
+    public static int? LeastFailuresTolerated(ReplicaStatus? status, ClusterNode? cluster, ApiSettings settings) =>
+        All(status, cluster, settings).Where(static shard => shard.Slots.Count > 0).Min(static shard => (int?)shard.FailuresTolerated);
+
+    /// <summary>A shard on one host counts its nodes as machines. That is right only if the cluster has no other host.</summary>
+    private static ShardView CountMachines(ShardView shard) =>
+        shard.Members.DistinctBy(static member => Hosts.Canonical(member.Host)).Count() == 1 ? shard with { FailuresTolerated = 0 } : shard;
 
     private static ShardView Own(ReplicaStatus status, ClusterNode? cluster, SlotMap? map, ApiSettings settings)
     {
@@ -70,6 +88,8 @@ internal sealed record ShardView
             LeaderApi = status.LeaderApi ?? "",
             Term = status.Term,
             FeatureLevel = status.FeatureLevel,
+            Size = status.Size,
+            FailuresTolerated = status.FailuresTolerated,
             IsFounding = cluster?.View.Founders.Contains(status.Shard) ?? true,
             Slots = map?.SlotsOf(status.Shard) ?? [new SlotRange(0, Slot.Count - 1, status.SlotEpoch)],
             Members = [.. status.Members.Select(member => MemberView.Of(
@@ -77,19 +97,20 @@ internal sealed record ShardView
         };
     }
 
-    private static ShardView Other(ShardId shard, GossipView view, SlotMap map)
+    private static ShardView Other(ShardId shard, GossipView view, IReadOnlyList<NodeView> known, SlotMap map)
     {
         // Leave out a dead node if a live one of the shard has its address. The dead one is its earlier identity (before a wiped folder or
         // a recovery), and gossip forgets it after a while. If a node without the shard has the address, the dead one is still a member: no
         // node has taken its place yet.
         HashSet<string> taken =
-            [.. view.Nodes.Where(node => node.IsAlive && node.Record.Shard == shard).Select(node => node.Record.ClusterAddress)];
+            [.. known.Where(node => node.IsAlive && node.Record.Shard == shard).Select(node => node.Record.ClusterAddress)];
         NodeView[] nodes =
-            [.. view.Nodes.Where(node => node.Record.Shard == shard && (node.IsAlive || !taken.Contains(node.Record.ClusterAddress)))];
+            [.. known.Where(node => node.Record.Shard == shard && (node.IsAlive || !taken.Contains(node.Record.ClusterAddress)))];
         ClusterPeer? leader = map.LeaderOf(shard);
         NodeView? shown = nodes.FirstOrDefault(node => node.Record.Node == leader?.Node) ?? nodes.FirstOrDefault(node => node.IsAlive)
             ?? nodes.FirstOrDefault();
         ulong committed = nodes.Select(node => node.Load?.CommitIndex ?? 0).DefaultIfEmpty().Max();
+        MemberView[] members = [.. nodes.Select(node => MemberView.Of(node, leader, committed))];
         return new ShardView
         {
             Shard = shard,
@@ -100,8 +121,17 @@ internal sealed record ShardView
             Term = nodes.Select(node => node.Record.Term).DefaultIfEmpty().Max(),
             IsFounding = view.Founders.Contains(shard),
             Slots = map.SlotsOf(shard),
-            Members = [.. nodes.Select(node => MemberView.Of(node, leader, committed))],
+            Size = shown?.Record.Size ?? 0,
+            FailuresTolerated = leader is null ? 0 : shown?.Record.FailuresTolerated ?? EstimateFailuresTolerated(members),
+            Members = members,
         };
+    }
+
+    /// <summary>Counts by gossip how many more voters may fail, because a leader of an earlier version does not tell it.</summary>
+    private static int EstimateFailuresTolerated(MemberView[] members)
+    {
+        MemberView[] voters = Array.FindAll(members, static member => member.Role != "learner");
+        return Math.Max(0, voters.Count(static voter => voter.IsReachable is true) - ((voters.Length / 2) + 1));
     }
 }
 
@@ -118,6 +148,15 @@ internal sealed record MemberView(
 {
     /// <summary>True if the leader has not heard the member for a minute.</summary>
     public bool IsMissing { get; init; }
+
+    /// <summary>The member's host.</summary>
+    public string Host => Placement.HostOf(RaftAddress, ApiAddress);
+
+    /// <summary>The member's zone. That is its host, unless it was given a name.</summary>
+    public string Zone { get => string.IsNullOrEmpty(field) ? Host : field; init; }
+
+    /// <summary>True if the member is a learner that gets a vote only in the place of a dead voter.</summary>
+    public bool IsSpare { get; init; }
 
     /// <summary>How the member treats its clients, as far as gossip tells.</summary>
     public NodeTraits Traits { get; init; }
@@ -137,7 +176,7 @@ internal sealed record MemberView(
             member.IsReachable ?? gossip?.IsAlive)
         {
             IsMissing = member.IsMissing, Fill = own ?? NodeFill.Of(gossip?.Load), FeatureLevel = member.FeatureLevel,
-            Traits = gossip?.Record.Traits ?? NodeTraits.None,
+            Traits = gossip?.Record.Traits ?? NodeTraits.None, Zone = member.Zone, IsSpare = member.IsSpare,
         };
     }
 
@@ -153,6 +192,8 @@ internal sealed record MemberView(
     {
         Fill = NodeFill.Of(node.Load),
         Traits = node.Record.Traits,
+        Zone = node.Record.Zone,
+        IsSpare = node.Record.Role == NodeRole.Learner && node.Record.Traits.HasFlag(NodeTraits.IsSpare),
     };
 }
 

@@ -89,10 +89,10 @@ internal sealed class AllNodes(Router router, string ownAddress) : ICallHandler
             .Select(static one => new ClusterPeer(one.Record.Node, one.Record.ApiAddress, one.Record.ClusterAddress)))
         .DistinctBy(static peer => peer.Node);
 
-    /// <summary>Returns the API addresses of the nodes that were asked, and of the dead ones that gossip still knows.</summary>
+    /// <summary>Returns the API addresses of the nodes that were asked, and of the dead ones that are still expected.</summary>
     public SortedSet<string> AddressesWith(IEnumerable<NodeReply> replies)
     {
-        IEnumerable<string> known = (router.Cluster?.View.Nodes ?? []).Select(static one => one.Record.ApiAddress);
+        IEnumerable<string> known = (router.Cluster?.View.WithoutFormerMembers() ?? []).Select(static one => one.Record.ApiAddress);
         return new SortedSet<string>(known.Concat(replies.Select(static one => one.Node)), StringComparer.Ordinal);
     }
 

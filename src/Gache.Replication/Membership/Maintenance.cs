@@ -15,6 +15,9 @@ internal sealed class Maintenance(StepState state)
     private static readonly Refusal NotKnown = new(
         RefusalCode.Timeout, "the change of the maintenance is in the log, but it may not be committed. It is safe to try again");
 
+    private static readonly Refusal NoRepairs = new(
+        RefusalCode.MemberTooOld, "this shard makes no repairs before gache cluster upgrade, so it has none to hold");
+
     private readonly RaftCore core = state.Core;
     private (ulong Index, TaskCompletionSource<MemberAnswer> Answer, long DeadlineTick)? change;
 
@@ -30,7 +33,7 @@ internal sealed class Maintenance(StepState state)
     public Alarm? Alarm => Left == TimeSpan.Zero ? null : new Alarm(
         AlarmCode.Maintenance,
         $"maintenance: dead members are not replaced for {Math.Ceiling(Left.TotalMinutes)} min more. "
-        + "To end it now, type gache cluster maintenance 0");
+        + "To end it now, type gache cluster maintenance off");
 
     private ulong Date => state.Clock.MachineDate;
 
@@ -39,7 +42,7 @@ internal sealed class Maintenance(StepState state)
     {
         if (change is not null || !state.IsTermApplied) answer.SetResult(MemberAnswer.ChangeUnderWay);
         else if (state.Store.FeatureLevel < FeatureLevels.Fifth)
-            answer.SetResult(MemberAnswer.Done("this shard makes no repairs before gache cluster upgrade"));
+            answer.SetResult(time > TimeSpan.Zero ? MemberAnswer.Not(NoRepairs) : MemberAnswer.Done(NoRepairs.Detail));
         else if (core.ProposeConfiguration(core.Configuration.WithHold(EndOf(time))) is > 0 and ulong index)
             change = (index, answer, state.NowTick + DeadlineTicks);
         else answer.SetResult(MemberAnswer.ChangeUnderWay);

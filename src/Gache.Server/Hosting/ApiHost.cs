@@ -40,8 +40,7 @@ internal sealed class ApiHost : IAsyncDisposable
         this.joinClient = joinClient;
         this.clients = clients;
         this.meter = meter;
-        page.Histograms =
-            new NodeMetrics(meter, settings.Version, () => Parts.Shard, () => ClusterFigures, parts.Alarms, counters).Histograms;
+        page.Histograms = new NodeMetrics(meter, settings.Version, parts, () => ClusterFigures, counters).Histograms;
         if (parts.AccessLog is { } log) AccessMetrics.AddTo(meter, parts.Access, log);
     }
 

@@ -113,7 +113,7 @@ internal sealed partial class Dispatcher
         Readiness readiness = Readiness.Of(node.Shard?.Status, isStopping, router.Cluster, isOfCluster);
         if (node.Shard is not null && node.Access?.WhyNotReady is { } why)
             readiness = readiness with { Reasons = [.. readiness.Reasons, why] };
-        return readiness with { Alarms = node.Alarms.Read() };
+        return readiness with { Alarms = node.Alarms.Read(), FailuresTolerated = isOfCluster ? node.FailuresTolerated : null };
     }
 
     /// <summary>Answers a request.</summary>
@@ -215,7 +215,8 @@ internal sealed partial class Dispatcher
             case "/backup": return backups.AnswerAsync(context, Judged(permit), node.Shard, target.Query);
             case "/watch":
                 return watch.AnswerAsync(context, grant, node.Shard, node.Watches, target.Query.ToString());
-            case "/cluster/move" or "/cluster/moves" or "/cluster/adopt" or "/cluster/forget" or "/cluster/members" or "/cluster/transfer" or "/cluster/upgrade":
+            case "/cluster/move" or "/cluster/moves" or "/cluster/adopt" or "/cluster/forget" or "/cluster/members":
+            case "/cluster/transfer" or "/cluster/upgrade" or "/cluster/maintenance":
                 return operators.AnswerAsync(context, Judged(permit), node.Shard, target.Path, target.Query);
             case "/access/me" when access is null && gate is not null:
                 return Page.RefuseUnlessRead(context) ?? AccessEndpoint.TellMeAsync(context, grant);

@@ -29,5 +29,5 @@ internal sealed class ClusterFigures(ClusterNode cluster, CallCounters calls)
     public int Warnings => cluster.Alarms.Count;
 
     /// <summary>Returns how many known nodes of the cluster are alive, or how many are not. This node counts, too.</summary>
-    public int CountNodes(bool isAlive) => cluster.View.Nodes.Count(node => node.IsAlive == isAlive);
+    public int CountNodes(bool isAlive) => cluster.View.WithoutFormerMembers().Count(node => node.IsAlive == isAlive);
 }

@@ -8,6 +8,7 @@ using Gache.Replication;
 using Gache.Replication.Health;
 using Gache.Replication.Node;
 using Gache.Replication.Transport;
+using Gache.Server.Hosting.Clients;
 
 namespace Gache.Server.Metrics;
 
@@ -21,12 +22,14 @@ internal sealed class NodeMetrics
     private readonly NodeAlarms alarms;
 
     /// <summary>Registers the metrics. Those of the replica and of the cluster appear once there is one.</summary>
-    public NodeMetrics(
-        Meter meter, string version, Func<IShard?> shard, Func<ClusterFigures?> cluster, NodeAlarms alarms, HttpCounters http)
+    public NodeMetrics(Meter meter, string version, NodeParts node, Func<ClusterFigures?> cluster, HttpCounters http)
     {
-        (this.meter, this.shard, this.cluster, this.alarms) = (meter, shard, cluster, alarms);
+        (this.meter, shard, this.cluster, alarms) = (meter, () => node.Shard, cluster, node.Alarms);
         KeyValuePair<string, object?>[] build = [new("version", version), new("runtime", RuntimeInformation.FrameworkDescription), new("architecture", RuntimeInformation.ProcessArchitecture.ToString())];
         meter.CreateObservableGauge("gache.build_info", () => new Measurement<long>(1, build), null, "1, with version, runtime and architecture as labels");
+        meter.CreateObservableGauge<long>(
+            "gache.server.failures_tolerated", () => node.FailuresTolerated is { } count ? [new Measurement<long>(count)] : [], null,
+            "machines that may still fail before the worst shard stops");
         AddServer();
         AddRaft();
         AddDisk();
@@ -66,9 +69,10 @@ internal sealed class NodeMetrics
             status => status is { IsLeaderHeard: true, LeaderCondition: LeaderCondition.Serves } ? 1 : 0);
         Gauge("gache.server.is_leader", "1 if this node leads its shard", status => status.Role == ReplicaRole.Leader ? 1 : 0);
         Gauge("gache.server.is_learner", "1 if this node follows its shard without a vote", status => status.Role == ReplicaRole.Learner ? 1 : 0);
+        Gauge("gache.server.is_spare", "1 if this node is a spare", status => status.Own is { IsSpare: true } ? 1 : 0);
         Gauge("gache.server.may_serve", "0 while this node may not answer key requests", status => status.MayServe ? 1 : 0);
         Gauge("gache.server.alarms", "warnings that an operator should look at, as in /readyz",
-            _ => alarms.Read().Count(static alarm => alarm.Code != AlarmCode.Insecure)); // an alert on a chosen option would never end
+            _ => alarms.Read().Count(static alarm => alarm.Code is not (AlarmCode.Insecure or AlarmCode.Maintenance))); // these were chosen
         meter.CreateObservableGauge("gache.server.alarm", MeasureAlarms, null, "1 while an alarm with this code is raised");
         Counter("gache.server.leader_changes_seen", "changes of the leader seen here", counters => counters.LeaderChanges);
         Counter("gache.server.elections_won", "times this node was elected", counters => counters.ElectionsWon);
@@ -90,6 +94,7 @@ internal sealed class NodeMetrics
     {
         Gauge("gache.raft.term", "term of this replica", status => (long)status.Term);
         Gauge("gache.raft.members", "members in the configuration in force", status => status.Members.Count);
+        Gauge("gache.raft.size", "voters that the shard keeps by itself; 0 below feature level 5", status => status.Size);
         Gauge("gache.raft.members_missing", "members that the leader has not heard from for a minute; only the leader knows", status => status.Members.Count(member => member.IsMissing));
         Gauge("gache.raft.commit_index", "last index known to be committed", status => (long)status.CommitIndex);
         Gauge("gache.raft.applied_index", "last index applied", status => (long)status.AppliedIndex);

@@ -190,7 +190,7 @@ internal static class ClusterCommands
             reply.Array(shard.Members.Count);
             foreach (SeenMember member in shard.Members)
             {
-                reply.Map(7);
+                reply.Map(member.NamedZone is null ? 7 : 8);
                 reply.Bulk("id");
                 reply.Bulk(member.Id);
                 reply.Bulk("port");
@@ -205,6 +205,9 @@ internal static class ClusterCommands
                 reply.Number(0);
                 reply.Bulk("health");
                 reply.Bulk(member.IsAlive ? "online" : "fail");
+                if (member.NamedZone is not { } zone) continue;
+                reply.Bulk("availability-zone");
+                reply.Bulk(zone);
             }
         }
     }
@@ -290,6 +293,9 @@ internal static class ClusterCommands
         public int ClusterPort { get; } = HostPort.TryParse(member.ClusterAddress, out HostPort cluster) ? cluster.Port : 0;
 
         public bool IsMaster => isMaster;
+
+        /// <summary>Null for the default zone, as in Valkey: go-redis fails on a field of CLUSTER SHARDS that it does not know.</summary>
+        public string? NamedZone { get; } = member.Zone == member.Host ? null : member.Zone;
 
         public bool IsLearner { get; } = member.Role == "learner";
 

@@ -92,6 +92,7 @@ internal sealed class InfoText
         Line("server_time_usec", (server.Router.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
         Line("uptime_in_seconds", seconds);
         Line("uptime_in_days", seconds / TimeSpan.SecondsPerDay);
+        Line("availability_zone", status?.Own?.Zone ?? "");
     }
 
     private void WriteClients()

@@ -13,15 +13,20 @@ let mostLeft = 0; // of the moves that are under way
 export function drawCluster({ shards, moves, place, oldSince }) {
   const colours = new Map(shards.map(shard => shard.shard).sort().map((id, at) => [id, `shard${at % 8}`]));
   drawSlots(shards, moves, colours, oldSince);
+  const hasZones = shards.some(shard => shard.members.some(isZoneNew));
+  const columns = ['shard', 'node', ...(hasZones ? ['zone'] : []), 'role', 'lag', 'keys', 'memory', 'disk', 'version'];
   show(byId('shards'), el('table', null,
-    el('thead', null, el('tr', null, ['shard', 'node', 'role', 'lag', 'keys', 'memory', 'disk', 'version'].map(name => el('th', { scope: 'col' }, t(`col.${name}`))))),
+    el('thead', null, el('tr', null, columns.map(name => el('th', { scope: 'col' }, t(`col.${name}`))))),
     shards.map(shard => el('tbody', null,
       el('tr', { class: 'shard' }, shardCell(shard, colours)),
-      [...shard.members].sort(byAddress).map(member => memberRow(member, place, Boolean(oldSince))))),
+      [...shard.members].sort(byAddress).map(member => memberRow(member, place, Boolean(oldSince), hasZones)))),
   ));
 }
 
 const byAddress = (a, b) => a.apiAddr.localeCompare(b.apiAddr, 'en', { numeric: true });
+
+/** Returns true if the zone says more than the member's address does. */
+const isZoneNew = ({ zone, apiAddr }) => zone && zone !== apiAddr.toLowerCase().replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
 
 const barOf = (ranges, label) => el('path', { class: label, d: ranges.map(([first, last]) => `M${first} 0H${last + 1}V1H${first}z`).join('') });
 
@@ -29,10 +34,12 @@ function drawSlots(shards, moves, colours, oldSince) {
   const owned = shards.reduce((sum, shard) => sum + slotsOf(shard), 0);
   const moving = (moves?.moves ?? []).map(({ slot }) => [slot, slot]);
   const unserved = shards.filter(shard => !shard.leader).reduce((sum, shard) => sum + slotsOf(shard), 0);
+  const tolerated = Math.min(...shards.filter(shard => slotsOf(shard) > 0).map(shard => shard.failuresTolerated));
   const text = [
     oldSince && t('old', { time: oldSince.toLocaleTimeString('en-GB') }),
     owned === ALL_SLOTS ? t('slots.all', { n: owned }) : t('slots.some', { n: owned, free: ALL_SLOTS - owned }),
     unserved > 0 && t('slots.unserved', { n: unserved }),
+    !oldSince && Number.isFinite(tolerated) && t('tolerated', { n: tolerated }),
   ].filter(Boolean).join(' ');
   show(byId('slots'),
     el('p', null, text),
@@ -64,11 +71,12 @@ function shardCell(shard, colours) {
   return el('th', { rowspan: shard.members.length + 1, scope: 'rowgroup' },
     el('i', { class: `swatch ${colours.get(shard.shard)}` }), t('shard', { name: nameOfShard(shard) }), ' ',
     !shard.leader && [el('b', { class: 'bad' }, t('leaderless')), ' '],
-    el('span', null, t('slots', { n: slotsOf(shard) }), shard.slots.length > 0 && ` · ${rangesOf(shard)}`));
+    el('span', null, t('slots', { n: slotsOf(shard) }), shard.slots.length > 0 && ` · ${rangesOf(shard)}`,
+      shard.size > 0 && ` · ${t('size', { n: shard.size })}`));
 }
 
 /** Draws a member. Its figures are grey if they are old, because it or the page's own node does not answer. */
-function memberRow(member, place, isSilent) {
+function memberRow(member, place, isSilent, hasZones) {
   const isHere = member.apiAddr === place;
   const state = member.reachable === false ? 'down' : member.late ? 'late' : 'up';
   const isOld = isSilent || state === 'down';
@@ -79,7 +87,8 @@ function memberRow(member, place, isSilent) {
       isHere && [' ', el('small', null, t('here'))],
       state === 'down' && [' ', el('b', { class: 'bad' }, t('silent-node'))],
       state === 'late' && [' ', el('b', null, t('late'))]),
-    cell('role', t(`role.${member.role}`)),
+    hasZones && cell('zone', member.zone),
+    cell('role', t(`role.${member.spare ? 'spare' : member.role}`)),
     cell('lag', member.role === 'leader' ? '0' : member.lag === null ? '–' : member.lag === 0 ? '0' : t('entries', { n: member.lag })),
     cell('keys', member.keys === undefined ? '–' : number(member.keys)),
     cell('memory', memoryOf(member)),

@@ -1,6 +1,6 @@
 // The commands that an operator may need next, ready to copy.
 
-import { nameOfShard, slotsOf } from './health.js';
+import { nameOfShard, slotsOf, votes } from './health.js';
 import { copyLine } from './copy.js';
 import { el } from './dom.js';
 import { t } from './text.js';
@@ -11,7 +11,8 @@ export function commandsFor({ shards, moves, at, login }) {
   const list = [];
   const say = (name, command, values) => list.push({ text: t(`command.${name}`, values), command });
   const live = shards.filter(shard => shard.leader);
-  const members = live.flatMap(shard => shard.members); // a shard without a leader cannot change its members
+  // A shard without a leader cannot change its members. One with a size replaces them by itself, and a removal would shrink it.
+  const members = live.filter(shard => !shard.size).flatMap(shard => shard.members);
   const lost = shards.find(shard => !shard.leader && shard.members.some(member => member.reachable === false));
   const counts = live.map(slotsOf);
 
@@ -20,8 +21,8 @@ export function commandsFor({ shards, moves, at, login }) {
   if (shards.some(shard => shard.featureLevel && shard.members.length > 0 && shard.members.every(member => member.featureLevel > shard.featureLevel))) say('upgrade', `gache cluster upgrade ${end}`);
   if (moves?.left > 0) say('moves', `gache cluster show ${end}`);
   else if (counts.length > 1 && Math.max(...counts) - Math.min(...counts) > 16_384 / counts.length / 2) say('rebalance', `gache cluster rebalance ${end}`);
-  const small = shards.find(shard => shard.members.length < 3);
-  if (small && small.addr) say('add', `gache --raft-addr HOST:RAFTPORT -p PORT --raft-join ${small.apiAddr}`, { n: small.members.length });
+  const small = shards.find(shard => shard.members.filter(votes).length < 3);
+  if (small && small.addr) say('add', `gache --raft-addr HOST:RAFTPORT -p PORT --raft-join ${small.apiAddr}`, { n: small.members.filter(votes).length });
   if (!moves?.left) say('show', `gache cluster show ${end}`);
   say('backup', `gache backup all.backup ${end}`);
   return list;

@@ -6,6 +6,8 @@ const ALL_SLOTS = 16_384;
 const NEWS = 15_000; // milliseconds for which a new leader is shown
 const NODES_SHOWN = 3; // of an alarm
 
+const TOLERANCE = 'machines that may still fail: '; // a line of /readyz that is no warning
+
 const leaders = new Map();
 
 /** Returns the number of slots of a shard. */
@@ -15,7 +17,7 @@ export const slotsOf = shard => shard.slots.reduce((sum, [first, last]) => sum +
 export const nameOfShard = shard => shard.shard.slice(0, 6);
 
 /** Returns true if the member takes part in votes. */
-const votes = member => member.role !== 'learner';
+export const votes = member => member.role !== 'learner';
 
 /** Remembers who leads, so that a change can be shown for a while. */
 function newLeaders(shards) {
@@ -29,7 +31,7 @@ function newLeaders(shards) {
 
 /** Returns the reasons in /readyz, and the alarms of all nodes. Those of this node are in both, and are shown once. */
 function linesToShow(lines, report) {
-  const own = lines.filter(line => line !== 'ready');
+  const own = lines.filter(line => line !== 'ready' && !line.startsWith(TOLERANCE));
   if (!report) return own;
   const where = nodes => nodes.slice(0, NODES_SHOWN).join(', ')
     + (nodes.length > NODES_SHOWN ? ` ${t('and-more', { n: nodes.length - NODES_SHOWN })}` : '');
@@ -78,12 +80,18 @@ export function judge({ isSilent, isReady, lines, alarms, shards, at, login }) {
       const alive = voters.filter(member => member.reachable !== false).length;
       return alive < voters.length && alive - 1 < Math.floor(voters.length / 2) + 1;
     });
+    const voter = down.find(votes);
+    const hasSpare = voter?.shard.members.some(member => member.spare && member.reachable !== false);
     return {
       level: 'warning',
       text: t('down', { n: down.length, nodes: addresses(down) }),
       advice: [
         { text: t('down.start') },
-        { text: t('down.replace'), command: `gache cluster replace ${down[0].apiAddr} --with HOST:RAFTPORT --at ${at}${login}` },
+        ...(hasSpare ? [{ text: t('down.spare') }] : []),
+        ...(voter && !hasSpare ? [{
+          text: t(voter.shard.size ? 'down.successor' : 'down.replace'),
+          command: `gache cluster replace ${voter.apiAddr} --with HOST:RAFTPORT --at ${at}${login}`,
+        }] : []),
         ...(atRisk ? [{ text: t('down.risk', { shard: nameOfShard(atRisk) }) }] : []),
         ...news,
       ],

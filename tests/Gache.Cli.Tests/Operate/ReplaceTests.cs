@@ -48,6 +48,16 @@ public sealed class ReplaceTests : IDisposable
     }
 
     [Fact]
+    public async Task It_is_done_if_the_shard_has_just_replaced_the_old_member_by_itself()
+    {
+        node.Answers("GET /cluster", 200, With("voter", 0)).Answers(Members, 404, """{"title":"No such node","code":"node-unknown"}""");
+
+        Said said = await TypeAsync("--yes");
+
+        Assert.Equal((0, ""), (said.ExitCode, said.Errors));
+    }
+
+    [Fact]
     public async Task A_node_that_joined_by_itself_is_not_added_again()
     {
         node.Answers("GET /cluster", 200, With("learner", 3), With("learner", 3), With("voter", 0));

@@ -38,6 +38,24 @@ public sealed class PlanTests
         Lines(1, 2));
 
     [Fact]
+    public void A_spare_gets_the_next_free_ports_and_starts_again_with_the_next_playground_in_its_folder()
+    {
+        string folder = Directory.CreateTempSubdirectory("gache-tool-").FullName;
+        PlaygroundNodes Open() => new(Options(2, 3), new PortBlock(8001), folder, key: null);
+
+        NodePlan spare = Open().AddSpare(shard: 2, port => port != 9007)!;
+
+        Assert.Equal(
+            $"-p 8008 --raft-addr 127.0.0.1:7008 --raft-dir {Path.Combine(folder, "node8")} "
+            + "--raft-join 127.0.0.1:8004,127.0.0.1:8005,127.0.0.1:8006 --cluster-port 9008 --cluster-slot 8192-16383 "
+            + "--cluster-members 127.0.0.1:9004,127.0.0.1:9005,127.0.0.1:9006 --spare",
+            string.Join(' ', spare.Arguments));
+        Assert.Equal(spare.Arguments, Open().All[6].Arguments);
+        Assert.Null(Open().AddSpare(shard: 1, _ => false));
+        Directory.Delete(folder, recursive: true);
+    }
+
+    [Fact]
     public void Every_slot_has_one_shard_for_any_number_of_shards()
     {
         for (int shards = 1; shards <= PlaygroundOptions.MaxShards; shards++)

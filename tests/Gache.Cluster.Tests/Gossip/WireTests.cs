@@ -43,6 +43,11 @@ public sealed class WireTests
                     Slots = slots,
                     Succeeds = [.. ranges.Take(port % (GossipLimits.MaxSucceeded + 1)).Select(range => new ShardId(range.Item3))],
                     Revisions = term % GossipLimits.MaxRevisions,
+                    Traits = (NodeTraits)(port % 16),
+                    Zone = flag ? "" : $"zone-{port}",
+                    Members = [.. ranges.Take(port % 8).Select(range => new NodeId(range.Item3))],
+                    Size = (byte)(port % 8),
+                    FailuresTolerated = flag ? null : (byte)(port % 3),
                 };
             });
 
@@ -53,6 +58,14 @@ public sealed class WireTests
     [Fact]
     public void Fields_that_a_later_version_appends_to_a_record_are_accepted() =>
         AnyRecord.Sample(record => Assert.Equal(record, RecordCodec.TryDecode(record.Node, record.Generation, record.Version, [.. RecordCodec.Encode(record), 1, 2, 3])));
+
+    [Fact]
+    public void The_record_of_a_version_that_knows_no_zones_is_read() => AnyRecord.Sample(record =>
+    {
+        const int AppendedBytes = 7; // an empty zone, the size, the failures, and no members
+        NodeRecord old = record with { Zone = "", Members = [], Size = 0, FailuresTolerated = null };
+        Assert.Equal(old, RecordCodec.TryDecode(old.Node, old.Generation, old.Version, RecordCodec.Encode(old).AsSpan(..^AppendedBytes)));
+    });
 
     [Fact]
     public void A_record_of_sixteen_thousand_single_slots_takes_three_bytes_a_slot_and_fits_into_a_message()

@@ -73,19 +73,22 @@ internal sealed class Writers : IAsyncDisposable
     /// Stops the writers and reads all keys through all nodes in turn, as <c>curl -L</c> does. Acknowledged writes must be there, and "not
     /// applied" ones must not.
     /// </summary>
-    public async Task VerifyThroughAsync(ShardedCluster cluster)
+    public Task VerifyThroughAsync(ShardedCluster cluster) => VerifyThroughAsync(cluster.Nodes, cluster.ReadAsync);
+
+    /// <summary>Does the same through these nodes.</summary>
+    public async Task VerifyThroughAsync(IReadOnlyList<Node> readers, Func<Node, string, Task<string?>> read)
     {
         await StopAsync();
         Assert.NotEmpty(Acknowledged);
         int turn = 0;
         await Parallel.ForEachAsync(Acknowledged, Reads, async (write, _) =>
         {
-            Node node = cluster.Nodes[Interlocked.Increment(ref turn) % cluster.Nodes.Count];
-            Assert.Equal($"{write.Key}={write.Value}", $"{write.Key}={await cluster.ReadAsync(node, write.Key)}");
+            Node node = readers[Interlocked.Increment(ref turn) % readers.Count];
+            Assert.Equal($"{write.Key}={write.Value}", $"{write.Key}={await read(node, write.Key)}");
         });
         await Parallel.ForEachAsync(NotApplied, Reads, async (write, _) =>
         {
-            string? value = await cluster.ReadAsync(cluster.Nodes[0], write.Key);
+            string? value = await read(readers[0], write.Key);
             Assert.True(value is null, $"{write.Key} was answered \"{write.Value}\", but it exists: {value}");
         });
     }

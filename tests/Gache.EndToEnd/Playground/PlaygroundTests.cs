@@ -37,6 +37,27 @@ public sealed class PlaygroundTests
         await playground.SaysAsync("stopped [503]", 3); // in good order, not killed
     }
 
+    [Fact]
+    public async Task R_shows_a_repair_after_which_the_shard_survives_another_death()
+    {
+        await using RunningPlayground playground = await RunningPlayground.StartServedAsync("--shards", "1");
+        using var http = new HttpClient();
+        await playground.WriteAsync(http, "greeting", "kept");
+        await TypeUntilAsync(["size 3"], "cluster", "show", "--at", $"127.0.0.1:{playground.FirstPort}");
+
+        playground.Type("r");
+        await playground.SaysAsync("shard 1 has repaired itself");
+        Assert.False(RunningPlayground.IsAlive(playground.ProcessOf(1)));
+        await TypeUntilAsync(["may still fail: 1"], "cluster", "show", "--at", $"127.0.0.1:{playground.FirstPort + 3}");
+        playground.Type("2");
+        await playground.SaysAsync("type 2 and Enter");
+        await playground.ReadsAsync(http, 4, "greeting", "kept");
+
+        playground.Type("q");
+        Assert.Equal(0, await playground.ExitAsync());
+        playground.LeavesNoProcess();
+    }
+
     /// <summary>Checks that this build's tool can read the pages of this build's server.</summary>
     [Fact]
     public async Task The_cluster_commands_work_with_real_nodes()

@@ -173,6 +173,7 @@ public sealed class RepairTests : IDisposable
     public void Below_level_5_the_configuration_keeps_its_released_format_and_has_no_spare()
     {
         Use(Room.OfVoters(3, level: FeatureLevels.Fourth));
+        Assert.Equal(RefusalCode.MemberTooOld, room.Answered(room.Leader.Replica.HoldRepairsAsync(TimeSpan.FromHours(1))).Refusal?.Code);
         NameZones("a", "b", "c");
         Seat spare = room.AddSeat();
         spare.IsSpare = true;

@@ -130,6 +130,7 @@ public sealed class AccessTests
     [InlineData("PUT", "/access/evil", "{\"admin\":true}")]
     [InlineData("POST", "/key/a/1", "value")]
     [InlineData("POST", "/cluster/upgrade", "{}")]
+    [InlineData("POST", "/cluster/maintenance", """{"for":"30m"}""")]
     public async Task Rights_that_end_while_a_body_arrives_are_not_used(string method, string path, string body)
     {
         await using TestNode node = await SecuredNode.StartAsync(("boss", new AccessUser { Roles = Rights.Admin, Read = [[]], Write = [[]] }));

@@ -16,9 +16,9 @@ public sealed class AlarmPagesTests
     private const string LogIn = "log in with the password or the right --observe to see why";
 
     [Theory]
-    [InlineData("/readyz")]
-    [InlineData("/readyz?scope=cluster")]
-    public async Task Without_a_login_readyz_counts_the_alarms_and_says_if_writes_are_refused(string page)
+    [InlineData("/readyz", "")]
+    [InlineData("/readyz?scope=cluster", "machines that may still fail: 0\n")]
+    public async Task Without_a_login_readyz_counts_the_alarms_and_says_if_writes_are_refused(string page, string figure)
     {
         await using TestNode node = await SecuredNode.StartAsync(("observer", new AccessUser { Roles = Rights.Observe }));
         Assert.Equal("ready\n", await AskAsync());
@@ -28,7 +28,7 @@ public sealed class AlarmPagesTests
         Assert.Equal(401, (await node.AskAsync("GET", "/cluster/alarms")).Status);
 
         node.Login = SecuredNode.LoginOf("observer");
-        Assert.Equal("ready\nwarning: secret\n", await AskAsync(AlarmCode.MemoryLow));
+        Assert.Equal($"ready\n{figure}warning: secret\n", await AskAsync(AlarmCode.MemoryLow));
         Assert.Contains("secret", (await node.AskAsync("GET", "/cluster/alarms")).Text, StringComparison.Ordinal);
 
         async Task<string> AskAsync(params AlarmCode[] codes)

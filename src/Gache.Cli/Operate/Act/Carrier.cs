@@ -28,7 +28,7 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
         if (isDryRun)
         {
             IEnumerable<Request> first = intention.Handovers.Select(HandoverProgress.RequestOf).Concat(intention.Requests);
-            foreach (Request request in first.Concat(intention.Upgrades.Select(upgrade => upgrade.Request)))
+            foreach (Request request in first.Concat(intention.OfShards?.Requests.Select(one => one.Request) ?? []))
                 terminal.Output.WriteLine($"would send: {Curl(client, request)}");
             if (intention.Removal is { } removal) terminal.Output.WriteLine($"would send: {Curl(client, removal.Request)}");
             if (intention.Replacement is { } replacement)
@@ -36,7 +36,7 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
             return ToolExitCode.Done;
         }
 
-        if (!isAgreed && AskConsent() is { } code) return code;
+        if (intention.NeedsConsent && !isAgreed && AskConsent() is { } code) return code;
         using var signals = new StopSignals();
         int led = await new HandoverProgress(client, terminal, clock).FollowAsync(intention.Handovers, signals.End).ConfigureAwait(false);
         if (intention.Handovers.Count > 0 && (intention.Requests.Count == 0 || signals.End.IsCancellationRequested)) return led;
@@ -95,7 +95,8 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
         if (intention.Goal.Count > 0) return await new MoveProgress(client, terminal, clock, intention.Goal).FollowAsync(end).ConfigureAwait(false);
         if (intention.Replacement is { } replacement) return await new ReplaceProgress(client, terminal, clock, replacement).FollowAsync(end).ConfigureAwait(false);
         if (intention.Removal is { } removal) return await new RemoveProgress(client, terminal, clock, removal).FollowAsync(end).ConfigureAwait(false);
-        if (intention.Upgrades.Count > 0) return await new UpgradeProgress(client, terminal, clock).FollowAsync(intention.Upgrades, end).ConfigureAwait(false);
+        if (intention.OfShards is { } change)
+            return await new ShardsProgress(client, terminal, clock).FollowAsync(change, end).ConfigureAwait(false);
         terminal.Output.WriteLine(intention.Afterwards(last));
         return ToolExitCode.Done;
     }

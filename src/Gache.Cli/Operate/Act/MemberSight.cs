@@ -28,7 +28,7 @@ internal static class MemberSight
     private static ShardJson Add(ShardJson shard, Dictionary<string, ShardJson[]> told)
     {
         ShardJson? led = told.GetValueOrDefault(shard.Leader)?.FirstOrDefault(seen => seen.Shard == shard.Shard && seen.Leader == shard.Leader);
-        shard = led ?? shard;
+        if (led is not null) shard = led with { FailuresTolerated = led.FailuresTolerated ?? shard.FailuresTolerated }; // it may be older
         return shard with { Members = [.. shard.Members.Select(member => Add(member, told.GetValueOrDefault(member.Api ?? "")))] };
     }
 

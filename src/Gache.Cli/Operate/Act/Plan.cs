@@ -45,8 +45,11 @@ internal sealed record Intention
     /// <summary>The changes of leaders. They come before the requests.</summary>
     public IReadOnlyList<Handover> Handovers { get; init; } = [];
 
-    /// <summary>The shards to upgrade. Each is asked by itself.</summary>
-    public IReadOnlyList<ShardUpgrade> Upgrades { get; init; } = [];
+    /// <summary>A change for which each shard is asked by itself.</summary>
+    public ShardsChange? OfShards { get; init; }
+
+    /// <summary>False for a change that is easy to undo and ends by itself. The user is not asked.</summary>
+    public bool NeedsConsent { get; init; } = true;
 
     /// <summary>Returns the final message from the last answer, if all requests were accepted and there is nothing to wait for.</summary>
     public Func<Reply?, string> Afterwards { get; init; } = _ => "done; to see the result, type gache cluster show";

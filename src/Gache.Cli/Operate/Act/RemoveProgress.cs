@@ -16,7 +16,7 @@ internal sealed class RemoveProgress(ClusterClient asked, Terminal terminal, Tim
     private static readonly TimeSpan StandstillBound = TimeSpan.FromSeconds(30);
 
     /// <summary>The code for a member that the shard does not know. Perhaps an earlier request has already removed it.</summary>
-    private const string Unknown = "node-unknown";
+    public const string Unknown = "node-unknown";
 
     private readonly ShardSight sight = new(asked, goal.Shard, goal.Staying);
     private readonly ProgressLines lines = new(terminal, clock);

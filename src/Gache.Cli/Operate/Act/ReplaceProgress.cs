@@ -30,6 +30,7 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
             (ReplaceJson last, Reply? refused) = terminal.IsScreen
                 ? await DrawAsync(end).ConfigureAwait(false)
                 : await LoopAsync(ProgressLines.Interval, seen => lines.Write(seen, Wire.Default.ReplaceJson), end).ConfigureAwait(false);
+            if (last.State == States.Spare) return terminal.Refuse(ToolExitCode.Failed, last.Waits!);
             if (last.State != States.Replaced) return terminal.Refuse(refused?.ExitCode ?? ToolExitCode.Failed, $"{goal.OldName} is not replaced yet: {last.Waits}{Again}");
             if (terminal.IsScreen) terminal.Output.WriteLine(Printable.Line($"done: {goal.Address} votes, and {goal.OldName} is no longer a member"));
             return ToolExitCode.Done;
@@ -49,7 +50,8 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
             (ReplaceJson seen, Reply? refused) = await StepAsync(end).ConfigureAwait(false);
             if (seen.Waits is null) moved = clock.GetTimestamp();
             show(seen);
-            if (seen.State == States.Replaced || refused is { IsForNow: false } || clock.GetElapsedTime(moved) > StandstillBound) return (seen, refused);
+            if (seen.State is States.Replaced or States.Spare) return (seen, refused);
+            if (refused is { IsForNow: false } || clock.GetElapsedTime(moved) > StandstillBound) return (seen, refused);
             await Task.Delay(interval, clock, end).ConfigureAwait(false);
         }
     }
@@ -62,13 +64,15 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
         if (shard is null) return (new ReplaceJson(States.Joining, null, null, null, WhyBlind(last)), last.IsSuccess ? null : last);
         if (goal.NewIn(shard) is not { } fresh)
             return (new ReplaceJson(States.Joining, null, null, null, $"no new member at {goal.Address} is listed in shard {ClusterView.Name(shard)}"), null);
+        if (fresh.Spare) return (Seen(States.Spare, fresh, Replacement.DescribeSpare(fresh, goal.Old)), null);
         string? waits = shard.Leader.Length == 0 ? $"shard {ClusterView.Name(shard)} has no leader now" : Unheard(fresh);
         if (!MemberSubcommands.IsVoter(fresh)) return (Seen(States.CatchingUp, fresh, waits), null);
         if (!goal.IsOldIn(shard)) return (Seen(States.Replaced, fresh, null), null);
         if (waits is not null) return (Seen(States.Removing, fresh, waits), null);
 
         Reply reply = await sight.SendAsync(goal.Removal, end).ConfigureAwait(false);
-        return reply.IsSuccess ? (Seen(States.Replaced, fresh, null), null) : (Seen(States.Removing, fresh, reply.Words), reply);
+        bool isOut = reply.IsSuccess || reply.Code == RemoveProgress.Unknown; // the shard may just have replaced it by itself
+        return isOut ? (Seen(States.Replaced, fresh, null), null) : (Seen(States.Removing, fresh, reply.Words), reply);
     }
 
     private string WhyBlind(Reply last) => last.IsSuccess ? $"{last.From} shows no shard {ClusterView.Short(goal.Shard)} with members" : last.Words;
@@ -93,6 +97,7 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
     {
         public const string Joining = "joining";
         public const string CatchingUp = "catching-up";
+        public const string Spare = "spare";
         public const string Removing = "removing";
         public const string Replaced = "replaced";
     }

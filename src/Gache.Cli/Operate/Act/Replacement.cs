@@ -17,6 +17,11 @@ internal sealed record Replacement(string Shard, MemberJson Old, string Address,
     /// <summary>Returns true if the old member is listed.</summary>
     public bool IsOldIn(ShardJson shard) => shard.Members.Any(member => member.Id == Old.Id);
 
+    /// <summary>Returns why a spare cannot be the new member, and what to do instead.</summary>
+    public static string DescribeSpare(MemberJson spare, MemberJson old) =>
+        $"{ClusterView.Name(spare)} is a spare, and gets a vote only from its shard. Stop or remove {ClusterView.Name(old)}, and a spare "
+        + "takes its place after --replace-after. Or name a node that was started without --spare";
+
     /// <summary>The old member's name for the user.</summary>
     public string OldName => ClusterView.Name(Old);
 }

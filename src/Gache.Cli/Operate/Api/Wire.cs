@@ -24,6 +24,12 @@ internal sealed record ShardJson
     /// <summary>True if it is the cluster's first shard, which admits new shards. Older versions do not report it.</summary>
     public bool? Founding { get; init; }
 
+    /// <summary>The number of voters that it keeps by itself. Null below feature level 5.</summary>
+    public int? Size { get; init; }
+
+    /// <summary>How many more machines may fail before it stops. Older versions do not report it.</summary>
+    public int? FailuresTolerated { get; init; }
+
     /// <summary>The shard's slots, as pairs of first and last slot.</summary>
     [JsonRequired]
     public int[][] Slots { get; init; } = [];
@@ -60,6 +66,12 @@ internal sealed record MemberJson
 
     /// <summary>Its role in the shard.</summary>
     public string Role { get; init; } = "";
+
+    /// <summary>True for a learner that gets a vote only in the place of a dead voter.</summary>
+    public bool Spare { get; init; }
+
+    /// <summary>Its zone. Older versions do not report it.</summary>
+    public string? Zone { get; init; }
 
     /// <summary>The number of entries that it is behind, or null if unknown.</summary>
     public ulong? Lag { get; init; }
@@ -154,6 +166,9 @@ internal sealed record TransferRequest(string Shard, string? To);
 /// <summary>The body of <c>POST /cluster/upgrade</c>.</summary>
 internal sealed record UpgradeRequest(string Shard);
 
+/// <summary>The body of <c>POST /cluster/maintenance</c>.</summary>
+internal sealed record MaintenanceRequest(string For, string Shard);
+
 /// <summary>The answer to <c>POST /cluster/upgrade</c>.</summary>
 internal sealed record UpgradedJson(uint? Before, uint? After);
 
@@ -166,7 +181,8 @@ internal sealed record UpgradedJson(uint? Before, uint? After);
 internal sealed record ProgressJson(int Total, int Moved, int Left, SortedDictionary<string, int> States, string? Waits);
 
 /// <summary>The progress of a replacement, as a line if the output is not a terminal.</summary>
-/// <param name="State"><c>joining</c> (the new member is not listed yet), <c>catching-up</c>, <c>removing</c> (the new member votes) or <c>replaced</c>.</param>
+/// <param name="State"><c>joining</c> (the new member is not listed yet), <c>catching-up</c>, <c>removing</c> (the new member votes)
+/// or <c>replaced</c>. It ends with <c>spare</c> if the new member will not vote.</param>
 /// <param name="Member">The id of the new member once it is listed.</param>
 /// <param name="Lag">The number of entries that it is behind, if known.</param>
 /// <param name="Reachable">True if the leader hears from it, if known.</param>
@@ -224,6 +240,7 @@ internal sealed record TokenRequest(string? Ttl, string? Password = null);
 [JsonSerializable(typeof(TransferRequest))]
 [JsonSerializable(typeof(UpgradeRequest))]
 [JsonSerializable(typeof(UpgradedJson))]
+[JsonSerializable(typeof(MaintenanceRequest))]
 [JsonSerializable(typeof(AccessJson))]
 [JsonSerializable(typeof(TokenJson))]
 [JsonSerializable(typeof(UserJson))]

@@ -42,6 +42,7 @@ internal sealed class ClusterCommand
             MemberSubcommands.Add(common).WithExamples("gache cluster add 127.0.0.1:7004"),
             MemberSubcommands.Remove(common).WithExamples("gache cluster remove 127.0.0.1:8003"),
             ReplaceSubcommand.Create(common).WithExamples("gache cluster replace 127.0.0.1:8003 --with 127.0.0.1:7004"),
+            MaintenanceSubcommand.Create(common).WithExamples("gache cluster maintenance 30m", "gache cluster maintenance off"),
             UpgradeSubcommand.Create(common).WithExamples("gache cluster upgrade --dry-run"),
             ForgetSubcommand.Create(common).WithExamples("gache cluster forget 3f2a"),
             AdoptSubcommand.Create(common).WithExamples("gache cluster adopt 3f2a --to 9c41"),
@@ -50,10 +51,10 @@ internal sealed class ClusterCommand
     }
 
     /// <summary>Creates a subcommand that only reads.</summary>
-    public Command Looking(string name, string description, Func<ClusterClient, ClusterView, Task<int>> look)
+    public Command Looking(string name, string description, Func<ParseResult, ClusterClient, ClusterView, Task<int>> look, Symbol option)
     {
-        Command word = cluster.AddTo(new Command(name, description));
-        word.SetAction((parse, _) => WithClusterAsync(parse, look));
+        Command word = cluster.AddTo(new Command(name, description), option);
+        word.SetAction((parse, _) => WithClusterAsync(parse, (client, view) => look(parse, client, view)));
         return word;
     }
 

@@ -55,7 +55,7 @@ internal static class MemberSubcommands
             return Plan.Refused($"{address} is {ClusterView.Name(known)}, already a member of shard {ClusterView.Name(found.Shard)}. To put a new node in its place, see gache cluster replace --help");
         return new Intention
         {
-            Does = [$"adds the node at {address} to {where} as a learner; it becomes a voter when it has caught up"],
+            Does = [$"adds the node at {address} to {where} as a learner; it becomes a voter when it has caught up, unless it has --spare"],
             Needs = [WaitingNode, "a majority of the current voters, to commit the change"],
             Requests = [Request.Post(Path, new MembersRequest(Add: address, Shard: named), Wire.Default.MembersRequest)],
         };
@@ -64,15 +64,21 @@ internal static class MemberSubcommands
     private static Plan Remove(ClusterView view, string name)
     {
         if (view.Find(name, out (ShardJson Shard, MemberJson Member) node) is { } unknown) return Plan.Refused(unknown);
-        List<string> does = [$"removes {ClusterView.Name(node.Member)}, {node.Member.Role}, from shard {ClusterView.Name(node.Shard)}; its copy of the shard no longer counts"];
+        string who = $"{ClusterView.Name(node.Member)}, {ClusterView.RoleOf(node.Member)}";
+        List<string> does = [$"removes {who}, from shard {ClusterView.Name(node.Shard)}; its copy of the shard no longer counts"];
         int voters = node.Shard.Members.Count(IsVoter);
         if (voters > 1 && node.Member.Api is { Length: > 0 } api && api == node.Shard.Leader)
             does.Add("it leads, so it hands over to another voter first, and the new leader removes it; requests wait during the change");
         if (IsVoter(node.Member)) does.Add(Left(voters - 1, voters));
+        if (IsVoter(node.Member) && node.Shard.Size is { } size) does.Add(DescribeSize(size, node.Shard.Members.Length - 1));
         List<string> needs = ["a majority of the current voters, and a majority of the voters that remain"];
         if (IsVoter(node.Member) && voters == 1) needs.Add("another voter, or the shard would be lost: add a member first. Or move its slots away (rebalance --drain) and stop the node");
         return new Intention { Does = does, Needs = needs, Requests = [], Removal = Removal.Of(node.Shard, node.Member) };
     }
+
+    private static string DescribeSize(int size, int membersLeft) => membersLeft < size
+        ? "the shard's size falls: it no longer waits for a successor of this member"
+        : string.Create(CultureInfo.InvariantCulture, $"the shard keeps its size of {size}; a spare gets a vote if a voter is missing");
 
     /// <summary>Returns a line that says how many voters are left, and how many of them may fail.</summary>
     public static string Left(int voters, int before) => string.Create(

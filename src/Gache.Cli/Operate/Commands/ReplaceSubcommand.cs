@@ -40,6 +40,7 @@ internal static class ReplaceSubcommand
             return Plan.Refused($"{address} is the address of {ClusterView.Name(old.Member)} itself, which is running: stop it, and start the new node there with an empty folder");
 
         MemberJson? present = others.FirstOrDefault().Member;
+        if (present is { Spare: true }) return Plan.Refused(Replacement.DescribeSpare(present, old.Member));
         Removal going = Removal.Of(old.Shard, old.Member);
         return new Intention
         {
@@ -55,7 +56,7 @@ internal static class ReplaceSubcommand
         yield return present is null ? $"adds the node at {address} to shard {ClusterView.Name(shard)} as a learner; it becomes a voter when it has caught up"
             : MemberSubcommands.IsVoter(present) ? $"{address} is {ClusterView.Name(present)} already, which votes in shard {ClusterView.Name(shard)}"
             : $"{address} is {ClusterView.Name(present)} already, a learner of shard {ClusterView.Name(shard)}: waits until it votes";
-        string what = $"removes {ClusterView.Name(old)}, {old.Role}, from the shard; its copy of the shard no longer counts";
+        string what = $"removes {ClusterView.Name(old)}, {ClusterView.RoleOf(old)}, from the shard; its copy of the shard no longer counts";
         yield return present is not null && MemberSubcommands.IsVoter(present) ? what : $"when the new member votes, {what}";
 
         int before = shard.Members.Count(MemberSubcommands.IsVoter);

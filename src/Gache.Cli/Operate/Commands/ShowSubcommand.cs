@@ -15,29 +15,58 @@ internal static class ShowSubcommand
 
     private static readonly TimeSpan OtherNodeTimeout = TimeSpan.FromSeconds(4);
 
-    public static Command Create(ClusterCommand common) => common.Looking(
-        "show", "Shows the shards with their slots and members, how full these are, moving slots, and the alarms of all nodes",
-        async (client, view) =>
-        {
-            if (common.Terminal.IsJson) return await WriteJsonAsync(client, view, common.Terminal).ConfigureAwait(false);
-            Task<Reply> asking = AskForAlarmsAsync(client, view);
-            MovesJson? under = await ClusterCommand.MovesAsync(client).ConfigureAwait(false);
-            ClusterView whole = await MemberSight.AddAsync(client, view).ConfigureAwait(false);
-            Reply reply = await asking.ConfigureAwait(false);
-            AlarmsJson? alarms = reply.IsSuccess ? reply.Read(Wire.Default.AlarmsJson) : null;
-            IEnumerable<string> ofAlarms = alarms is not null ? AlarmText.Lines(alarms)
-                : [reply.Status == NotFound ? AlarmText.TooOld : Printable.Line($"alarms are not shown: {reply.Words}")];
-            foreach (string line in ClusterText.Lines(whole, under, alarms).Concat(ofAlarms)) common.Terminal.Output.WriteLine(line);
-            return ToolExitCode.Done;
-        }).WithExamples("gache cluster show", "gache cluster show --json | jq -r '.shards[].leader'");
+    public static Command Create(ClusterCommand common)
+    {
+        var check = new Option<bool>("--check") { Description = "Ends with 1 if there is an alarm, or if a member does not answer" };
+        return common.Looking(
+            "show", "Shows the shards with their slots and members, how full these are, moving slots, and the alarms of all nodes",
+            (parse, client, view) => ShowAsync(client, view, common.Terminal, parse.GetValue(check)), check)
+            .WithExamples("gache cluster show", "gache cluster show --check", "gache cluster show --json | jq -r '.shards[].leader'");
+    }
+
+    private static async Task<int> ShowAsync(ClusterClient client, ClusterView view, Terminal terminal, bool isCheck)
+    {
+        Task<Reply> asking = AskForAlarmsAsync(client, view);
+        int code = await (terminal.IsJson ? WriteJsonAsync(client, asking, terminal) : WriteTextAsync(client, view, asking, terminal))
+            .ConfigureAwait(false);
+        AlarmsJson? alarms = AlarmsOf(await asking.ConfigureAwait(false));
+        return code == ToolExitCode.Done && isCheck && FindFault(view, alarms) is { } fault
+            ? terminal.Refuse(ToolExitCode.Failed, $"the check fails: {fault}")
+            : code;
+    }
+
+    private static AlarmsJson? AlarmsOf(Reply reply) => reply.IsSuccess ? reply.Read(Wire.Default.AlarmsJson) : null;
+
+    /// <summary>Returns why <c>--check</c> fails, or null. A member that cannot be asked may have an alarm, so it fails, too.</summary>
+    private static string? FindFault(ClusterView view, AlarmsJson? report)
+    {
+        if (report is null) return "the alarms are not known";
+        if (report.Alarms.Length > 0) return $"alarm {string.Join(", ", report.Alarms.Select(static alarm => alarm.Code).Distinct())}";
+        string[] silent = [.. report.Missing.Where(api => view.Members.Any(pair => pair.Member.Api == api))];
+        if (silent.Length > 0) return $"no answer from {string.Join(", ", silent)}";
+        ShardJson?[] owners = view.Owners();
+        return Array.Exists(owners, static owner => owner is not { Leader.Length: > 0 }) ? "some slots have no owner or no leader" : null;
+    }
+
+    private static async Task<int> WriteTextAsync(ClusterClient client, ClusterView view, Task<Reply> asking, Terminal terminal)
+    {
+        MovesJson? under = await ClusterCommand.MovesAsync(client).ConfigureAwait(false);
+        ClusterView whole = await MemberSight.AddAsync(client, view).ConfigureAwait(false);
+        Reply reply = await asking.ConfigureAwait(false);
+        AlarmsJson? alarms = AlarmsOf(reply);
+        IEnumerable<string> ofAlarms = alarms is not null ? AlarmText.Lines(alarms)
+            : [reply.Status == NotFound ? AlarmText.TooOld : Printable.Line($"alarms are not shown: {reply.Words}")];
+        foreach (string line in ClusterText.Lines(whole, under, alarms).Concat(ofAlarms)) terminal.Output.WriteLine(line);
+        return ToolExitCode.Done;
+    }
 
     /// <summary>Writes the node's own answers, so that the fields are those of the HTTP API.</summary>
-    private static async Task<int> WriteJsonAsync(ClusterClient client, ClusterView view, Terminal terminal)
+    private static async Task<int> WriteJsonAsync(ClusterClient client, Task<Reply> asking, Terminal terminal)
     {
         Reply shards = await client.GetAsync("/cluster", CancellationToken.None).ConfigureAwait(false);
         if (!shards.IsSuccess) return terminal.Refuse(shards.ExitCode, shards.Words);
         Reply moves = await client.GetAsync("/cluster/moves", CancellationToken.None).ConfigureAwait(false);
-        Reply alarms = await AskForAlarmsAsync(client, view).ConfigureAwait(false);
+        Reply alarms = await asking.ConfigureAwait(false);
         terminal.WriteJson(json =>
         {
             shards.WriteBody(json, "shards");

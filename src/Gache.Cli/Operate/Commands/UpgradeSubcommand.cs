@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using Gache.Cli.Operate.Act;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
@@ -20,6 +21,20 @@ internal static class UpgradeSubcommand
         ],
         Needs = ["the new version on every member, and a leader in every shard; a shard that lacks this stays as it is, and you can repeat the command"],
         Requests = [],
-        Upgrades = [.. view.Shards.Select(shard => new ShardUpgrade(ClusterView.Name(shard), Request.Post("/cluster/upgrade", new UpgradeRequest(shard.Shard), Wire.Default.UpgradeRequest)))],
+        OfShards = new ShardsChange(
+            [.. view.Shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard)))],
+            reply => Words(reply.Read(Wire.Default.UpgradedJson)),
+            "was not upgraded"),
+    };
+
+    private static Request RequestFor(ShardJson shard) =>
+        Request.Post("/cluster/upgrade", new UpgradeRequest(shard.Shard), Wire.Default.UpgradeRequest);
+
+    private static string Words(UpgradedJson? answer) => answer switch
+    {
+        { Before: { } before, After: { } after } when before < after =>
+            string.Create(CultureInfo.InvariantCulture, $"upgraded from feature level {before} to {after}"),
+        { After: { } after } => string.Create(CultureInfo.InvariantCulture, $"was upgraded before, and is at feature level {after}"),
+        _ => "upgraded",
     };
 }

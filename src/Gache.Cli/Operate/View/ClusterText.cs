@@ -4,6 +4,8 @@ using Gache.Cli.Operate.Commands;
 using Gache.Cli.Terminals;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Membership;
+using Gache.Server.Http.Health;
 
 namespace Gache.Cli.Operate.View;
 
@@ -15,7 +17,7 @@ internal static class ClusterText
 
     private const int Columns = 80;
 
-    private static readonly string[] Header = ["node", "role", "address", "version", "memory", "free disk"];
+    private static readonly string[] Header = ["node", "role", "address", "zone", "version", "memory", "free disk"];
 
     /// <summary>Returns all lines but those of the alarms. It leaves out the notes that one of these repeats.</summary>
     public static IEnumerable<string> Lines(ClusterView view, MovesJson? moves, AlarmsJson? alarms = null)
@@ -28,18 +30,22 @@ internal static class ClusterText
             yield break;
         }
 
-        // Leave out columns that are empty for all nodes.
-        string[][] rows = [Header, .. view.Members.Select(pair => Cells(pair.Member))];
+        // Leave out columns that are empty for all nodes, and zones that only repeat the hosts of the addresses.
+        bool hasZones = view.Members.Any(pair => pair.Member.Zone is { } zone && zone != Placement.HostOf("", pair.Member.Api ?? ""));
+        string[][] rows = [Header, .. view.Members.Select(pair => Cells(pair.Member, hasZones))];
         int[] widths = [.. Header.Select((_, column) => rows.Skip(1).All(row => row[column].Length == 0) ? 0 : rows.Max(row => row[column].Length))];
         yield return Row(Header, widths).TrimEnd();
         foreach (ShardJson shard in view.Shards)
         {
             IReadOnlyList<int> slots = ClusterView.SlotsOf(shard);
-            yield return Invariant($"shard {ClusterView.Short(shard.Shard)}  slots {SlotRanges.Text(slots, MaxRanges)} ({slots.Count})  epoch {shard.Epoch}  term {shard.Term}{(shard.Leader.Length == 0 ? "  no leader" : "")}");
+            yield return Invariant($"shard {ClusterView.Short(shard.Shard)}  slots {SlotRanges.Text(slots, MaxRanges)} ({slots.Count})")
+                + Invariant($"  epoch {shard.Epoch}  term {shard.Term}")
+                + (shard.Size is { } size ? Invariant($"  size {size}") : "")
+                + (shard.Leader.Length == 0 ? "  no leader" : "");
             foreach (MemberJson member in shard.Members)
             {
-                string row = Row(Cells(member), widths);
-                string note = Note(IsRaised(AlarmCode.MemberMissing) ? member with { Missing = false } : member);
+                string row = Row(Cells(member, hasZones), widths);
+                string note = Note(IsRaised(AlarmCode.MemberMissing) ? member with { Missing = false } : member, shard);
                 bool fits = row.Length + 2 + note.Length <= Columns;
                 yield return Printable.Line((fits ? $"{row}  {note}" : row).TrimEnd());
                 if (!fits && note.Length > 0) yield return Printable.Line($"      {note}");
@@ -52,6 +58,7 @@ internal static class ClusterText
                 yield return "      new features are off until you type gache cluster upgrade (no way back)";
         }
 
+        if (DescribeTolerance(view) is { } tolerance) yield return tolerance;
         ShardJson?[] owners = view.Owners();
         int[] holes = [.. Enumerable.Range(0, owners.Length).Where(slot => owners[slot] is null)];
         if (holes.Length > 0) yield return Invariant($"slots without an owner: {SlotRanges.Text(holes, MaxRanges)} ({holes.Length})");
@@ -65,11 +72,22 @@ internal static class ClusterText
     /// <summary>Formats a size for people: <c>1.5 GiB</c>.</summary>
     internal static string Size(ulong bytes) => ByteSize.Describe(bytes);
 
-    private static string[] Cells(MemberJson member) =>
+    /// <summary>Returns how many more machines may fail, and names the worst shard if another one is better off.</summary>
+    private static string? DescribeTolerance(ClusterView view)
+    {
+        ShardJson[] serving = [.. view.Shards.Where(shard => shard is { Slots.Length: > 0, FailuresTolerated: not null })];
+        if (serving.MinBy(shard => shard.FailuresTolerated) is not { } worst) return null;
+        bool areAlike = Array.TrueForAll(serving, shard => shard.FailuresTolerated == worst.FailuresTolerated);
+        string where = areAlike ? "" : $" (in shard {ClusterView.Short(worst.Shard)})";
+        return Invariant($"{Readiness.ToleranceLabel}{worst.FailuresTolerated}{where}");
+    }
+
+    private static string[] Cells(MemberJson member, bool hasZones) =>
     [
         ClusterView.Short(member.Id),
-        member.Role,
+        ClusterView.RoleOf(member),
         member.Api ?? "",
+        hasZones ? member.Zone ?? "" : "",
         member.Version ?? (member.Reachable == false ? "" : "unknown"),
         (member.StoreBytes, member.MaxStoreBytes) switch
         {
@@ -93,8 +111,10 @@ internal static class ClusterText
         return Invariant($"{silent} of {voters} voters are not reachable: start them again. Only if their folders are lost for good, see gache cluster {word}");
     }
 
-    private static string Note(MemberJson member)
+    private static string Note(MemberJson member, ShardJson shard)
     {
+        if (member.Missing && shard.Size is not null && MemberSubcommands.IsVoter(member))
+            return "not heard for over a minute: start it again, or start a new node with --raft-join to take its place";
         if (member.Missing) return $"not heard for over a minute: start it again. If it is gone for good, type gache cluster remove {member.Api}";
         List<string> notes = [];
         bool leads = member.Role == "leader"; // a leader's lag is only what it has not synced itself yet

@@ -26,6 +26,9 @@ internal sealed record ClusterView(IReadOnlyList<ShardJson> Shards)
     /// <summary>Returns how a shard is shown: the first digits of its id, and its slots.</summary>
     public static string Name(ShardJson shard) => $"{Short(shard.Shard)} (slots {SlotRanges.Text(SlotsOf(shard), 3)})";
 
+    /// <summary>Returns how the role of a member is shown.</summary>
+    public static string RoleOf(MemberJson member) => member.Spare ? "spare" : member.Role;
+
     /// <summary>Returns the slots of a shard in ascending order.</summary>
     public static IReadOnlyList<int> SlotsOf(ShardJson shard) => [.. SlotRanges.Slots(shard.Slots).Distinct().Order()];
 

@@ -57,15 +57,28 @@ public sealed record NodeRecord
     /// <summary>The feature level that the node has applied. Its shard has at least this level. 0 from an earlier version.</summary>
     public uint FeatureLevel { get; init; }
 
-    /// <summary>How the node treats its clients.</summary>
+    /// <summary>How the node treats its clients, and whether it is a spare.</summary>
     public NodeTraits Traits { get; init; }
+
+    /// <summary>The node's zone. Empty outside of a shard, and from an earlier version.</summary>
+    public string Zone { get; init; } = "";
+
+    /// <summary>The members of the node's shard, as far as it knows them. Empty from an earlier version.</summary>
+    public IReadOnlyList<NodeId> Members { get; init; } = [];
+
+    /// <summary>The number of voters that the shard keeps by itself. 0 below feature level 5.</summary>
+    public byte Size { get; init; }
+
+    /// <summary>How many more voters of the shard may fail. Only a leader tells it, and not one of an earlier version.</summary>
+    public byte? FailuresTolerated { get; init; }
 
     /// <summary>True if the record is within the limits that every node checks before it believes a record.</summary>
     public bool IsValid =>
         !Node.IsNone && Generation < GossipLimits.MaxCounter && Version < GossipLimits.MaxCounter && Role <= NodeRole.Leader
         && AdvertisedAddress.IsValid(ApiAddress) && AdvertisedAddress.IsValid(ClusterAddress)
         && (RaftAddress.Length == 0 || AdvertisedAddress.IsValid(RaftAddress)) && AreSlotsValid(Slots)
-        && Succeeds.Count <= GossipLimits.MaxSucceeded && Revisions <= GossipLimits.MaxRevisions;
+        && Succeeds.Count <= GossipLimits.MaxSucceeded && Revisions <= GossipLimits.MaxRevisions
+        && Zone.Length <= GossipLimits.MaxAddressBytes && Members.Count <= GossipLimits.MaxMembers && FailuresTolerated != byte.MaxValue;
 
     /// <inheritdoc/>
     public bool Equals(NodeRecord? other) =>
@@ -79,7 +92,8 @@ public sealed record NodeRecord
         Cluster == other.Cluster && Shard == other.Shard && IsFoundingShard == other.IsFoundingShard
         && ApiAddress == other.ApiAddress && RaftAddress == other.RaftAddress && ClusterAddress == other.ClusterAddress
         && Role == other.Role && Term == other.Term && Slots.SequenceEqual(other.Slots) && Succeeds.SequenceEqual(other.Succeeds)
-        && Revisions == other.Revisions && FeatureLevel == other.FeatureLevel && Traits == other.Traits;
+        && Revisions == other.Revisions && FeatureLevel == other.FeatureLevel && Traits == other.Traits
+        && Zone == other.Zone && Members.SequenceEqual(other.Members) && Size == other.Size && FailuresTolerated == other.FailuresTolerated;
 
     private static bool AreSlotsValid(IReadOnlyList<SlotRange> slots)
     {

@@ -1,6 +1,6 @@
 namespace Gache.Cluster.Gossip.Records;
 
-/// <summary>How a node treats its clients, as far as other nodes must know. A node of an earlier version reports none of these.</summary>
+/// <summary>Facts about a node that other nodes must know. A node of an earlier version reports none of these.</summary>
 [Flags]
 public enum NodeTraits
 {
@@ -15,4 +15,7 @@ public enum NodeTraits
 
     /// <summary>It shows a Redis Cluster but never answers <c>MOVED</c>, so its clients do not learn that a slot has moved.</summary>
     HidesMoves = 4,
+
+    /// <summary>It is a spare: a learner that gets a vote only in the place of a dead voter.</summary>
+    IsSpare = 8,
 }

@@ -11,6 +11,7 @@ namespace Gache.Cluster.Gossip.Wire;
 internal static class RecordCodec
 {
     private const byte HasCluster = 1, HasShard = 2, IsFounding = 4;
+    private const byte NotTold = byte.MaxValue;
     private const int TraitsShift = 3; // earlier versions ignore the upper bits of the flags
 
     /// <summary>Returns the content of a record as bytes. Node, generation and version are sent beside them.</summary>
@@ -31,6 +32,11 @@ internal static class RecordCodec
         foreach (ShardId old in record.Succeeds) writer.WriteUInt128(old.Value);
         writer.WriteVarUInt64(record.Revisions);
         writer.WriteVarUInt64(record.FeatureLevel);
+        writer.WriteText(record.Zone);
+        writer.WriteByte(record.Size);
+        writer.WriteByte(record.FailuresTolerated ?? NotTold);
+        writer.WriteByte((byte)record.Members.Count);
+        foreach (NodeId member in record.Members) writer.WriteUInt128(member.Value);
         return writer.Written.ToArray();
     }
 
@@ -58,7 +64,16 @@ internal static class RecordCodec
             Revisions = reader.Remaining > 0 ? reader.ReadVarUInt64() : 0, // nor this
             FeatureLevel = reader.Remaining > 0 ? (uint)reader.ReadVarUInt64() : 0, // nor this
         };
+        if (reader.Remaining > 0) record = ReadMembership(record, ref reader); // nor this
         return reader.IsValid && record.IsValid ? record : null;
+    }
+
+    private static NodeRecord ReadMembership(NodeRecord record, ref ByteReader reader)
+    {
+        (string zone, byte size, byte tolerated) = (reader.ReadText(), reader.ReadByte(), reader.ReadByte());
+        var members = new NodeId[reader.ReadByte()];
+        for (int i = 0; i < members.Length; i++) members[i] = new NodeId(reader.ReadUInt128());
+        return record with { Zone = zone, Size = size, FailuresTolerated = tolerated == NotTold ? null : tolerated, Members = members };
     }
 
     private static void WriteAddress(string address, ByteWriter writer)

@@ -4,6 +4,7 @@ using Gache.Node.Alarms;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Operate;
 using Gache.Node.Requests;
 using Gache.Node.Settings;
 using Gache.Node.Top;
@@ -16,6 +17,7 @@ namespace Gache.Server.Hosting.Clients;
 /// <summary>The parts of a node with which every protocol serves its clients.</summary>
 internal sealed class NodeParts
 {
+    private readonly ApiSettings settings;
     private readonly UpgradedValueLimit? valueLimit;
     private volatile IShard? shard;
     private volatile Func<NodeWatches>? watches;
@@ -26,7 +28,7 @@ internal sealed class NodeParts
     /// <param name="log">Takes the lines about requests and rights.</param>
     public NodeParts(ApiSettings settings, RequestTimer timer, ILogger log)
     {
-        (Timer, Log, valueLimit) = (timer, log, settings.UpgradedLimit);
+        (this.settings, Timer, Log, valueLimit) = (settings, timer, log, settings.UpgradedLimit);
         Router = new Router(settings.Time, Router.ToThreadPool, settings.ForwardTimeout)
         {
             LeaderTimeout = settings.LeaderTimeout, MaxValueBytes = () => settings.MaxValueBytes,
@@ -106,6 +108,9 @@ internal sealed class NodeParts
 
     /// <summary>Gathers the alarms of all nodes.</summary>
     public ClusterAlarms ClusterAlarms { get; }
+
+    /// <summary>How many more machines may fail in the worst shard; null while this node knows no shard with slots.</summary>
+    public int? FailuresTolerated => ShardView.LeastFailuresTolerated(Shard?.Status, Router.Cluster, settings);
 
     /// <summary>Measures requests, and decides which are logged.</summary>
     public RequestTimer Timer { get; }

@@ -80,6 +80,8 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         json.WriteNumber("term", shard.Term);
         json.WriteBoolean("founding", shard.IsFounding);
         if (shard.FeatureLevel is { } level) json.WriteNumber("featureLevel", level);
+        if (shard.Size > 0) json.WriteNumber("size", shard.Size);
+        json.WriteNumber("failuresTolerated", shard.FailuresTolerated);
         json.WritePropertyName("slots");
         WriteSlots(json, shard.Slots.Select(range => (range.First, range.Last)));
         json.WriteStartArray("members");
@@ -117,6 +119,8 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         else json.WriteNull("lag");
         if (member.IsReachable is { } reachable) json.WriteBoolean("reachable", reachable);
         else json.WriteNull("reachable");
+        json.WriteString("zone", member.Zone);
+        if (member.IsSpare) json.WriteBoolean("spare", true);
         if (member.IsMissing) json.WriteBoolean("missing", true);
         if (member.Traits.HasFlag(NodeTraits.HidesMoves)) json.WriteBoolean("hidesMoves", true);
         if (member.Fill is { } fill) WriteFill(json, fill);

@@ -145,6 +145,8 @@ internal static class Operations
         new("clusterAddr", "string", "its cluster address, if it has one"), new("role", "string", "its role") { IsRequired = true, Choices = ["leader", "voter", "learner"] },
         new("lag", "integer|null", "how many entries it is behind; null if this node does not know") { IsRequired = true },
         new("reachable", "boolean|null", "whether it was heard from lately; null if this node does not know") { IsRequired = true },
+        new("zone", "string", "its zone: the name that it was given, or else its host"),
+        new("spare", "boolean", "true for a learner that gets a vote only in the place of a dead voter; else missing"),
         new("missing", "boolean", "true if the leader has not heard from it for a minute"),
         new("hidesMoves", "boolean", "true if it has a cluster port and shows a Redis Cluster, but never answers MOVED; else missing"),
         new("keys", "integer", "the number of keys in its store, if this node knows it"), new("storeBytes", "integer", "the memory of its store, if this node knows it"),
@@ -343,6 +345,8 @@ internal static class Operations
                 new("leader", "string", "the leader's API address, or empty") { IsRequired = true }, new("shard", "string", "the shard's id") { IsRequired = true },
                 new("cluster", "string", "the cluster's id") { IsRequired = true }, new("epoch", "integer", "the highest epoch of its slots") { IsRequired = true },
                 new("term", "integer", "its term") { IsRequired = true },
+                new("size", "integer", "the number of voters that it keeps by itself; missing below feature level 5"),
+                new("failuresTolerated", "integer", "how many more machines may fail before it stops"),
                 new("founding", "boolean", "true if it is the cluster's first shard, which admits new shards"),
                 new("featureLevel", "integer", "the level of the commands that it may use, given only for the shard of the node that you ask; POST /cluster/upgrade raises it"), OperatorForms.SlotsOf("its slots") with { IsRequired = true },
                 new("members", "array", "its members") { IsRequired = true, Item = new("", "object", "a member") { Fields = Members } })
@@ -401,6 +405,17 @@ internal static class Operations
             Body = OperatorForms.ToUpgrade,
             Answers = [new(200, "the shard uses these commands", new Content(Json, "the shard and its feature level", OperatorForms.LedShard, OperatorForms.LevelBefore, OperatorForms.LevelAfter)), Elsewhere],
             Problems = [.. OfOperators, ShardUnknown, MemberTooOld, SlotsBusy],
+        },
+        new("POST", "/cluster/maintenance", Rights.Operate, Cluster, "Hold the repairs of a shard for a time")
+        {
+            Words = "The shard replaces no silent member meanwhile. A later request replaces the time of an earlier one.",
+            Body = OperatorForms.ToHoldRepairs,
+            Answers =
+            [
+                new(200, "it is in force", new Content(Json, "the shard and the time", OperatorForms.LedShard, OperatorForms.HeldSeconds)),
+                Elsewhere,
+            ],
+            Problems = [.. OfOperators, ShardUnknown, ChangeUnderWay, MemberTooOld],
         },
         new("POST", "/cluster/adopt", Rights.Operate, Cluster, "Give the slots of a shard that is lost for good to other shards")
         {
@@ -482,7 +497,8 @@ internal static class Operations
         .. Read("/livez", Rights.None, Health, "Check that the process works", [], [new(200, "ok", new Content(Plain, "ok"))], [], "ADDRESS/livez"),
         .. Read("/readyz", Rights.None, Health, "Check whether this node can serve requests",
             [Scope],
-            [new(200, "ready, perhaps with warnings", new Content(Plain, "one line an alarm; without --observe only their number")),
+            [new(200, "ready, perhaps with warnings", new Content(
+                    Plain, "one line an alarm; with scope=cluster also how many machines may fail; without --observe only a count")),
                 new(503, "not ready", new Content(Plain, "one line a reason"))],
             [ParameterUnknown], "'ADDRESS/readyz?scope=cluster'"),
         .. Read(AlarmsPage.Path, Rights.Observe, Health, "List the alarms of all nodes", [],

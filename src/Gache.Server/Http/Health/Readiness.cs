@@ -12,6 +12,9 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons)
     /// <summary>A replica is ready if it is at most this many entries behind what its shard has committed, or less than a second behind.</summary>
     public const ulong MaxLagEntries = 1_000;
 
+    /// <summary>The beginning of the line with <see cref="FailuresTolerated"/>. The page <c>/ui</c> knows it, too.</summary>
+    public const string ToleranceLabel = "machines that may still fail: ";
+
     private const int MaxNamed = 8;
 
     /// <summary>True if the node should get traffic.</summary>
@@ -20,8 +23,12 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons)
     /// <summary>All alarms of the node. Those that keep it from serving are among <see cref="Reasons"/>, too.</summary>
     public IReadOnlyList<Alarm> Alarms { get; init; } = [];
 
+    /// <summary>How many more machines may fail in the worst shard; null if that was not asked or is not known.</summary>
+    public int? FailuresTolerated { get; init; }
+
     /// <summary>The lines of <c>/readyz</c>.</summary>
     public IEnumerable<string> Lines => (IsReady ? ["ready"] : Reasons)
+        .Concat(FailuresTolerated is { } count ? [string.Create(CultureInfo.InvariantCulture, $"{ToleranceLabel}{count}")] : [])
         .Concat(Alarms.Where(alarm => !Reasons.Contains(alarm.Text)).Select(static alarm => $"warning: {alarm.Text}"));
 
     /// <summary>The lines for a caller that may not observe. They name no cause, address or figure (P13).</summary>

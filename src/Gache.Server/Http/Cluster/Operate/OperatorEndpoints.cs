@@ -15,6 +15,7 @@ internal sealed class OperatorEndpoints(OperatorForwarding forwarding, Router ro
     private readonly MembersEndpoint members = new(forwarding, router);
     private readonly TransferEndpoint transfer = new(forwarding, router);
     private readonly UpgradeEndpoint upgrade = new(forwarding, router);
+    private readonly MaintenanceEndpoint maintenance = new(forwarding);
 
     /// <summary>Answers the request.</summary>
     public Task AnswerAsync(HttpContext context, Permit permit, IShard? shard, ReadOnlySpan<char> path, ReadOnlySpan<char> query)
@@ -35,6 +36,7 @@ internal sealed class OperatorEndpoints(OperatorForwarding forwarding, Router ro
             "/cluster/forget" => forget.AnswerAsync(context),
             "/cluster/members" => members.AnswerAsync(context, permit, shard),
             "/cluster/upgrade" => upgrade.AnswerAsync(context, permit, shard),
+            "/cluster/maintenance" => maintenance.AnswerAsync(context, permit, shard),
             _ => transfer.AnswerAsync(context, permit, shard),
         };
     }

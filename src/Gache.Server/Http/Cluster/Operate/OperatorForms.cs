@@ -41,6 +41,9 @@ internal static class OperatorForms
     public static readonly Field LevelBefore = new("before", "integer", "its feature level before") { IsRequired = true };
     public static readonly Field LevelAfter = new("after", "integer", "its feature level that is in force; the same if nothing was left to do") { IsRequired = true };
 
+    public static readonly Field For = new("for", "string", "how long, as in 30m, from 1s to 7d; 0 ends it") { IsRequired = true };
+    public static readonly Field HeldSeconds = new("seconds", "integer", "how long it holds its repairs from now on") { IsRequired = true };
+
     public static readonly Field MovedSlot = new("slot", "integer", "the slot") { IsRequired = true };
     public static readonly Field Source = new("from", "string", "the id of the shard that gives it away") { IsRequired = true };
     public static readonly Field Target = new("to", "string", "the id of the shard that receives it") { IsRequired = true };
@@ -76,6 +79,12 @@ internal static class OperatorForms
 
     /// <summary><c>POST /cluster/upgrade</c>.</summary>
     public static readonly Content ToUpgrade = new(Type, "which shard", Shard) { Examples = ["{}", $$"""{"shard":"{{ExampleShard}}"}"""] };
+
+    /// <summary><c>POST /cluster/maintenance</c>.</summary>
+    public static readonly Content ToHoldRepairs = new(Type, "how long, and which shard", For, Shard)
+    {
+        Examples = ["""{"for":"30m"}""", $$"""{"for":"0","shard":"{{ExampleShard}}"}"""],
+    };
 
     /// <summary><c>POST /cluster/forget</c>.</summary>
     public static readonly Content ToForget = new(Type, "the node to forget", Node) { Examples = [$$"""{"node":"{{ExampleNode}}"}"""] };

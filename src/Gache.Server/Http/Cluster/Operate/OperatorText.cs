@@ -27,6 +27,13 @@ internal static class OperatorText
         json.WriteNumber(OperatorForms.LevelAfter.Name, answer.After);
     });
 
+    /// <summary>Writes for how long a shard holds its repairs.</summary>
+    public static byte[] Held(ShardId shard, TimeSpan time) => Write(json =>
+    {
+        json.WriteString(OperatorForms.LedShard.Name, shard.ToString());
+        json.WriteNumber(OperatorForms.HeldSeconds.Name, (long)Math.Ceiling(time.TotalSeconds));
+    });
+
     /// <summary>Writes an object with strings.</summary>
     public static byte[] Of(params (Field Field, string Value)[] fields) => Write(json =>
     {

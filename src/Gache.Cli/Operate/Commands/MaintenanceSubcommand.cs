@@ -1,0 +1,54 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using Gache.Cli.Operate.Act;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.View;
+using Gache.Primitives;
+using Gache.Server.Http.Cluster.Operate;
+
+namespace Gache.Cli.Operate.Commands;
+
+/// <summary>The subcommand <c>gache cluster maintenance TIME</c>.</summary>
+internal static class MaintenanceSubcommand
+{
+    /// <summary>The time that ends a maintenance.</summary>
+    private const string Over = "0";
+
+    public static Command Create(ClusterCommand common)
+    {
+        var time = new Argument<string>("TIME") { Description = "How long, as in 30m, up to 7d; off ends it", CustomParser = ReadTime };
+        return common.Acting(
+            "maintenance", "Holds the repairs of all shards for a time, so that a planned reboot starts no copying",
+            (parse, _, view) => Hold(view, parse.GetRequiredValue(time)), time);
+    }
+
+    private static string ReadTime(ArgumentResult result)
+    {
+        string text = TypedText.Clean(result.Tokens[0].Value);
+        if (text.Equals("off", StringComparison.OrdinalIgnoreCase)) return Over;
+        if (MaintenanceEndpoint.TryParse(text, out TimeSpan time)) return time == TimeSpan.Zero ? Over : text;
+        result.AddError($"'{text}' is not valid: give a time from 1s to 7d, as in 30m or 2h, or off");
+        return Over;
+    }
+
+    private static Plan Hold(ClusterView view, string time)
+    {
+        if (view.Shards.Count == 0) return Plan.Refused("this node is in no shard yet, and knows none");
+        bool ends = time == Over;
+        string span = char.IsAsciiLetter(time[^1]) ? time : $"{time}s";
+        return new Intention
+        {
+            Does = [ends ? "lets all shards replace silent members again" : $"no shard replaces a silent member for {span}"],
+            Needs = ["a leader in every shard; a shard without one stays as it is, and you can repeat the command"],
+            Requests = [],
+            NeedsConsent = false,
+            OfShards = new ShardsChange(
+                [.. view.Shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard, time)))],
+                _ => ends ? "repairs are not held" : $"repairs are held for {span}",
+                "stays as it is"),
+        };
+    }
+
+    private static Request RequestFor(ShardJson shard, string time) =>
+        Request.Post("/cluster/maintenance", new MaintenanceRequest(time, shard.Shard), Wire.Default.MaintenanceRequest);
+}
