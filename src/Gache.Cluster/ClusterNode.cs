@@ -33,6 +33,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     private readonly StuckImports stuckImports;
     private readonly GrantKeeper grants;
     private readonly LearntSlots learnt = new();
+    private bool hasLearnt; // of an owner that the map lacks
     private readonly SlotClaims claims;
     private readonly Strangers strangers;
     private readonly PasswordCheck password;
@@ -69,8 +70,14 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         map = former = next = new SlotMap(view);
         awaitsOthers = knewOthers = gossip.AwaitsOthers;
         hasCompared = !knewOthers;
-        source = new SlotSource(options.Replica, options.Calls, this, options.Moves, Learn, options.Logger) { IsOutdated = IsOutdated };
-        target = new SlotTarget(options.Replica, options.RecoveredFrom, shard => !map.SuccessorOf(shard).IsNone, options.Logger);
+        source = new SlotSource(options.Replica, options.Calls, this, options.Moves, Learn, options.Logger)
+        {
+            IsOutdated = IsOutdated, ShowConfirmed = ShowLearnt,
+        };
+        target = new SlotTarget(options.Replica, options.RecoveredFrom, shard => !map.SuccessorOf(shard).IsNone, options.Logger)
+        {
+            BundleBytes = options.Moves.BundleBytes,
+        };
         stuckImports = new StuckImports(options.Replica, options.RecoveredFrom, options.Calls, this, () => gossip.TellsLost && map.Shards.All(shard => map.LeaderOf(shard) is not null), options.Logger);
         Watches = new NodeWatches(new WatchesOptions
         {
@@ -398,6 +405,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
                 grants.Handle(body, answer);
                 break;
             case CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop:
+            case CallKind.ImportBundle or CallKind.ImportLinks:
                 target.Handle(kind, body, answer);
                 break;
             case CallKind.SlotLeft:
@@ -490,7 +498,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
 
     private void Remap()
     {
-        map = new SlotMap(view, learnt.Unknown(view));
+        (map, hasLearnt) = (new SlotMap(view, learnt.Unknown(view)), false);
 
         // The map of a second ago may lack slots that this node has just heard of, and they may move at once.
         if (former.Unassigned().Count is > 0 and int lacking && map.Unassigned().Count < lacking) former = next = map;
@@ -502,7 +510,16 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         lock (gate)
         {
             learnt.Add(slot, shard, epoch);
-            Remap();
+            hasLearnt = true;
+        }
+    }
+
+    /// <summary>Brings the confirmed owners into the map. A convoy confirms many, and one new map is enough for them.</summary>
+    private void ShowLearnt()
+    {
+        lock (gate)
+        {
+            if (hasLearnt) Remap();
         }
     }
 

@@ -34,7 +34,7 @@ public sealed class CommandCall
     {
         int bytes = 0;
         (Commands, Watched) = (commands, watched ?? []);
-        (Slot, IsOnOneSlot, IsReadOnly) = (-1, true, true);
+        (Slot, IsOnOneSlot, NamesOneSlot, IsReadOnly) = (-1, true, true, true);
         foreach (Invocation command in commands)
         {
             (CommandRow row, RespArgs args) = command;
@@ -60,7 +60,7 @@ public sealed class CommandCall
             Meet(one.Key.Span);
         }
 
-        Bytes = bytes;
+        (Bytes, IsOnOneSlot) = (bytes, IsOnOneSlot && NamesOneSlot);
         if (Slot < 0 && commands is [var first, ..]) Slot = first.Row.SlotWithoutKeys?.Invoke(first.Args) ?? 0;
     }
 
@@ -80,7 +80,10 @@ public sealed class CommandCall
     public int Slot { get; private set; }
 
     /// <summary>True if all keys of the call are surely in one slot.</summary>
-    public bool IsOnOneSlot { get; private set; }
+    public bool IsOnOneSlot { get; }
+
+    /// <summary>True if the keys that the call names are in one slot. A script may reach others.</summary>
+    public bool NamesOneSlot { get; private set; }
 
     /// <summary>True if no command changes keys.</summary>
     public bool IsReadOnly { get; }
@@ -171,7 +174,7 @@ public sealed class CommandCall
     private void Meet(ReadOnlySpan<byte> key)
     {
         if (Slot < 0) Slot = Store.Slots.Slot.Of(key);
-        else if (IsOnOneSlot) IsOnOneSlot = Store.Slots.Slot.Of(key) == Slot;
+        else if (NamesOneSlot) NamesOneSlot = Store.Slots.Slot.Of(key) == Slot;
     }
 }
 

@@ -91,6 +91,7 @@ public sealed class Replica : ITransportEvents
     private readonly MemberRequests requests;
     private readonly LevelSwitch levels;
     private readonly SettingsEntries settings;
+    private readonly LinkEntries links;
     private readonly QuietTime quiet;
     private readonly StatusSource status;
 
@@ -130,6 +131,7 @@ public sealed class Replica : ITransportEvents
         expiry = new TimeEntries(state, reads.Overdue);
         levels = new LevelSwitch(state, members);
         settings = new SettingsEntries(state, levels);
+        links = new LinkEntries(state);
         transfer = new LeadershipTransfer(state, writes, answers, waits);
         stall = new Stall(state, reads.Freshness);
         slow = new SlowLeader(state, stall, transfer, parts.Time);
@@ -784,6 +786,7 @@ public sealed class Replica : ITransportEvents
         if (now / StatusEveryTicks == before / StatusEveryTicks) return;
         files.Tick(now);
         if (!state.IsLoading) evictor?.Report();
+        if (!state.IsLoading) links.Report();
         snapshots.Look(isNeededNow: supply.NeedSnapshotNow());
         if (now / DiskEveryTicks != before / DiskEveryTicks) LookAtTheDisk();
         outgoing.Report = new MemberReport(state.AppliedIndex, comparison.Latest.Index, comparison.Latest.Checksum, parts.Options.MaxStoreBytes, space.IsOwnLow)
@@ -811,6 +814,7 @@ public sealed class Replica : ITransportEvents
                 case SnapshotChunk chunk when !members.Own.IsMute && !isLent: installer.Take(chunk); break; // it is sent again
                 case SnapshotChunkAnswer answer: sender.Take(answer, state.NowTick); break;
                 case KeysRead read when state.IsLeader && !isLent: evictor?.Take(read); break;
+                case SlotsLinked linked when state.IsLeader && !isLent && !state.IsLoading: links.Take(linked); break;
                 case LostDataNotice notice: Take(notice); break;
                 case SpeedTestMessage test when members.Own.NotServing is null: slow.Take(test, arrival.From); break;
             }
@@ -964,6 +968,7 @@ public sealed class Replica : ITransportEvents
         if (snapshots.WantsFixedIndex) snapshots.LeadToFixedIndex();
         if (!expiry.TryBeginTerm()) return NextProposal.AfterApply;
         settings.ProposeIfDue();
+        links.ProposeIfDue();
         return turns.Propose();
     }
 

@@ -192,6 +192,24 @@ public sealed partial class KeyValueStore
         }
     }
 
+    private ApplyResult ApplyBundle(in CommandView bundle)
+    {
+        List<byte> statuses = [];
+        var reader = new ByteReader(bundle.Value);
+        while (reader.Remaining > 0)
+        {
+            ReadOnlySpan<byte> command = reader.ReadBlob();
+            bool isKnown = Command.TryParse(command, out CommandView view)
+                && view.Kind is CommandKind.Links or (>= CommandKind.BeginImport and <= CommandKind.Release);
+            Invariant.Holds(isKnown, $"entry {AppliedIndex} is no bundle of commands of moves");
+            statuses.Add((byte)(view.Kind == CommandKind.Links ? ApplyLinks(command).Status
+                : ApplySlots(view, out _) ? ApplyStatus.Done
+                : ApplyStatus.Outdated));
+        }
+
+        return new ApplyResult(ApplyStatus.Done, Revision, false, Body: [.. statuses]);
+    }
+
     private bool ApplySlot(in SlotCommand command, ReadOnlySpan<byte> records)
     {
         SlotState now = ownership[command.Slot];

@@ -17,6 +17,7 @@ public sealed partial class KeyValueStore
         Invariant.Holds(TxnView.TryParse(view.Value, out TxnView txn), $"entry {AppliedIndex} is no transaction");
         if (!ownership.IsServed(txn.Slot)) return new ApplyResult(ApplyStatus.NotServed, Revision, false);
         ApplyResult? unserved = txn.SpansSlots ? FindUnservedSlot(txn) : null;
+        if (txn.SpansSlots && unserved is null) NoteLinks(txn);
 
         // A repeat must also remove expired keys. Earlier versions do so, and replicas of all versions must apply an entry alike.
         if (unserved is null && HasExpired) ExpireKeysOf(txn);

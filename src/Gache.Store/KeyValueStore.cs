@@ -63,13 +63,13 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>The part of <see cref="Bytes"/> that keys, values and stored answers use. A snapshot of them is about as long.</summary>
     public long ContentBytes => table.Blocks.UsedBytes + ledger.ValueBytes;
 
-    /// <summary>The checksum of the whole replicated state: records, revision counter, feature level, settings and slots.</summary>
+    /// <summary>The checksum of the whole replicated state: records, revision counter, feature level, settings, links and slots.</summary>
     public UInt128 Checksum
     {
         get
         {
             Span<byte> state = stackalloc byte[16 + sizeof(ulong) + sizeof(uint) + 16 + 16 + 16];
-            BinaryPrimitives.WriteUInt128LittleEndian(state, table.Checksum + ChecksumOfSettings);
+            BinaryPrimitives.WriteUInt128LittleEndian(state, table.Checksum + ChecksumOfSettings + Links.Logged.Checksum);
             BinaryPrimitives.WriteUInt64LittleEndian(state[16..], Revision);
             BinaryPrimitives.WriteUInt32LittleEndian(state[24..], FeatureLevel);
             bool isUntold = ownership.Checksum == 0 && grants.IsUntold && clocks.AreUntouched;
@@ -100,6 +100,18 @@ public sealed partial class KeyValueStore : IDisposable
     /// <param name="slot">0 to 16,383.</param>
     public long RecordCountOf(int slot) => table.RecordCountOf(slot);
 
+    /// <summary>Returns the size of a slot's records in bytes. The free space in their blocks does not count.</summary>
+    /// <param name="slot">0 to 16,383.</param>
+    public long RecordBytesOf(int slot) => table.BytesOf(slot);
+
+    /// <summary>Returns the memory of each slot in bytes. Free space in blocks, and the order of expiry, are shared out by size.</summary>
+    public long[] EstimateSlotBytes()
+    {
+        long[] bytes = [.. Enumerable.Range(0, Slot.Count).Select(RecordBytesOf)];
+        double factor = Math.Max(1, (double)(Bytes - SlotTable.EmptyBytes - PreimageBytes) / Math.Max(1, bytes.Sum()));
+        return Array.ConvertAll(bytes, one => (long)(one * factor));
+    }
+
     /// <summary>Applies a committed command.</summary>
     /// <param name="index">The entry's index: one more than <see cref="AppliedIndex"/>.</param>
     /// <param name="command">The encoded <see cref="Command"/>. The store copies what it keeps.</param>
@@ -114,6 +126,7 @@ public sealed partial class KeyValueStore : IDisposable
         time.Apply(view.StoreTimeMilliseconds);
         if (view.Kind is CommandKind.Effects or CommandKind.EffectsPart) return ApplyEffects(command);
         if (view.Kind == CommandKind.Settings) return ApplySettings(view); // no key expires between an upgrade and its notifications
+        if (view.Kind == CommandKind.Links) return ApplyLinks(command); // it changes no key, so a rehearsal can follow it
         DeleteWhatIsOver(view.Kind == CommandKind.Time ? DeletedByATime : DeletedBesideACommand);
 
         if (view.Kind.IsOfSlots()) return ApplySlots(view, out int taken) ? new ApplyResult(ApplyStatus.Done, Revision, false, taken) : new ApplyResult(ApplyStatus.Outdated, Revision, false);
@@ -121,6 +134,7 @@ public sealed partial class KeyValueStore : IDisposable
         {
             CommandKind.Time => ApplyTime(),
             CommandKind.Level => ApplyLevel(view),
+            CommandKind.Bundle => ApplyBundle(view),
             CommandKind.Txn => ApplyTxn(view),
             CommandKind.DeleteRange => ApplyDeleteRange(view),
             _ => ApplyToKey(view),
@@ -186,6 +200,7 @@ public sealed partial class KeyValueStore : IDisposable
         var head = new SnapshotHead(AppliedIndex, Revision, StoreTimeMilliseconds, FeatureLevel, KeyCount, Checksum, EncodeSlots())
         {
             Settings = encodedSettings,
+            Links = Links.Logged.Encoded,
         };
         table.Capture = new SnapshotCapture(head, table, ledger, preimageBytesMax);
         return table.Capture;
@@ -220,6 +235,7 @@ public sealed partial class KeyValueStore : IDisposable
         FeatureLevel = head.FeatureLevel;
         RestoreSlots(head.Slots);
         RestoreSettings(head.Settings.Span);
+        Links.Logged.Restore(head.Links.Span);
         time.Restore(head.StoreTimeMilliseconds);
         ScheduleAll();
         if (Checksum != expectedChecksum || Checksum != head.Checksum)
@@ -243,6 +259,7 @@ public sealed partial class KeyValueStore : IDisposable
         table.Clear();
         ResetSlots();
         RestoreSettings(default);
+        Links.Logged.Restore(default);
         (AppliedIndex, isInsideGroup) = (0, false);
         Revision = 0;
         FeatureLevel = FeatureLevels.First;

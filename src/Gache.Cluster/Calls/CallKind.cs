@@ -104,13 +104,19 @@ public enum CallKind : byte
 
     /// <summary>Asks a leader for the keys whose value or expiry has changed, for client tracking. It waits a moment for some.</summary>
     ChangedKeys = 34,
+
+    /// <summary>Several calls of moves for one target, each with its kind. It needs feature level 5.</summary>
+    ImportBundle = 35,
+
+    /// <summary>The links of a slot that is being moved. It needs feature level 5.</summary>
+    ImportLinks = 36,
 }
 
 /// <summary>Properties of call kinds.</summary>
 internal static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.ChangedKeys;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.ImportLinks;
 
     /// <summary>Returns the most bytes in the body of a request of this kind, and of its answer.</summary>
     public static int MaxBodyBytes(this CallKind kind) =>
@@ -132,5 +138,5 @@ internal static class CallKinds
         kind is CallKind.Forward or CallKind.ScanKeys or CallKind.ScanOwnKeys or CallKind.Steps or CallKind.JoinedReads
             or CallKind.Commands or CallKind.Subscribers or CallKind.WatchRead or CallKind.StepsOfLevel3 or CallKind.ScanWithTypes
             or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop or CallKind.ScanInOrder
-            or CallKind.StepsOfLevel4 or CallKind.Question;
+            or CallKind.StepsOfLevel4 or CallKind.Question or CallKind.ImportBundle or CallKind.ImportLinks;
 }

@@ -3,8 +3,14 @@ namespace Gache.Cluster.Moves;
 /// <summary>Limits of slot moves, so that they do not take too much of a shard.</summary>
 public sealed record MoveOptions
 {
-    /// <summary>The slots that one source moves at a time. Slots that are already handed over do not count.</summary>
-    public int SlotsAtOnce { get; init; } = 4;
+    /// <summary>The convoys of slots that one source moves at a time. Slots that are already handed over do not count.</summary>
+    public int ConvoysAtOnce { get; init; } = 4;
+
+    /// <summary>The most slots of a convoy. Below feature level 5 it has one.</summary>
+    public int ConvoySlots { get; init; } = 48;
+
+    /// <summary>The most bytes in the slots of a convoy, and in a bundle of their commands. A larger slot or command goes alone.</summary>
+    public int BundleBytes { get; init; } = 256 * 1024;
 
     /// <summary>The bytes in a chunk of a slot's stream. One record may exceed it.</summary>
     public int ChunkBytes { get; init; } = 64 * 1024;

@@ -1,6 +1,8 @@
 using Gache.Cluster.Calls;
 using Gache.Primitives;
+using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Links;
 
 namespace Gache.Cluster.Moves;
 
@@ -32,6 +34,9 @@ internal enum MoveAnswer : byte
     HasCopy,
 }
 
+/// <summary>A call of a source to the target of one slot.</summary>
+internal readonly record struct MoveCall(CallKind Kind, ReadOnlyMemory<byte> Body);
+
 /// <summary>Encodes the calls of a move: the id of the shard that is called, then a command. A target must commit it; a source is only asked whether it did.</summary>
 internal static class MoveWire
 {
@@ -55,9 +60,45 @@ internal static class MoveWire
         return reader.IsValid && SlotCommand.TryParse(body[ShardId.Size..], out command) && command.Kind == CommandOf(kind);
     }
 
-    public static MoveAnswer AnswerOf(in CallResult result) =>
-        result is { Outcome: CallOutcome.Answered, Body.Length: 1 } && result.Body.Span[0] <= (byte)MoveAnswer.HasCopy
-            ? (MoveAnswer)result.Body.Span[0]
+    /// <summary>Encodes a <see cref="CallKind.ImportBundle"/>: the kind and the body of each call. Its answer has a byte for each.</summary>
+    public static ReadOnlyMemory<byte> EncodeBundle(IReadOnlyList<MoveCall> calls)
+    {
+        var writer = new ByteWriter(calls.Sum(static call => 1 + sizeof(uint) + call.Body.Length));
+        foreach (MoveCall call in calls)
+        {
+            writer.WriteByte((byte)call.Kind);
+            writer.WriteBlob(call.Body.Span);
+        }
+
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>Reads a bundle. Returns no calls if it is malformed.</summary>
+    public static IReadOnlyList<MoveCall> ParseBundle(ReadOnlyMemory<byte> body)
+    {
+        List<MoveCall> calls = [];
+        var reader = new ByteReader(body.Span);
+        while (reader.IsValid && reader.Remaining > 0 && calls.Count < KeyValueStore.MaxImports)
+        {
+            (var kind, int length) = ((CallKind)reader.ReadByte(), reader.ReadBlob().Length);
+            calls.Add(new MoveCall(kind, body.Slice(body.Length - reader.Remaining - length, length)));
+        }
+
+        return reader.IsValid && reader.Remaining == 0 ? calls : [];
+    }
+
+    /// <summary>Reads a <see cref="CallKind.ImportLinks"/>. Returns false if the body has no command with links.</summary>
+    public static bool TryParseLinks(ReadOnlySpan<byte> body, out ShardId target)
+    {
+        var reader = new ByteReader(body);
+        target = new ShardId(reader.ReadUInt128());
+        return reader.IsValid && SlotLink.ParseCommand(body[ShardId.Size..]) is not null;
+    }
+
+    /// <summary>Returns the answer to a call, or to one of the <paramref name="count"/> calls of a bundle.</summary>
+    public static MoveAnswer AnswerOf(in CallResult result, int index = 0, int count = 1) =>
+        result.Outcome == CallOutcome.Answered && result.Body.Length == count && result.Body.Span[index] <= (byte)MoveAnswer.HasCopy
+            ? (MoveAnswer)result.Body.Span[index]
             : MoveAnswer.None;
 
     private static CommandKind CommandOf(CallKind kind) => kind switch

@@ -2,7 +2,6 @@ using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Replication.Proposals;
 using Gache.Store.Commands;
 using Gache.Store.Moves;
 using Gache.Store.Slots;
@@ -12,7 +11,6 @@ namespace Gache.Cluster.Moves;
 
 /// <summary>Carries out the steps of a slot's move at its source: streams it to the target, hands it over, and deletes it here.</summary>
 /// <param name="replica">Returns the replica of this node.</param>
-/// <param name="calls">Reaches the target's leader.</param>
 /// <param name="shards">Finds leaders and owners.</param>
 /// <param name="partners">Finds the target's leader, also after a recovery.</param>
 /// <param name="copies">Takes the copies that only an operator can delete.</param>
@@ -21,7 +19,7 @@ namespace Gache.Cluster.Moves;
 /// <param name="confirmed">Called with a slot, its new owner and its epoch.</param>
 /// <param name="logger">Where to log moves.</param>
 internal sealed class SlotSender(
-    Func<Replica?> replica, ICalls calls, IShardFinder shards, MovePartners partners, KeptCopies copies, TickClock clock, MoveOptions options, Action<int, ShardId, ulong> confirmed, ILogger logger)
+    Func<Replica?> replica, IShardFinder shards, MovePartners partners, KeptCopies copies, TickClock clock, MoveOptions options, Action<int, ShardId, ulong> confirmed, ILogger logger)
 {
     private const int AttemptBits = 24;
     private long moved;
@@ -54,8 +52,9 @@ internal sealed class SlotSender(
 
     /// <summary>Streams a slot, hands it over, and waits until the target owns it.</summary>
     /// <returns>Null if the move succeeded, else why it did not.</returns>
-    public async Task<string?> MoveAsync(Replica own, int slot, SlotState state, ulong stream)
+    public async Task<string?> MoveAsync(Convoy convoy, int slot, SlotState state, ulong stream)
     {
+        Replica own = convoy.Replica;
         int begun = Volatile.Read(ref era);
         ShardId target = state.Transfer.Peer;
         bool isHanded = state.Phase == SlotPhase.Handed;
@@ -69,7 +68,7 @@ internal sealed class SlotSender(
             return $"this shard has feature level {level}, but that shard does not: upgrade its nodes, then type gache cluster upgrade";
 
         var begin = new SlotCommand(CommandKind.BeginImport, slot, epoch, own.Status.Shard, stream, Checksum: isHanded ? SlotCommand.Handed : 0);
-        MoveAnswer answer = await AskAsync(peer, CallKind.ImportBegin, target, begin.Encode(), options.LongCall).ConfigureAwait(false);
+        MoveAnswer answer = await AskAsync(convoy, peer, CallKind.ImportBegin, target, begin.Encode(), options.LongCall).ConfigureAwait(false);
         if (isHanded && copies.Take(own.Status.Shard, slot, epoch, target, answer)) return CopyWords(own);
         if (answer == MoveAnswer.Owned)
         {
@@ -79,10 +78,16 @@ internal sealed class SlotSender(
             // It may have owned the slot once and given it back to this shard, which was recovered from an older state. Then the copy here is the last one.
             (ShardId owner, ulong since) = shards.OwnerOf(slot);
             if (MayBeOfBeforeRecovery(own, state) && (owner.IsNone || owner == own.Status.Shard || since < epoch)) return "that shard took the slot over, but no shard is known to own it now";
-            return await ConfirmAsync(own, slot, target, epoch, begun).ConfigureAwait(false);
+            return await ConfirmAsync(convoy, slot, target, epoch, begun).ConfigureAwait(false);
         }
 
         if (answer == MoveAnswer.Dropped && isHanded && Leads(own, stream)) return await TakeBackAsync(own, slot, state).ConfigureAwait(false);
+        if (answer != MoveAnswer.Done) return Words(answer);
+
+        // The target must not part these slots later, and this shard may be retired by then.
+        byte[]? links = await own.InspectAsync(store => store.Links.CommandFor(slot, store.StoreTimeMilliseconds)).ConfigureAwait(false);
+        if (links is not null && peer.FeatureLevel >= FeatureLevels.Fifth)
+            answer = await InsistAsync(convoy, stream, CallKind.ImportLinks, target, links).ConfigureAwait(false);
         if (answer != MoveAnswer.Done) return Words(answer);
 
         SlotExport export = await own.InspectAsync(store => store.BeginExport(slot)).ConfigureAwait(false);
@@ -94,28 +99,28 @@ internal sealed class SlotSender(
                 // Hand the slot over when little is left. From then on writes are refused, and the rest is sent while nobody serves the slot.
                 (byte[] records, bool isNearlyDone, bool hasFailed) = await own.InspectAsync(_ => (export.Next(options.ChunkBytes), export.IsNearlyCaughtUp, export.HasFailed)).ConfigureAwait(false);
                 if (hasFailed) return "the slot changes faster than it can be sent";
-                if (records.Length > 0 && await SendAsync(own, target, begin, chunk++, isHanded, records).ConfigureAwait(false) is not MoveAnswer.Done and var not) return Words(not);
+                if (records.Length > 0 && await SendAsync(convoy, target, begin, chunk++, isHanded, records).ConfigureAwait(false) is not MoveAnswer.Done and var not) return Words(not);
                 if (isNearlyDone) break;
             }
 
             if (!isHanded)
             {
                 if (IsHeld) return "a backup is being taken; the move continues after it";
-                WriteAnswer handed = await own.WriteAsync(new SlotCommand(CommandKind.Hand, slot, state.Epoch, target).Encode()).ConfigureAwait(false);
-                if (handed.Refusal is { } refusal) return refusal.Detail; // if the outcome is unknown, the applied state shows it
+                var hand = new SlotCommand(CommandKind.Hand, slot, state.Epoch, target);
+                if (await WriteAsync(convoy, hand).ConfigureAwait(false) is { } why) return why; // the applied state shows the outcome
             }
 
             while (!Planted.Is(PlantedFault.TakenWithoutChecksum))
             {
                 (byte[] records, bool isAll, bool hasFailed) = await own.InspectAsync(_ => (export.Next(options.ChunkBytes), export.IsCaughtUp, export.HasFailed)).ConfigureAwait(false);
                 if (hasFailed) return "the slot's state on this node was replaced";
-                if (records.Length > 0 && await SendAsync(own, target, begin, chunk++, isHanded: true, records).ConfigureAwait(false) is not MoveAnswer.Done and var not) return Words(not);
+                if (records.Length > 0 && await SendAsync(convoy, target, begin, chunk++, isHanded: true, records).ConfigureAwait(false) is not MoveAnswer.Done and var not) return Words(not);
                 if (isAll) break;
             }
 
             (UInt128 checksum, ulong revision, ulong time) = await own.InspectAsync(store => (store.SlotChecksum(slot), store.Revision, store.SlotTime(slot))).ConfigureAwait(false);
             SlotCommand takeOver = begin with { Kind = CommandKind.TakeOver, Number = revision, Checksum = checksum, SlotTime = time };
-            answer = await InsistAsync(own, stream, CallKind.ImportOwn, target, takeOver.Encode()).ConfigureAwait(false);
+            answer = await InsistAsync(convoy, stream, CallKind.ImportOwn, target, takeOver.Encode()).ConfigureAwait(false);
             if (answer != MoveAnswer.Owned) return Words(answer);
         }
         finally
@@ -123,7 +128,7 @@ internal sealed class SlotSender(
             await EndAsync(own, export).ConfigureAwait(false);
         }
 
-        return await ConfirmAsync(own, slot, target, epoch, begun).ConfigureAwait(false);
+        return await ConfirmAsync(convoy, slot, target, epoch, begun).ConfigureAwait(false);
     }
 
     private static string CopyWords(Replica own) =>
@@ -164,35 +169,35 @@ internal sealed class SlotSender(
         }
     }
 
-    private async Task<string?> ConfirmAsync(Replica own, int slot, ShardId target, ulong epoch, int begun)
+    private async Task<string?> ConfirmAsync(Convoy convoy, int slot, ShardId target, ulong epoch, int begun)
     {
         if (begun != Volatile.Read(ref era)) return "a shard is being recovered, so the new owner is asked again";
         confirmed(slot, target, epoch);
         logger.SlotMoved(slot, target, epoch);
         Interlocked.Increment(ref moved);
-        return await CleanAsync(own, slot, epoch).ConfigureAwait(false);
+        return await CleanAsync(convoy, slot, epoch).ConfigureAwait(false);
     }
 
     /// <summary>Deletes the records of a slot that this shard no longer owns. Each entry deletes only some, so that other writes can go between them.</summary>
-    public async Task<string?> CleanAsync(Replica own, int slot, ulong epoch)
+    public async Task<string?> CleanAsync(Convoy convoy, int slot, ulong epoch)
     {
         while (true)
         {
             var release = new SlotCommand(CommandKind.Release, slot, epoch, Number: (ulong)options.RecordsASlice);
-            WriteAnswer answer = await own.WriteAsync(release.Encode()).ConfigureAwait(false);
-            if (answer.Refusal is { } refusal) return refusal.Code == RefusalCode.Outdated ? null : refusal.Detail;
-            if (own.SlotPhaseOf(slot) != SlotPhase.Cleaning) return null;
+            if (await convoy.WriteAsync(release.Encode()).ConfigureAwait(false) is { } refusal)
+                return refusal.Code == RefusalCode.Outdated ? null : refusal.Detail;
+            if (convoy.Replica.SlotPhaseOf(slot) != SlotPhase.Cleaning) return null;
         }
     }
 
     /// <summary>Tells the target of a move that was given up to drop its import.</summary>
-    public async Task<string?> TellKeptAsync(Replica own, int slot, SlotState state, ulong stream)
+    public async Task<string?> TellKeptAsync(Convoy convoy, int slot, SlotState state, ulong stream)
     {
         ShardId target = partners.Of(state);
         if (shards.LeaderOf(target) is not null)
         {
-            var drop = new SlotCommand(CommandKind.DropImport, slot, state.Epoch, own.Status.Shard);
-            MoveAnswer answer = await InsistAsync(own, stream, CallKind.ImportDrop, target, drop.Encode()).ConfigureAwait(false);
+            var drop = new SlotCommand(CommandKind.DropImport, slot, state.Epoch, convoy.Replica.Status.Shard);
+            MoveAnswer answer = await InsistAsync(convoy, stream, CallKind.ImportDrop, target, drop.Encode()).ConfigureAwait(false);
             if (answer != MoveAnswer.Done) return Words(answer);
         }
         else if (!partners.IsGivenUp(target))
@@ -200,33 +205,37 @@ internal sealed class SlotSender(
             return "no live leader of that shard is known"; // it is told when it has a leader again
         }
 
-        return await WriteAsync(own, new SlotCommand(CommandKind.EndKeep, slot, state.Epoch)).ConfigureAwait(false);
+        return await WriteAsync(convoy, new SlotCommand(CommandKind.EndKeep, slot, state.Epoch)).ConfigureAwait(false);
     }
 
     /// <summary>Proposes a command on a slot. Returns null if it was applied, else why not.</summary>
-    public static async Task<string?> WriteAsync(Replica own, SlotCommand command) => (await own.WriteAsync(command.Encode()).ConfigureAwait(false)).Refusal?.Detail;
+    public static async Task<string?> WriteAsync(Convoy convoy, SlotCommand command) =>
+        (await convoy.WriteAsync(command.Encode()).ConfigureAwait(false))?.Detail;
 
-    private Task<MoveAnswer> SendAsync(Replica own, ShardId target, SlotCommand begin, ulong chunk, bool isHanded, byte[] records)
+    private Task<MoveAnswer> SendAsync(Convoy convoy, ShardId target, SlotCommand begin, ulong chunk, bool isHanded, byte[] records)
     {
         SlotCommand import = begin with { Kind = CommandKind.Import, Number = chunk, Checksum = isHanded ? SlotCommand.Handed : 0 };
-        return InsistAsync(own, begin.Stream, CallKind.ImportChunk, target, import.Encode(records));
+        return InsistAsync(convoy, begin.Stream, CallKind.ImportChunk, target, import.Encode(records));
     }
 
     /// <summary>Asks the target's current leader. Repeats the call for a while if the target cannot answer now. Every step may be sent twice, and a new
     /// stream would send the whole slot again.</summary>
-    private async Task<MoveAnswer> InsistAsync(Replica own, ulong stream, CallKind kind, ShardId target, byte[] command)
+    private async Task<MoveAnswer> InsistAsync(Convoy convoy, ulong stream, CallKind kind, ShardId target, byte[] command)
     {
         long until = clock.Now + options.InsistTicks;
         while (true)
         {
-            MoveAnswer answer = partners.LeaderOf(target) is { } peer ? await AskAsync(peer, kind, target, command, options.Call).ConfigureAwait(false) : MoveAnswer.None;
-            if (answer is not (MoveAnswer.None or MoveAnswer.Later) || clock.Now >= until || !Leads(own, stream)) return answer;
+            MoveAnswer answer = partners.LeaderOf(target) is { } peer
+                ? await AskAsync(convoy, peer, kind, target, command, options.Call).ConfigureAwait(false)
+                : MoveAnswer.None;
+            if (answer is not (MoveAnswer.None or MoveAnswer.Later) || clock.Now >= until || !Leads(convoy.Replica, stream)) return answer;
             await clock.NextAsync().ConfigureAwait(false);
         }
     }
 
-    private async Task<MoveAnswer> AskAsync(ClusterPeer peer, CallKind kind, ShardId target, byte[] command, TimeSpan timeout) =>
-        MoveWire.AnswerOf(await calls.CallAsync(peer.ClusterAddress, peer.Node, kind, MoveWire.Encode(target, command), timeout).ConfigureAwait(false));
+    private static Task<MoveAnswer> AskAsync(
+        Convoy convoy, ClusterPeer peer, CallKind kind, ShardId target, byte[] command, TimeSpan timeout) =>
+        convoy.AskAsync(peer, new MoveCall(kind, MoveWire.Encode(target, command)), timeout);
 
     private static string Words(MoveAnswer answer) => answer switch
     {

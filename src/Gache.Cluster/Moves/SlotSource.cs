@@ -17,10 +17,11 @@ namespace Gache.Cluster.Moves;
 internal sealed class SlotSource
 {
     private const int LookAtImportsEveryTicks = 100;
-    private const int MaxLooked = 64; // for each target and phase
+    private const int MaxLooked = 64; // convoys, for each target and phase
     private const int MaxHandedAtOnce = 64;
 
     private readonly Func<Replica?> replica;
+    private readonly ICalls calls;
     private readonly MoveOptions options;
     private readonly ILogger logger;
     private readonly TickClock clock = new();
@@ -50,14 +51,17 @@ internal sealed class SlotSource
     /// <param name="logger">Where to log moves.</param>
     public SlotSource(Func<Replica?> replica, ICalls calls, IShardFinder shards, MoveOptions options, Action<int, ShardId, ulong> confirmed, ILogger logger)
     {
-        (this.replica, this.options, this.logger) = (replica, options, logger);
-        (places, troubles, copies) = (new Places(options.SlotsAtOnce, MaxHandedAtOnce), new MoveTroubles(options.TroubleTicks), new KeptCopies(shards));
+        (this.replica, this.calls, this.options, this.logger) = (replica, calls, options, logger);
+        (places, troubles, copies) = (new Places(options.ConvoysAtOnce, MaxHandedAtOnce), new MoveTroubles(options.TroubleTicks), new KeptCopies(shards));
         partners = new MovePartners(shards, options, clock);
-        sender = new SlotSender(replica, calls, shards, partners, copies, clock, options, confirmed, logger);
+        sender = new SlotSender(replica, shards, partners, copies, clock, options, confirmed, logger);
     }
 
     /// <summary>Returns true if this shard's log is too old to decide about a slot (<see cref="Slots.ContestedSlots"/>). A move would raise the epoch, and the old data would win.</summary>
     public Func<int, bool> IsOutdated { get; init; } = static _ => false;
+
+    /// <summary>Makes the confirmed owners known. Called before this shard lets their slots go, so that clients find them.</summary>
+    public Action? ShowConfirmed { get; init; }
 
     /// <summary>The number of slots that are being worked on.</summary>
     public int Running
@@ -135,7 +139,7 @@ internal sealed class SlotSource
             HashSet<int> busy;
             lock (gate) busy = [.. running.Keys, .. setbacks.Where(pair => pair.Value.RestUntil > clock.Now).Select(pair => pair.Key)];
             Work work = await own.InspectAsync(store => FindWork(store, busy)).ConfigureAwait(false);
-            var begun = new List<(int Slot, SlotState State, ulong Stream, long Run)>();
+            var begun = new List<((int Slot, SlotState State, ulong Stream)[] Moves, long Run)>();
             lock (gate)
             {
                 (isAnythingMoving, isReceiving) = (work.IsAnything, work.IsReceiving);
@@ -147,16 +151,17 @@ internal sealed class SlotSource
 
                 Note(work);
                 HashSet<ShardId> troubled = [.. setbacks.Values.Select(setback => setback.Target)];
-                foreach ((int slot, SlotState state) in work.Found)
+                foreach (List<(int Slot, SlotState State)> found in work.Found)
                 {
-                    if (term != leadingTerm || running.ContainsKey(slot)) continue;
-                    if (!places.TryTake(slot, state.Phase, troubled.Contains(state.Transfer.Peer) ? state.Transfer.Peer : null)) continue;
-                    running.Add(slot, ++runs);
-                    begun.Add((slot, state, SlotSender.StreamOf(leadingTerm, ++attempts), runs));
+                    found.RemoveAll(one => running.ContainsKey(one.Slot));
+                    if (term != leadingTerm || found is not [(_, var state), ..]) continue;
+                    if (!places.TryTake(++runs, state.Phase, troubled.Contains(state.Transfer.Peer) ? state.Transfer.Peer : null)) continue;
+                    foreach ((int slot, _) in found) running.Add(slot, runs);
+                    begun.Add(([.. found.Select(one => (one.Slot, one.State, SlotSender.StreamOf(leadingTerm, ++attempts)))], runs));
                 }
             }
 
-            foreach ((int slot, SlotState state, ulong stream, long run) in begun) _ = RunAsync(own, slot, state, leadingTerm, stream, run);
+            foreach (((int, SlotState, ulong)[] moves, long run) in begun) _ = RunAsync(own, moves, leadingTerm, run);
         }
         catch (OperationCanceledException)
         {
@@ -172,14 +177,13 @@ internal sealed class SlotSource
         }
     }
 
-    /// <summary>Returns the moves that can be worked on. First come all slots that nobody serves, then a bounded number of the others.</summary>
+    /// <summary>Returns the convoys that can be worked on. First come all slots that nobody serves, then a bounded number of the others.</summary>
     private Work FindWork(KeyValueStore store, HashSet<int> busy)
     {
-        var handed = new List<(int, SlotState)>();
-        var others = new List<(int, SlotState)>();
+        List<List<(int Slot, SlotState State)>> handed = [], others = [];
         var leaderless = new Dictionary<ShardId, Waiting>();
-        var looked = new Dictionary<(ShardId, SlotPhase), int>();
-        (ShardId Shard, bool HasLeader) latest = default;
+        var forming = new Dictionary<(ShardId, SlotPhase), (List<(int, SlotState)>? Last, long Bytes, int Convoys)>();
+        (ShardId Shard, ClusterPeer? Leader) latest = default;
         (bool isAnything, bool isImporting) = (false, false);
         foreach (int slot in store.MovingSlots)
         {
@@ -190,8 +194,8 @@ internal sealed class SlotSource
             if (busy.Contains(slot) || IsOutdated(slot)) continue;
             if (state.Phase == SlotPhase.Leaving && sender.IsHeld) continue;
             ShardId target = partners.Of(state);
-            if (target != latest.Shard) latest = (target, partners.LeaderOf(target) is not null);
-            if (state.Phase is not (SlotPhase.Cleaning or SlotPhase.Importing) && !latest.HasLeader && !partners.IsAborted(state))
+            if (target != latest.Shard) latest = (target, partners.LeaderOf(target));
+            if (state.Phase is not (SlotPhase.Cleaning or SlotPhase.Importing) && latest.Leader is null && !partners.IsAborted(state))
             {
                 // The target has no leader. Do not let this move block others.
                 Waiting waiting = leaderless.GetValueOrDefault(target);
@@ -199,12 +203,18 @@ internal sealed class SlotSource
                 if (state.Phase != SlotPhase.Keeping || !partners.IsGivenUp(target)) continue;
             }
 
-            if (state.Phase == SlotPhase.Handed) handed.Add((slot, state));
-            else if (looked.GetValueOrDefault((target, state.Phase)) is var count && count < MaxLooked)
+            (List<(int, SlotState)>? last, long bytes, int convoys) = forming.GetValueOrDefault((target, state.Phase));
+            bool canBundle = Math.Min(store.FeatureLevel, latest.Leader?.FeatureLevel ?? 0) >= FeatureLevels.Fifth;
+            bytes += store.RecordBytesOf(slot);
+            if (last is null || !canBundle || last.Count == options.ConvoySlots || bytes > options.BundleBytes)
             {
-                looked[(target, state.Phase)] = count + 1;
-                others.Add((slot, state));
+                if (convoys == MaxLooked && state.Phase != SlotPhase.Handed) continue;
+                (last, bytes, convoys) = ([], store.RecordBytesOf(slot), convoys + 1);
+                (state.Phase == SlotPhase.Handed ? handed : others).Add(last);
             }
+
+            last.Add((slot, state));
+            forming[(target, state.Phase)] = (last, bytes, convoys);
         }
 
         handed.AddRange(others);
@@ -221,18 +231,36 @@ internal sealed class SlotSource
         troubles.End();
     }
 
-    private async Task RunAsync(Replica own, int slot, SlotState state, ulong leadingTerm, ulong stream, long run)
+    private async Task RunAsync(Replica own, (int Slot, SlotState State, ulong Stream)[] moves, ulong leadingTerm, long run)
+    {
+        var convoy = new Convoy(own, moves.Length, options.BundleBytes) { Calls = calls, BeforeWrites = ShowConfirmed };
+        bool[] areDone = await Task.WhenAll(moves.Select(one => RunAsync(convoy, one.Slot, one.State, one.Stream, run)))
+            .ConfigureAwait(false);
+
+        // Begin the next convoy at once. Ticks are for moves that failed and for new ones.
+        bool mayLook = false;
+        lock (gate)
+        {
+            places.Free(run);
+            if (areDone.Contains(true) && !isLooking) mayLook = isLooking = true;
+        }
+
+        if (mayLook) await LookAsync(own, leadingTerm).ConfigureAwait(false);
+    }
+
+    /// <summary>Works on one slot of a convoy. Returns true if nothing is left to do in its phase.</summary>
+    private async Task<bool> RunAsync(Convoy convoy, int slot, SlotState state, ulong stream, long run)
     {
         string? why = "the move could not continue on this node"; // null: done
         try
         {
             why = state.Phase switch
             {
-                SlotPhase.Leaving when partners.IsAborted(state) => await SlotSender.WriteAsync(own, new SlotCommand(CommandKind.Keep, slot, state.Epoch)).ConfigureAwait(false),
-                SlotPhase.Importing => await SlotSender.WriteAsync(own, new SlotCommand(CommandKind.DropImport, slot, partners.EpochOfEnd(slot, state), state.Transfer.Peer)).ConfigureAwait(false),
-                SlotPhase.Leaving or SlotPhase.Handed => await sender.MoveAsync(own, slot, state, stream).ConfigureAwait(false),
-                SlotPhase.Cleaning => await sender.CleanAsync(own, slot, state.Epoch).ConfigureAwait(false),
-                SlotPhase.Keeping => await sender.TellKeptAsync(own, slot, state, stream).ConfigureAwait(false),
+                SlotPhase.Leaving when partners.IsAborted(state) => await SlotSender.WriteAsync(convoy, new SlotCommand(CommandKind.Keep, slot, state.Epoch)).ConfigureAwait(false),
+                SlotPhase.Importing => await SlotSender.WriteAsync(convoy, new SlotCommand(CommandKind.DropImport, slot, partners.EpochOfEnd(slot, state), state.Transfer.Peer)).ConfigureAwait(false),
+                SlotPhase.Leaving or SlotPhase.Handed => await sender.MoveAsync(convoy, slot, state, stream).ConfigureAwait(false),
+                SlotPhase.Cleaning => await sender.CleanAsync(convoy, slot, state.Epoch).ConfigureAwait(false),
+                SlotPhase.Keeping => await sender.TellKeptAsync(convoy, slot, state, stream).ConfigureAwait(false),
                 _ => null,
             };
         }
@@ -251,21 +279,15 @@ internal sealed class SlotSource
                 if (running.GetValueOrDefault(slot) == run)
                 {
                     running.Remove(slot);
-                    places.Free(slot);
                     if (why is null) Forget(slot);
                     else Rest(slot, state, why);
                 }
             }
+
+            convoy.Leave();
         }
 
-        // Begin the next slot at once. Ticks are for moves that failed and for new ones.
-        bool mayLook = false;
-        lock (gate)
-        {
-            if (why is null && !isLooking) mayLook = isLooking = true;
-        }
-
-        if (mayLook) await LookAsync(own, leadingTerm).ConfigureAwait(false);
+        return why is null;
     }
 
     private void Forget(int slot)
@@ -283,7 +305,8 @@ internal sealed class SlotSource
     }
 
     /// <summary>The result of one look at the applied state.</summary>
-    private sealed record Work(bool IsAnything, bool IsReceiving, List<(int Slot, SlotState State)> Found, Dictionary<ShardId, Waiting> Leaderless);
+    private sealed record Work(
+        bool IsAnything, bool IsReceiving, List<List<(int Slot, SlotState State)>> Found, Dictionary<ShardId, Waiting> Leaderless);
 
     private readonly record struct Waiting(int Slots, int Handed);
 

@@ -18,51 +18,76 @@ internal sealed class SlotTarget(Func<Replica?> replica, Func<IReadOnlyList<Shar
     private const int RecordsASlice = 512;
     private const int MaxSlices = 65_536; // 32 M records; the next attempt deletes the rest
 
-    /// <summary>Handles a call of a source.</summary>
-    public void Handle(CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer) => _ = HandleAsync(kind, body, answer);
+    /// <inheritdoc cref="MoveOptions.BundleBytes"/>
+    public int BundleBytes { get; init; } = new MoveOptions().BundleBytes;
 
-    private async Task HandleAsync(CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer)
+    /// <summary>Handles a call of a source.</summary>
+    public void Handle(CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer) =>
+        _ = HandleAsync(kind == CallKind.ImportBundle ? MoveWire.ParseBundle(body) : [new MoveCall(kind, body)], answer);
+
+    private async Task HandleAsync(IReadOnlyList<MoveCall> calls, Action<ReadOnlyMemory<byte>> answer)
     {
-        MoveAnswer said = MoveAnswer.Later;
+        Convoy? convoy = replica() is { } own ? new Convoy(own, calls.Count, BundleBytes) : null;
+        MoveAnswer[] said = await Task.WhenAll(calls.Select(call => HandleAsync(convoy, call))).ConfigureAwait(false);
+        answer(Array.ConvertAll(said, static one => (byte)one));
+    }
+
+    private async Task<MoveAnswer> HandleAsync(Convoy? convoy, MoveCall call)
+    {
         try
         {
-            if (!MoveWire.TryParse(kind, body.Span, out ShardId target, out SlotCommand command)) said = MoveAnswer.BeginAnew;
-            else if (command.Kind is CommandKind.BeginImport or CommandKind.TakeOver && isLost(command.Peer)) said = MoveAnswer.Later; // a late call of its last leader
-            else if (replica() is { } own && (own.Status.Shard == target || recoveredFrom().Contains(target))) said = await CarryOutAsync(own, command, body).ConfigureAwait(false);
+            SlotCommand command = default;
+            bool hasLinks = call.Kind == CallKind.ImportLinks;
+            bool isValid = hasLinks
+                ? MoveWire.TryParseLinks(call.Body.Span, out ShardId target)
+                : MoveWire.TryParse(call.Kind, call.Body.Span, out target, out command);
+            if (!isValid) return MoveAnswer.BeginAnew;
+
+            // A lost source's last leader may call late.
+            if (command.Kind is CommandKind.BeginImport or CommandKind.TakeOver && isLost(command.Peer)) return MoveAnswer.Later;
+            if (convoy is null || (convoy.Replica.Status.Shard != target && !recoveredFrom().Contains(target))) return MoveAnswer.Later;
+            if (!hasLinks) return await CarryOutAsync(convoy, command, call.Body).ConfigureAwait(false);
+            Refusal? refusal = await convoy.WriteAsync(call.Body[ShardId.Size..].ToArray()).ConfigureAwait(false);
+            return refusal is null ? MoveAnswer.Done : MoveAnswer.Later;
         }
         catch (OperationCanceledException)
         {
-            // The replica is loading a snapshot or has stopped. The source asks again later.
+            return MoveAnswer.Later; // the replica is loading a snapshot or has stopped
         }
         catch (Exception fault) when (fault is not InvariantBrokenException)
         {
             logger.MoveFault(fault);
+            return MoveAnswer.Later;
         }
-
-        answer(new[] { (byte)said });
+        finally
+        {
+            convoy?.Leave();
+        }
     }
 
-    private Task<MoveAnswer> CarryOutAsync(Replica own, SlotCommand command, ReadOnlyMemory<byte> body) => command.Kind switch
+    private Task<MoveAnswer> CarryOutAsync(Convoy convoy, SlotCommand command, ReadOnlyMemory<byte> body) => command.Kind switch
     {
-        CommandKind.BeginImport or CommandKind.Import when !own.Status.HasRoomForSlots && command.Checksum != SlotCommand.Handed => Task.FromResult(MoveAnswer.Later),
-        CommandKind.BeginImport => BeginAsync(own, command),
-        CommandKind.Import => ProposeAsync(own, command, body[ShardId.Size..].ToArray(), otherwise: MoveAnswer.BeginAnew),
-        CommandKind.TakeOver => ProposeAsync(own, command, command.Encode(), otherwise: MoveAnswer.BeginAnew),
-        _ => ProposeAsync(own, command, command.Encode(), otherwise: MoveAnswer.Done), // answered only after the commit: from then on a late stream is refused
+        CommandKind.BeginImport or CommandKind.Import
+            when !convoy.Replica.Status.HasRoomForSlots && command.Checksum != SlotCommand.Handed => Task.FromResult(MoveAnswer.Later),
+        CommandKind.BeginImport => BeginAsync(convoy, command),
+        CommandKind.Import => ProposeAsync(convoy, command, body[ShardId.Size..].ToArray(), otherwise: MoveAnswer.BeginAnew),
+        CommandKind.TakeOver => ProposeAsync(convoy, command, command.Encode(), otherwise: MoveAnswer.BeginAnew),
+        _ => ProposeAsync(convoy, command, command.Encode(), otherwise: MoveAnswer.Done), // answered only after the commit: from then on a late stream is refused
     };
 
-    private async Task<MoveAnswer> BeginAsync(Replica own, SlotCommand command)
+    private async Task<MoveAnswer> BeginAsync(Convoy convoy, SlotCommand command)
     {
         for (int slice = 0; slice < MaxSlices; slice++)
         {
-            (SlotState now, long records) = await own.InspectAsync(store => (store.SlotAt(command.Slot), store.RecordCountOf(command.Slot))).ConfigureAwait(false);
+            (SlotState now, long records) =
+                await convoy.Replica.InspectAsync(store => (store.SlotAt(command.Slot), store.RecordCountOf(command.Slot))).ConfigureAwait(false);
             if (OwnedAnswer(now, command) is { } owned) return owned;
             if (IsOfLostSource(now, command))
             {
                 // Only its own source could end that import. From the commit of the drop on, a late call of that source is refused.
                 if (!isLost(now.Transfer.Peer)) return MoveAnswer.Later;
                 var drop = new SlotCommand(CommandKind.DropImport, command.Slot, now.Epoch + RecoveryRaise.LeastEpochs, now.Transfer.Peer);
-                if (await WriteAsync(own, drop.Encode()).ConfigureAwait(false) is { } refusal && refusal.Code != RefusalCode.Outdated) return MoveAnswer.Later;
+                if (await convoy.WriteAsync(drop.Encode()).ConfigureAwait(false) is { } refusal && refusal.Code != RefusalCode.Outdated) return MoveAnswer.Later;
                 continue;
             }
 
@@ -71,13 +96,13 @@ internal sealed class SlotTarget(Func<Replica?> replica, Func<IReadOnlyList<Shar
                 // Delete what an earlier stream left, slice by slice. The first slice shuts out a source that still sends that stream.
                 if (now.Epoch > command.Epoch || (now.Epoch == command.Epoch && now.Transfer.Stream >= command.Stream)) return MoveAnswer.BeginAnew;
                 var release = new SlotCommand(CommandKind.Release, command.Slot, now.Epoch, default, now.Transfer.Stream, RecordsASlice);
-                if (await WriteAsync(own, release.Encode()).ConfigureAwait(false) is not null) return MoveAnswer.Later;
+                if (await convoy.WriteAsync(release.Encode()).ConfigureAwait(false) is not null) return MoveAnswer.Later;
                 continue;
             }
 
             if (now.Phase == SlotPhase.Handed) return MoveAnswer.HasCopy;
             if (records > 0) return MoveAnswer.Later; // the records of an earlier time are still being deleted
-            return await ProposeAsync(own, command, command.Encode(), otherwise: MoveAnswer.BeginAnew).ConfigureAwait(false);
+            return await ProposeAsync(convoy, command, command.Encode(), otherwise: MoveAnswer.BeginAnew).ConfigureAwait(false);
         }
 
         return MoveAnswer.Later;
@@ -86,12 +111,12 @@ internal sealed class SlotTarget(Func<Replica?> replica, Func<IReadOnlyList<Shar
     /// <summary>Returns true if a slot was handed over by a shard that was recovered since, and the import here is still that of the lost shard.</summary>
     private static bool IsOfLostSource(in SlotState now, in SlotCommand asked) => asked.Checksum == SlotCommand.Handed && now.Phase == SlotPhase.Importing && now.Epoch == asked.Epoch && now.Transfer.Peer != asked.Peer;
 
-    private static async Task<MoveAnswer> ProposeAsync(Replica own, SlotCommand command, byte[] encoded, MoveAnswer otherwise)
+    private static async Task<MoveAnswer> ProposeAsync(Convoy convoy, SlotCommand command, byte[] encoded, MoveAnswer otherwise)
     {
-        Refusal? refusal = await WriteAsync(own, encoded).ConfigureAwait(false);
+        Refusal? refusal = await convoy.WriteAsync(encoded).ConfigureAwait(false);
         if (refusal is null) return command.Kind == CommandKind.TakeOver ? MoveAnswer.Owned : MoveAnswer.Done;
         if (refusal.Code != RefusalCode.Outdated) return MoveAnswer.Later;
-        SlotState now = await own.InspectAsync(store => store.SlotAt(command.Slot)).ConfigureAwait(false);
+        SlotState now = await convoy.Replica.InspectAsync(store => store.SlotAt(command.Slot)).ConfigureAwait(false);
         return command.Kind == CommandKind.DropImport ? otherwise : OwnedAnswer(now, command) ?? otherwise;
     }
 
@@ -110,6 +135,4 @@ internal sealed class SlotTarget(Func<Replica?> replica, Func<IReadOnlyList<Shar
         if (isImport ? !isHanded || now.Epoch <= asked.Epoch : now.Epoch < asked.Epoch) return null;
         return now.Epoch - asked.Epoch >= RecoveryRaise.LeastEpochs ? MoveAnswer.OwnedByRecovery : MoveAnswer.Owned;
     }
-
-    private static async Task<Refusal?> WriteAsync(Replica own, byte[] command) => (await own.WriteAsync(command).ConfigureAwait(false)).Refusal;
 }

@@ -165,6 +165,7 @@ internal sealed class ShardRequest : StoreRequest
         context.Refusal = null;
         replies.BeginReply(from, maxBytes);
         keys.BeginCommand(call.Slot, Outdated);
+        if (!call.IsOnOneSlot) CallLinks.Begin(call, keys);
         if (IsLong && !keys.IsLarge && IsOnStringsOfOneSlot(call)) keys.AllowWork(MaxWorkOnStrings);
         if (IsLong && call.Commands.Any(static one => one.Script is not null)) context.Kill = Parts.LongScript.Begin();
         try
@@ -185,6 +186,7 @@ internal sealed class ShardRequest : StoreRequest
         }
 
         CommandEnd end = keys.EndCommand(out bool hasChanged);
+        CallLinks.End(call, keys);
         trace?.EndCall(isUndone: end != CommandEnd.Done);
         if (end == CommandEnd.Done && mustQueue) return new ShardResult(ShardResultKind.MustQueue);
         ReplyKinds? kinds = context.Kinds;

@@ -4,6 +4,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
+using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
@@ -80,6 +81,16 @@ internal static class ShardMoves
         (MoveList? list, Refusal? unseen) = await shard.InspectLatestAsync(permit, store => List(store, own)).ConfigureAwait(false);
         return unseen is null ? (list! with { CommandsAcrossSlots = shard.Counters.CommandsAcrossSlots }, null)
             : (null, Declined.Of(unseen));
+    }
+
+    /// <summary>Returns the facts about this shard's slots that a plan of moves needs.</summary>
+    public static async Task<(SlotReport? Report, Declined? Declined)> ReportAsync(Permit permit, IShard shard)
+    {
+        long limitBytes = shard.Status.MaxStoreBytes;
+        (SlotReport? report, Refusal? unseen) = await shard
+            .InspectLatestAsync(permit, (store, now) => SlotReport.Of(store, now.StoreTime, limitBytes), ReadLevel.Linearizable)
+            .ConfigureAwait(false);
+        return unseen is null ? (report, null) : (null, Declined.Of(unseen));
     }
 
     /// <summary>

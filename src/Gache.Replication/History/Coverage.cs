@@ -28,11 +28,15 @@ internal sealed class Coverage
     /// <summary>The most ended epochs that are remembered. The earliest is forgotten first.</summary>
     public const int MaxEnded = Slot.Count;
 
+    /// <summary>The ended epochs are in pages of so many slots. One entry may end many, and each copies only its page.</summary>
+    private const int PageSlots = 128;
+
     private readonly OpenRun[] open;
-    private readonly EndedEpoch[] ended; // by slot, then by epoch
+    private readonly EndedEpoch[][] pages; // by slot, then by epoch
+    private EndedEpoch[]? allEnded; // built when it is read
     private OpenRun[]? joined; // built when it is read: if many slots arrive one after the other, each would otherwise need a new and longer array
 
-    private Coverage(OpenRun[] open, EndedEpoch[] ended) => (this.open, this.ended) = (open, ended);
+    private Coverage(OpenRun[] open, EndedEpoch[][] pages) => (this.open, this.pages) = (open, pages);
 
     /// <summary>The slots that are served, in order.</summary>
     public IReadOnlyList<OpenRun> Open => open;
@@ -51,7 +55,7 @@ internal sealed class Coverage
             if (state.IsServed) Add(runs, new OpenRun(slot, slot, state.Epoch, store.Revision, store.Revision == 0));
         }
 
-        return new Coverage([.. runs], []);
+        return new Coverage([.. runs], [.. Enumerable.Repeat<EndedEpoch[]>([], Slot.Count / PageSlots)]);
     }
 
     /// <summary>Returns the run that has a slot, or null if the slot is not served.</summary>
@@ -72,9 +76,10 @@ internal sealed class Coverage
         if (before.IsServed == after.IsServed && (!after.IsServed || before.Epoch == after.Epoch)) return this;
         OpenRun? known = Find(slot);
         bool isKept = before.Phase == SlotPhase.Leaving && after.Phase == SlotPhase.Keeping;
-        EndedEpoch[] over = ended;
-        if (known is { } run && (isKept || after.Phase == SlotPhase.Handed)) over = Ended(new EndedEpoch(slot, run.Epoch, run.Begin, run.IsWhole, last, after.Epoch));
-        else if (before.IsServed && after.IsServed) over = [.. ended.Where(epoch => epoch.Slot != slot)]; // a recovery: earlier changes may be lost
+        EndedEpoch[][] over = pages;
+        if (known is { } run && (isKept || after.Phase == SlotPhase.Handed))
+            over = WithEnded(new EndedEpoch(slot, run.Epoch, run.Begin, run.IsWhole, last, after.Epoch));
+        else if (before.IsServed && after.IsServed) over = WithoutEnded(slot); // a recovery: earlier changes may be lost
 
         // An epoch is whole if it began while this history ran: a move brought the slot, or the slot was kept.
         bool isWhole = isKept || before.Phase == SlotPhase.Importing;
@@ -88,6 +93,7 @@ internal sealed class Coverage
     {
         var pieces = new List<HistoryPiece>(places.Count);
         var wide = (OpenRun[])Joined;
+        EndedEpoch[] ended = allEnded ??= [.. pages.SelectMany(static page => page)];
         int next = 0; // index in wide
         foreach (SlotPlace place in places)
         {
@@ -103,7 +109,7 @@ internal sealed class Coverage
                     continue;
                 }
 
-                if (at < 0) (at, over) = (IndexOf(slot), EndedFrom(slot));
+                if (at < 0) (at, over) = (IndexOf(slot), FirstFrom(ended, slot, static epoch => epoch.Slot));
                 while (at < open.Length && open[at].Last < slot) at++;
                 OpenRun? run = at < open.Length && open[at].First <= slot ? open[at] : null;
                 int last = Math.Min(place.Last, run?.Last ?? (at < open.Length ? open[at].First - 1 : Slot.Count - 1));
@@ -196,31 +202,31 @@ internal sealed class Coverage
         }
     }
 
-    private EndedEpoch[] Ended(EndedEpoch epoch)
+    private EndedEpoch[][] WithEnded(EndedEpoch epoch)
     {
-        var list = new List<EndedEpoch>(ended.Length + 1);
-        list.AddRange(ended);
-        if (list.Count >= MaxEnded)
+        EndedEpoch[][] next = [.. pages];
+        if (pages.Sum(static page => page.Length) >= MaxEnded)
         {
-            int earliest = 0;
-            for (int i = 1; i < list.Count; i++)
-            {
-                if (list[i].End < list[earliest].End) earliest = i;
-            }
-
-            list.RemoveAt(earliest);
+            EndedEpoch earliest = pages.SelectMany(static page => page).MinBy(static one => one.End);
+            next[earliest.Slot / PageSlots] = [.. next[earliest.Slot / PageSlots].Where(one => one != earliest)];
         }
 
+        EndedEpoch[] own = next[epoch.Slot / PageSlots];
         int at = 0;
-        while (at < list.Count && (list[at].Slot < epoch.Slot || (list[at].Slot == epoch.Slot && list[at].Epoch < epoch.Epoch))) at++;
-        list.Insert(at, epoch);
-        return [.. list];
+        while (at < own.Length && (own[at].Slot < epoch.Slot || (own[at].Slot == epoch.Slot && own[at].Epoch < epoch.Epoch))) at++;
+        next[epoch.Slot / PageSlots] = [.. own.AsSpan(0, at), epoch, .. own.AsSpan(at)];
+        return next;
+    }
+
+    private EndedEpoch[][] WithoutEnded(int slot)
+    {
+        EndedEpoch[][] next = [.. pages];
+        next[slot / PageSlots] = [.. next[slot / PageSlots].Where(epoch => epoch.Slot != slot)];
+        return next;
     }
 
     /// <summary>Returns the index of the first run that ends at the slot or after it.</summary>
     private int IndexOf(int slot) => FirstFrom(open, slot, static run => run.Last);
-
-    private int EndedFrom(int slot) => FirstFrom(ended, slot, static epoch => epoch.Slot);
 
     private static int FirstFrom<T>(T[] sorted, int slot, Func<T, int> slotOf)
     {

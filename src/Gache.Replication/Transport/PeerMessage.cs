@@ -13,7 +13,7 @@ public abstract record PeerMessage
     public required NodeId To { get; init; }
 
     /// <summary>True if the message uses the bulk connection. An empty append does, because it must not overtake earlier entries.</summary>
-    public bool IsBulk => this is SnapshotChunk or KeysRead
+    public bool IsBulk => this is SnapshotChunk or KeysRead or SlotsLinked
         or CoreMessage { Message.Kind: MessageKind.Append } or SpeedTestMessage { Kind: SpeedTestKind.Probe };
 }
 
@@ -138,6 +138,13 @@ public sealed record KeysRead : PeerMessage
 {
     /// <summary>The CRC-32C of each key.</summary>
     public required IReadOnlyList<uint> Hashes { get; init; }
+}
+
+/// <summary>Tells the leader which slots reads at a follower have used together. It needs feature level 5, and may be lost.</summary>
+public sealed record SlotsLinked : PeerMessage
+{
+    /// <summary>The command that adds the links to the log.</summary>
+    public required ReadOnlyMemory<byte> Command { get; init; }
 }
 
 /// <summary>The four messages of a speed test, in their order. The test finds out how fast a follower would be as the leader.</summary>

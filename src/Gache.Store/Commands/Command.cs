@@ -109,7 +109,7 @@ public static class Command
             return command.Length == HeadBytes;
         }
 
-        if (kind.IsOfSlots() || kind.IsOfKeys()
+        if (kind.IsOfSlots() || kind.IsOfKeys() || kind is CommandKind.Links or CommandKind.Bundle
             || kind is CommandKind.Level or CommandKind.Effects or CommandKind.EffectsPart or CommandKind.Settings)
         {
             view = new CommandView(kind, time, default, command[HeadBytes..]);
@@ -152,7 +152,8 @@ public static class Command
     /// a change of the rights: a stolen token must be revocable on a full disk, too.</summary>
     public static bool NeedsSpace(ReadOnlySpan<byte> command) =>
         ((CommandKind)command[0] is CommandKind.Set or CommandKind.Put or CommandKind.Add or CommandKind.Touch or CommandKind.Import && !IsOfAccess(command))
-        || ((CommandKind)command[0] == CommandKind.Txn && (command[HeadBytes] & TxnView.NeedsSpaceFlag) != 0);
+        || ((CommandKind)command[0] == CommandKind.Txn && (command[HeadBytes] & TxnView.NeedsSpaceFlag) != 0)
+        || ((CommandKind)command[0] == CommandKind.Bundle && (CommandKind)BundleCommand.FirstOf(command)[0] == CommandKind.Import);
 
     private static bool IsOfAccess(ReadOnlySpan<byte> command) =>
         command.Length <= ReservedKeys.MaxFreeBytes
@@ -208,7 +209,8 @@ public static class Command
     /// Returns true if the command imports records of a slot that its source has already handed over. Nobody serves that slot until the import is complete, so the memory
     /// limit does not apply.
     /// </summary>
-    public static bool IsOfHandedSlot(ReadOnlySpan<byte> command) => (CommandKind)command[0] == CommandKind.Import && SlotCommand.IsOfHanded(command);
+    public static bool IsOfHandedSlot(ReadOnlySpan<byte> command) =>
+        BundleCommand.FirstOf(command) is [(byte)CommandKind.Import, ..] import && SlotCommand.IsOfHanded(import);
 
     /// <summary>Writes the head of a command that is not a set, put or delete: kind, format, and 0 as the time.</summary>
     internal static void WriteHead(ByteWriter writer, CommandKind kind)

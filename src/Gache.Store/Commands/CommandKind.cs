@@ -79,6 +79,12 @@ public enum CommandKind : byte
 
     /// <summary>Changes the settings that the shard keeps (see <see cref="Store.Settings.ShardSettings"/>).</summary>
     Settings = 25,
+
+    /// <summary>Notes slots that clients use together (see <see cref="Store.Links.SlotLink"/>).</summary>
+    Links = 26,
+
+    /// <summary>Has several commands of moves (see <see cref="BundleCommand"/>).</summary>
+    Bundle = 27,
 }
 
 /// <summary>Groups of command kinds.</summary>
@@ -89,7 +95,7 @@ internal static class CommandKinds
 
     /// <summary>Returns true if a command of this kind can have no options. An addition needs them for the number to add, and a touch for the time to live.</summary>
     public static bool IsPlain(this CommandKind kind) =>
-        kind is (>= CommandKind.Set and <= CommandKind.Recover) or (>= CommandKind.Txn and <= CommandKind.Settings);
+        kind is (>= CommandKind.Set and <= CommandKind.Recover) or (>= CommandKind.Txn and <= CommandKind.Bundle);
 
     /// <summary>Returns true if the command changes one key. Only such a command can have options.</summary>
     public static bool IsOfKey(this CommandKind kind) => kind is CommandKind.Set or CommandKind.Put or CommandKind.Delete or CommandKind.Add or CommandKind.Touch;

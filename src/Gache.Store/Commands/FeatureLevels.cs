@@ -24,7 +24,7 @@ public static class FeatureLevels
     /// <summary>Adds groups of entries, settings, the expiry of fields, and the release of kept answers by numbered writes.</summary>
     public const uint Fourth = 4;
 
-    /// <summary>Adds the shard's size, spares and zones to its configuration.</summary>
+    /// <summary>Adds the shard's size, spares and zones to its configuration, links between slots, and bundles.</summary>
     public const uint Fifth = 5;
 
     /// <summary>The latest level that this version can apply.</summary>
@@ -38,6 +38,7 @@ public static class FeatureLevels
         CommandKind.Txn when TxnCommand.SpansSlots(command) => Third,
         CommandKind.Effects => Third,
         CommandKind.EffectsPart or CommandKind.Settings => Fourth,
+        CommandKind.Links or CommandKind.Bundle => Fifth,
         CommandKind.DeleteRange when DeleteRangeCommand.Parse(command[Command.HeadBytes..]) is { Prefix.IsEmpty: true } => Third,
         CommandKind.Txn when (command[Command.HeadBytes] & TxnView.SecondLevelFlag) != 0 => Second,
         _ => First,

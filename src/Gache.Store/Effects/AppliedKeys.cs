@@ -1,6 +1,7 @@
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Items;
+using Gache.Store.Links;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.Time;
@@ -37,6 +38,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private const int WorkBetweenChecks = 32 * 1024;
 
     private readonly CommandMeter meter = new();
+    private List<(int Slot, string Prefix)>? newLinks;
     private long nextCheck;
     private SlotSet? without;
     private long work;
@@ -73,6 +75,12 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>True if the present command has reached keys of several slots.</summary>
     public bool SpansSlots { get; private set; }
 
+    /// <summary>The kind of the links between the present command's slots; null if they are not noted.</summary>
+    public LinkKind? Linking { get; set; }
+
+    /// <summary>True if the present command has linked slots for the first time. Call <see cref="NoteLinks"/> after it then.</summary>
+    public bool HasNewLinks => newLinks is not null;
+
     /// <inheritdoc/>
     public override long WorkLeft => maxWork - (work - workBefore);
 
@@ -103,10 +111,23 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public virtual void BeginCommand(int slot, SlotSet? outdated)
     {
         (FirstSlot, without, workBefore, SpansSlots, ShowsHeldDate) = (slot, outdated, work, false, false);
+        Linking = null;
         maxWork = !IsLong ? MaxCommandWork
             : !TakesLargeCommands ? LongFactor * MaxCommandWork
             : Limits is null ? MaxUnmeasuredWork : EndlessWork;
         Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
+    }
+
+    /// <summary>Links the slot of a key that the present command names to its first slot.</summary>
+    public void Link(ReadOnlySpan<byte> key) => Link(Slot.Of(key), key);
+
+    /// <summary>Records the new links of the present command.</summary>
+    /// <param name="command">The name of the command.</param>
+    /// <param name="firstKey">Its first key; empty if it names none.</param>
+    public void NoteLinks(string command, ReadOnlySpan<byte> firstKey)
+    {
+        store.Links.NoteNew(Linking!.Value, command, (FirstSlot, LinkExample.PrefixOf(firstKey)), newLinks!, Now.StoreTime);
+        newLinks = null;
     }
 
     /// <summary>Sets <see cref="WorkLeft"/> for the present command. Its measured limits stay.</summary>
@@ -259,7 +280,14 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         if (slot == FirstSlot) return Verdict == CommandEnd.Done;
         SpansSlots = true;
         if (!IsServed(slot)) RefuseFor(slot);
+        Link(slot, key.Span);
         return Verdict == CommandEnd.Done;
+    }
+
+    private void Link(int slot, ReadOnlySpan<byte> key)
+    {
+        if (Linking is not { } kind || IsRefused || !IsServed(slot) || Databases.Of(key) == Databases.None) return;
+        if (store.Links.TryUnite(kind, FirstSlot, slot, Now.StoreTime)) (newLinks ??= []).Add((slot, LinkExample.PrefixOf(key)));
     }
 
     private void Measure(CommandLimits limits, long comingBytes) =>

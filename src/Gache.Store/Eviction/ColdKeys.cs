@@ -19,11 +19,12 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
 
     private const int WorkOfSeek = 4;
 
-    private readonly List<ulong> samples = []; // last uses of the keys that this lap has spared
+    private readonly List<UInt128> samples = []; // last uses of the keys that this lap has spared
+    private ulong[]? arrivals; // by slot: the shard's revision when the slot came from another shard
     private long spared;
     private long sparedInRow; // since the last cold key of this lap
     private long sampleEvery = 1;
-    private ulong coldUpTo;
+    private UInt128 coldUpTo;
     private int lapsWithoutFind;
     private bool hasLapMetKeys;
     private (int Slot, int Prefix, byte[] After) hand = (0, 0, []);
@@ -68,7 +69,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     /// <summary>Lets the samples so far say which keys are cold, if many were spared in a row. A whole lap may take seconds.</summary>
     public void Hurry()
     {
-        if (sparedInRow >= MaxSamples) (coldUpTo, sparedInRow) = (Math.Max(coldUpTo, OldestQuarter()), 0);
+        if (sparedInRow >= MaxSamples) (coldUpTo, sparedInRow) = (UInt128.Max(coldUpTo, OldestQuarter()), 0);
     }
 
     /// <inheritdoc/>
@@ -88,7 +89,11 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     }
 
     /// <inheritdoc/>
-    public void SlotChanged(int slot, in SlotState before, in SlotState after) => StateReplaced();
+    public void SlotChanged(int slot, in SlotState before, in SlotState after)
+    {
+        if (before.Phase == SlotPhase.Importing && after.IsServed) (arrivals ??= new ulong[Slot.Count])[slot] = store.Revision;
+        StateReplaced();
+    }
 
     /// <inheritdoc/>
     public void StateReplaced() => MayExist = hasLapMetKeys = true;
@@ -100,17 +105,26 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
 
     private bool MayGo(BlockRecord record) => !keys.NeedExpiry || (record.Expires && keys.Contains(record.Key));
 
+    /// <summary>Returns the revision of a key's last use in the upper half. The lower half orders keys that arrived together.</summary>
+    /// <remarks>The revisions of a moved key are those of another shard, and its reads there are unknown. So its arrival counts.</remarks>
+    private UInt128 LastUseOf(BlockRecord record)
+    {
+        ulong used = Math.Max(Math.Min(record.Revision, store.Revision), reads.LastReadOf(record.Key, store.Revision));
+        ulong arrived = arrivals?[hand.Slot] ?? 0;
+        return new UInt128(Math.Max(used, arrived), used);
+    }
+
     private bool IsCold(BlockRecord record)
     {
         hasLapMetKeys = true;
-        ulong lastUse = Math.Max(Math.Min(record.Revision, store.Revision), reads.LastReadOf(record.Key, store.Revision));
+        UInt128 lastUse = LastUseOf(record);
         if (lastUse <= coldUpTo) lapsWithoutFind = 0;
         else if (spared++ % sampleEvery == 0) AddSample(lastUse);
         sparedInRow = lastUse <= coldUpTo ? 0 : sparedInRow + 1;
         return lastUse <= coldUpTo;
     }
 
-    private void AddSample(ulong lastUse)
+    private void AddSample(UInt128 lastUse)
     {
         samples.Add(lastUse);
         if (samples.Count < MaxSamples) return;
@@ -119,7 +133,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
         sampleEvery *= 2;
     }
 
-    private ulong OldestQuarter()
+    private UInt128 OldestQuarter()
     {
         samples.Sort();
         return samples[samples.Count / 4];
@@ -129,7 +143,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     {
         // Clients may use all keys in each lap. Some must go nevertheless.
         lapsWithoutFind = samples.Count == 0 ? 0 : lapsWithoutFind + 1;
-        coldUpTo = samples.Count == 0 ? 0 : lapsWithoutFind > 2 ? ulong.MaxValue : OldestQuarter();
+        coldUpTo = samples.Count == 0 ? UInt128.Zero : lapsWithoutFind > 2 ? UInt128.MaxValue : OldestQuarter();
         samples.Clear();
         (MayExist, hasLapMetKeys, hand, spared, sparedInRow, sampleEvery) = (hasLapMetKeys, false, (0, 0, []), 0, 0, 1);
     }

@@ -19,6 +19,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
     private readonly UInt128[] checksums = new UInt128[Trees.Count];
     private readonly long[] counts = new long[Trees.Count];
+    private readonly long[] slotBytes = new long[Slot.Count];
 
     /// <summary>The blocks. Change them only through this table.</summary>
     public BlockForest Blocks { get; } = new(ledger);
@@ -67,6 +68,9 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
     public long KeyCountOf(int slot) => counts[slot];
 
+    /// <summary>Returns the size of all records of a slot in bytes, with their large values.</summary>
+    public long BytesOf(int slot) => slotBytes[slot];
+
     /// <summary>Asks for what a read or a change in the slot needs first, before <see cref="BlockForest.ReadAhead"/>.</summary>
     public void ReadAhead(int slot, bool isWritten)
     {
@@ -74,6 +78,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         if (!isWritten) return;
         Blocks.ReadRootAhead(Trees.ItemsOf(slot)); // the key may be a collection
         Prefetch.Line(ref checksums[slot]);
+        Prefetch.Line(ref slotBytes[slot]);
     }
 
     /// <summary>Asks for the roots of the keys, items and expiry times of slots. Each pass needs the memory of the one before it.</summary>
@@ -240,6 +245,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         DueFields.Clear();
         Array.Clear(checksums);
         Array.Clear(counts);
+        Array.Clear(slotBytes);
         Reserved.Clear();
         Checksum = 0;
         KeyCount = 0;
@@ -265,6 +271,9 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         Capture?.BeforeChange(tree, key, in present);
         foreach (SlotsCapture backup in Backups) backup.BeforeChange(tree, key, in present);
     }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static long BytesOf(BlockRecord record) => record.Length + Block.IndexBytes + (record.IsLarge ? record.Large.Length : 0);
 
     private static bool IsReserved(int tree, ReadOnlySpan<byte> key) => ReservedKeys.IsReserved(key) && Trees.IsOfKeys(tree);
 
@@ -293,6 +302,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         UInt128 checksum = record.ChecksumIn(slot);
         checksums[slot] += checksum;
         Checksum += checksum;
+        slotBytes[(uint)slot % Slot.Count] += BytesOf(record);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes += record.Value.Length;
         if (record.MayExpire) AddDues(slot, record);
     }
@@ -302,6 +312,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         UInt128 checksum = record.ChecksumIn(slot);
         checksums[slot] -= checksum;
         Checksum -= checksum;
+        slotBytes[(uint)slot % Slot.Count] -= BytesOf(record);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes -= record.Value.Length;
         if (record.Flags == 0) return;
         (ulong firstTime, ulong firstDate, _, _) = FieldDues.Of(record);

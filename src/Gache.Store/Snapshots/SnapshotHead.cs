@@ -22,10 +22,14 @@ public readonly record struct SnapshotHead(
     private const uint Format = 1;
     private const uint FormatWithSlots = 2;
     private const uint FormatWithSettings = 3; // the part for the slots begins with the length of the settings, and with them
+    private const uint FormatWithLinks = 4; // the links follow the settings in the same way
     private const int FixedBytes = 4 + 8 + 8 + 8 + 4 + 8 + 16;
 
     /// <summary>The encoded settings, or empty if the shard has none.</summary>
     public ReadOnlyMemory<byte> Settings { get; init; }
+
+    /// <summary>The encoded links between slots, or empty if the shard has none.</summary>
+    public ReadOnlyMemory<byte> Links { get; init; }
 
     /// <summary>Returns the length of a head, in bytes, from its first bytes. A head can be longer than one chunk of a file.</summary>
     /// <exception cref="SnapshotDamagedException">The bytes are not a valid head.</exception>
@@ -33,7 +37,7 @@ public readonly record struct SnapshotHead(
     {
         var reader = new ByteReader(first);
         uint format = reader.ReadUInt32();
-        if (format is not (FormatWithSlots or FormatWithSettings)) return FixedBytes;
+        if (format is not (FormatWithSlots or FormatWithSettings or FormatWithLinks)) return FixedBytes;
         reader.ReadBytes(FixedBytes - sizeof(uint));
         uint length = reader.ReadUInt32();
         if (!reader.IsValid || length > MaxSlotsBytes) throw new SnapshotDamagedException($"the snapshot's head says {length} bytes of slots");
@@ -44,17 +48,21 @@ public readonly record struct SnapshotHead(
     public void WriteTo(ByteWriter writer)
     {
         ArgumentNullException.ThrowIfNull(writer);
-        writer.WriteUInt32(!Settings.IsEmpty ? FormatWithSettings : Slots.IsEmpty ? Format : FormatWithSlots);
+        uint format = !Links.IsEmpty ? FormatWithLinks : !Settings.IsEmpty ? FormatWithSettings : Slots.IsEmpty ? Format : FormatWithSlots;
+        writer.WriteUInt32(format);
         writer.WriteUInt64(AppliedIndex);
         writer.WriteUInt64(Revision);
         writer.WriteUInt64(StoreTimeMilliseconds);
         writer.WriteUInt32(FeatureLevel);
         writer.WriteUInt64((ulong)KeyCount);
         writer.WriteUInt128(Checksum);
-        if (Slots.IsEmpty && Settings.IsEmpty) return;
-        writer.WriteUInt32((uint)(Slots.Length + (Settings.IsEmpty ? 0 : sizeof(uint) + Settings.Length)));
-        if (!Settings.IsEmpty) writer.WriteBlob(Settings.Span);
+        if (format == Format) return;
+        int lengthAt = writer.Length;
+        writer.WriteUInt32(0);
+        if (format >= FormatWithSettings) writer.WriteBlob(Settings.Span);
+        if (format >= FormatWithLinks) writer.WriteBlob(Links.Span);
         writer.WriteBytes(Slots.Span);
+        writer.PatchUInt32(lengthAt, (uint)(writer.Length - lengthAt - sizeof(uint)));
     }
 
     /// <summary>Reads a head. The caller must check <see cref="ByteReader.IsValid"/>.</summary>
@@ -62,7 +70,7 @@ public readonly record struct SnapshotHead(
     public static SnapshotHead ReadFrom(ref ByteReader reader)
     {
         uint format = reader.ReadUInt32();
-        if (reader.IsValid && format is not (Format or FormatWithSlots or FormatWithSettings))
+        if (reader.IsValid && format is < Format or > FormatWithLinks)
             throw new SnapshotDamagedException($"snapshot format {format} is unknown to this version");
 
         var head = new SnapshotHead(
@@ -73,9 +81,11 @@ public readonly record struct SnapshotHead(
             (long)reader.ReadUInt64(),
             reader.ReadUInt128(),
             format != Format ? reader.ReadBlob().ToArray() : default(ReadOnlyMemory<byte>));
-        if (format != FormatWithSettings) return head;
+        if (format < FormatWithSettings) return head;
         var rest = new ByteReader(head.Slots.Span);
-        return head with { Settings = rest.ReadBlob().ToArray(), Slots = head.Slots[^rest.Remaining..] };
+        head = head with { Settings = rest.ReadBlob().ToArray() };
+        if (format >= FormatWithLinks) head = head with { Links = rest.ReadBlob().ToArray() };
+        return head with { Slots = head.Slots[^rest.Remaining..] };
     }
 
     private const uint MaxSlotsBytes = 4 << 20;

@@ -153,7 +153,9 @@ public sealed class MoveTests : IDisposable
     [Fact]
     public async Task Rebalancing_moves_slots_from_drained_shards_to_heavier_ones_as_planned()
     {
-        node.Answers("GET /cluster", 200, ClusterPage((A, "[[0,99]]"), (B, "[[100,199]]"), (C, "[[200,299]]")), ClusterPage((A, "[[0,199]]"), (B, "[[200,299]]"), (C, "[]")))
+        string before = ClusterPage((A, "[[0,99]]"), (B, "[[100,199]]"), (C, "[[200,299]]"));
+        string after = ClusterPage((A, "[[0,199]]"), (B, "[[200,299]]"), (C, "[]"));
+        node.Answers("GET /cluster", () => (200, node.Changes.Count == 0 ? before : after))
             .Answers("GET /cluster/moves", 200, NoMoves).Answers(Move, 202, "{}");
 
         Said said = await TypeAsync("rebalance", "--drain", "cccc", "--weight", "aaaa=2", "--yes");
@@ -302,9 +304,9 @@ public sealed class MoveTests : IDisposable
     {
         node.Answers("GET /cluster", 200, ClusterPage((A, "[[0,4999]]"), (B, "[[5000,9999]]")));
         Said even = await TypeAsync("rebalance");
-        Assert.Equal(0, even.ExitCode);
-        Assert.Contains("every shard has its share of the slots that are owned", even.Output, StringComparison.Ordinal);
-        Assert.Contains("slots 10000-16383 (6384) have no owner", even.Output, StringComparison.Ordinal);
+        Assert.Equal(1, even.ExitCode);
+        Assert.Contains("every shard has its share of the slots that are owned", even.Errors, StringComparison.Ordinal);
+        Assert.Contains("slots 10000-16383 (6384) have no owner", even.Errors, StringComparison.Ordinal);
 
         Said uneven = await TypeAsync("rebalance", "--weight", "aaaa=3", "--dry-run");
         Assert.Contains("slots 10000-16383 (6384) have no owner", uneven.Output, StringComparison.Ordinal);
@@ -320,8 +322,8 @@ public sealed class MoveTests : IDisposable
         string odd = $"[{string.Join(',', Enumerable.Range(0, 20).Select(i => $"[{(2 * i) + 1},{(2 * i) + 1}]"))}]";
         node.Answers("GET /cluster", 200, ClusterPage((A, even), (B, odd)));
         Said said = await TypeAsync("rebalance");
-        Assert.Contains("2 shards have them in 40 ranges", said.Output, StringComparison.Ordinal);
-        Assert.Contains("rebalance --tidy gives each shard one range, and moves 20 slots", said.Output, StringComparison.Ordinal);
+        Assert.Contains("2 shards have them in 40 ranges", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("rebalance --tidy gives each shard one range, and moves 20 slots", said.Errors, StringComparison.Ordinal);
 
         Said tidied = await TypeAsync("rebalance", "--tidy", "--dry-run");
         Assert.Contains("moves 10 slots", tidied.Output, StringComparison.Ordinal);

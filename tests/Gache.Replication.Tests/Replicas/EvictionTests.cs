@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Primitives;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
@@ -7,6 +8,8 @@ using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Eviction;
 using Gache.Store.Items;
+using Gache.Store.Moves;
+using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 using Xunit;
 
@@ -192,6 +195,38 @@ public sealed class EvictionTests
     }
 
     private static bool Has(Room room, string key) => room.Leader.Store.TryGet(Encoding.UTF8.GetBytes(key), out _);
+
+    [Fact]
+    public void Keys_that_came_from_a_quiet_shard_are_not_the_first_to_go()
+    {
+        using Room room = Start("c");
+        using var quiet = new KeyValueStore();
+        int slot = Slot.Of("m"u8);
+        for (int i = 0; i < 10; i++) quiet.Apply(quiet.AppliedIndex + 1, Command.EncodeSet(Encoding.UTF8.GetBytes($"c{{m}}{i}"), "v"u8));
+        using SlotExport export = quiet.BeginExport(slot);
+        for (int i = 0; i < 150; i++) room.Write($"c-old{i}", ValueBytes);
+
+        // The slot leaves empty, and comes back with the keys of the quiet shard.
+        var import = new SlotCommand(CommandKind.BeginImport, slot, 3, new ShardId(7), Stream: 1);
+        byte[][] move =
+        [
+            new SlotsCommand(CommandKind.Leave, import.Peer, false, SlotSet.Of(slot, slot)).Encode(),
+            new SlotCommand(CommandKind.Hand, slot, 1, import.Peer).Encode(),
+            new SlotCommand(CommandKind.Release, slot, 2, Number: 1).Encode(),
+            import.Encode(),
+            (import with { Kind = CommandKind.Import }).Encode(export.Next(4_096)),
+            (import with { Kind = CommandKind.TakeOver, Checksum = quiet.SlotChecksum(slot) }).Encode(),
+        ];
+        foreach (byte[] command in move) Assert.Null(room.Answered(room.Leader.Replica.WriteAsync(command).AsTask()).Refusal);
+        for (int i = 0; i < 120; i++)
+        {
+            room.Write($"c-new{i}", ValueBytes);
+            room.Tick();
+        }
+
+        Assert.InRange(room.Leader.Replica.Counters.EvictedKeys, 40, 150);
+        Assert.Equal(10, room.Leader.Store.KeyCountOf(slot));
+    }
 
     /// <summary>Writes a thousand keys. Each half would fill the memory.</summary>
     private static WriteAnswer[] WriteInBursts(Room room, string prefix) =>

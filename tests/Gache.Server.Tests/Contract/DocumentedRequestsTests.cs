@@ -15,6 +15,7 @@ using Gache.Server.Http.Parameters;
 using Gache.Server.Tests.Access;
 using Gache.Server.Tests.Many;
 using Gache.Store;
+using Gache.Store.Links;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Tests;
@@ -74,6 +75,7 @@ public sealed class DocumentedRequestsTests
 
         Mark(shape, document, MoveText.List([new SlotMove(1, new ShardId(1), new ShardId(2), MoveState.Leaving)], 1, [new ShardId(3)]), wrong);
         Mark(shape, document, MoveText.OfShard(new MoveList([], [new SlotMove(1, new ShardId(1), new ShardId(2), MoveState.Importing)], 0)), wrong);
+        Mark(shape, document, MoveText.OfShard(new MoveList([], [], 0), FullReport(), showsPrefixes: true), wrong);
         Mark(shape, document, FullTop(), wrong, "/top");
         wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except([.. FieldsOfClusters, .. FieldsOfKeys])
             .Select(field => $"{field} is in the document, but in no answer"));
@@ -183,6 +185,15 @@ public sealed class DocumentedRequestsTests
         TopRow[] rows = [new([1], new TopFigures(Requests: 1.5, Count: 2, Kind: ValueKind.Set))];
         var report = new TopReport { HotKeys = rows, Commands = rows, Databases = rows, LargeKeys = rows, Prefixes = rows };
         return TopJson.Write(report with { SlowLog = [new(1, 1, "GET", [0xff], "")] }, Grant.Open, 1).Written.ToArray();
+    }
+
+    private static SlotReport FullReport()
+    {
+        using var store = new KeyValueStore();
+        var example = new LinkExample("EVAL", "a:", "b:");
+        store.Links.Note(Enumerable.Range(1, 40).SelectMany(slot =>
+            (SlotLink[])[new(LinkKind.Required, 0, slot, example), new(LinkKind.Growth, 0, slot)]), time: 0);
+        return SlotReport.Of(store, time: 0, maxStoreBytes: 1 << 30);
     }
 
     private static void Mark(JsonShape shape, ServedDocument document, byte[] answer, List<string> wrong, string path = "/cluster/moves")

@@ -95,7 +95,7 @@ internal sealed class SimulatedCalls : ICalls
             return;
         }
 
-        if (kind == CallKind.ImportBegin) FreeStuck();
+        if (kind is CallKind.ImportBegin or CallKind.ImportBundle) FreeStuck();
 
         // A caller learns at once that the process died, if the news can reach it.
         Action broken = () =>

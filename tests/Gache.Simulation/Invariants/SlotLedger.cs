@@ -31,7 +31,13 @@ internal sealed class SlotLedger
     public static Violation? SeeProposal(KeyValueStore store, in Entry entry)
     {
         if (entry.Kind != EntryKind.Command || entry.Index != store.AppliedIndex + 1) return null;
-        if (!SlotCommand.TryParse(entry.Payload.Span, out SlotCommand end) || end.Kind != CommandKind.TakeOver) return null;
+        return BundleCommand.CommandsOf(entry.Payload).Select(command => SeeCommand(store, command.Span))
+            .FirstOrDefault(static seen => seen is not null);
+    }
+
+    private static Violation? SeeCommand(KeyValueStore store, ReadOnlySpan<byte> command)
+    {
+        if (!SlotCommand.TryParse(command, out SlotCommand end) || end.Kind != CommandKind.TakeOver) return null;
         SlotState now = store.SlotAt(end.Slot);
         bool isOfStream = now is { Phase: SlotPhase.Importing, Transfer.NextChunk: not SlotTransfer.NoMoreChunks }
             && (now.Epoch, now.Transfer.Peer, now.Transfer.Stream) == (end.Epoch, end.Peer, end.Stream);

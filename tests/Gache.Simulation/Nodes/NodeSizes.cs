@@ -32,8 +32,15 @@ internal static class NodeSizes
     };
 
     /// <summary>The limits of slot moves. A slot takes several chunks to move, and several steps to delete.</summary>
-    public static MoveOptions Moves { get; } =
-        new() { SlotsAtOnce = 3, ChunkBytes = 64, RecordsASlice = 2, LongCall = TimeSpan.FromSeconds(20) };
+    public static MoveOptions Moves { get; } = new()
+    {
+        ConvoysAtOnce = 3,
+        ConvoySlots = 3,
+        BundleBytes = 6 << 10,
+        ChunkBytes = 64,
+        RecordsASlice = 2,
+        LongCall = TimeSpan.FromSeconds(20),
+    };
 
     /// <summary>The limits of the replica.</summary>
     public static ReplicaOptions Replica { get; } = new()

@@ -1,3 +1,9 @@
+using System.Text;
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Links;
+using Gache.Store.Slots;
+
 namespace Gache.Simulation.Redis;
 
 /// <summary>Clients move amounts between accounts. Their sum must be 0 in every atomic read.</summary>
@@ -54,9 +60,24 @@ internal sealed class Transfers : IRedisWorkload
         {
             // Nobody writes any more, so the reads need not be atomic.
             if (!Check(bank, await connection.SendAsync(ReadOf(bank)).ConfigureAwait(false))) return false;
+            if (IsRemembered(bank)) continue;
+
+            // A crash may have taken the links of earlier commands. Those of this read must reach the log, from any member.
+            await connection.ExecAsync(ReadOf(bank)).ConfigureAwait(false);
+            return false;
         }
 
         return true;
+    }
+
+    /// <summary>Returns false if a shard of level 5 serves all accounts of a bank, and its log does not link their slots.</summary>
+    private bool IsRemembered(string[] bank)
+    {
+        int[] slots = [.. bank.Select(static key => Slot.Of(Encoding.UTF8.GetBytes(key))).Distinct()];
+        KeyValueStore? store = redis.World.Shards.Select(static shard => shard.Leader?.Run?.Store)
+            .FirstOrDefault(one => one is { FeatureLevel: >= FeatureLevels.Fifth } && slots.All(one.IsServed));
+        LinkSet? links = store?.Links.All(store.StoreTimeMilliseconds);
+        return links is null || (!store!.Links.AreWaiting && slots.Skip(1).All(slot => links.Has(LinkKind.Required, slots[0], slot)));
     }
 
     private static string ReadOf(string[] bank) => $"MGET {string.Join(' ', bank)}";

@@ -31,12 +31,9 @@ internal sealed class SlotEchoes(World world, SeededRandom random)
     public void See(SimulatedShard shard, in Entry entry)
     {
         // Skip the operator's commands, because an operator may request the same move twice.
-        if (entry.Kind != EntryKind.Command
-            || entry.Payload.Span[0] is < (byte)CommandKind.BeginImport or > (byte)CommandKind.Release or (byte)CommandKind.Keep)
-        {
-            return;
-        }
-
+        if (entry.Kind != EntryKind.Command) return;
+        var kind = (CommandKind)BundleCommand.CommandsOf(entry.Payload)[0].Span[0];
+        if (kind is < CommandKind.BeginImport or > CommandKind.Release or CommandKind.Keep) return;
         if (!heard.TryGetValue(shard, out Queue<byte[]>? kept)) heard.Add(shard, kept = new Queue<byte[]>());
         kept.Enqueue(entry.Payload.ToArray());
         if (kept.Count > MostKept) kept.Dequeue();

@@ -17,6 +17,7 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
     /// <returns>The exit code.</returns>
     public async Task<int> CarryOutAsync(ClusterClient client, Plan plan, bool isDryRun, bool isAgreed)
     {
+        foreach (string line in plan.Findings) terminal.Output.WriteLine(Printable.Line(line));
         if (plan.IsRefused) return terminal.Refuse(ToolExitCode.Failed, plan.Words);
         if (plan.Intention is not { } intention)
         {

@@ -9,6 +9,9 @@ namespace Gache.Cli.Operate.Act;
 /// <param name="IsRefused">True if it refuses.</param>
 internal sealed record Plan(Intention? Intention, string Words, bool IsRefused)
 {
+    /// <summary>Lines that explain a refusal, or why there is nothing to do. They are shown before it.</summary>
+    public IReadOnlyList<string> Findings { get; init; } = [];
+
     public static implicit operator Plan(Intention intention) => new(intention, "", IsRefused: false);
 
     /// <summary>Creates a plan for a cluster that is already as requested.</summary>

@@ -114,7 +114,20 @@ internal sealed record MemberJson
 /// <param name="Moves">The current moves. The list may be incomplete.</param>
 /// <param name="Left">The number of all current moves.</param>
 /// <param name="CommandsAcrossSlots">For one shard: the commands on several slots that its leader has carried out.</param>
-internal sealed record MovesJson([property: JsonRequired] MoveJson[] Moves, [property: JsonRequired] int Left, long? CommandsAcrossSlots);
+internal sealed record MovesJson([property: JsonRequired] MoveJson[] Moves, [property: JsonRequired] int Left, long? CommandsAcrossSlots)
+{
+    /// <summary>The facts for a plan of moves, if they were asked for. Older versions do not report them.</summary>
+    public SlotReportJson? Report { get; init; }
+}
+
+/// <summary>The memory of a shard and of each of its slots, and the slots that its clients use together.</summary>
+internal sealed record SlotReportJson(
+    uint FeatureLevel, long StoreBytes, long MaxStoreBytes, bool Evicts,
+    [property: JsonRequired] long[] SlotBytes, [property: JsonRequired] GroupJson[] Groups);
+
+/// <summary>Slots that clients use together.</summary>
+internal sealed record GroupJson(
+    [property: JsonRequired] int[][] Slots, bool Required, bool Growing, string[]? Commands, string[]? Prefixes);
 
 /// <summary>A slot that is moving.</summary>
 internal sealed record MoveJson(int Slot, string From, string To, string State);

@@ -6,7 +6,14 @@ namespace Gache.Cli.Operate.Balance;
 /// <param name="Id">The id of the shard.</param>
 /// <param name="Weight">The shard's share relative to the others. 0 takes all its slots away.</param>
 /// <param name="Slots">The slots that it owns, in ascending order.</param>
-internal sealed record ShardLoad(string Id, int Weight, IReadOnlyList<int> Slots);
+internal sealed record ShardLoad(string Id, int Weight, IReadOnlyList<int> Slots)
+{
+    /// <summary>Those of its slots that must stay. A shard without weight has none.</summary>
+    public IReadOnlySet<int> Pinned { get; init; } = new HashSet<int>();
+
+    /// <summary>The limit of its memory in bytes; 0 if it is not known.</summary>
+    public long LimitBytes { get; init; }
+}
 
 /// <summary>Slots that move from one shard to another.</summary>
 internal sealed record PlannedMove(string From, string To, IReadOnlyList<int> Slots);
@@ -18,17 +25,30 @@ internal static class RebalancePlanner
     /// <summary>Returns how many slots each shard should have, in the given order. The sum is the number of slots that the shards own now.</summary>
     /// <remarks>
     /// Each share is rounded down or up. Shards that own more than the lower number are rounded up first, because only that saves a move. So the
-    /// number of moves is as small as possible.
+    /// number of moves is as small as possible. A shard keeps at least its pinned slots, and the others share the rest.
     /// </remarks>
     public static int[] Shares(IReadOnlyList<ShardLoad> shards)
     {
+        int[] shares = new int[shards.Count];
+        List<int> open = [.. Enumerable.Range(0, shards.Count)];
         long total = shards.Sum(shard => (long)shard.Slots.Count);
+        while (true)
+        {
+            foreach ((int i, int share) in open.Zip(SharesOf(total, [.. open.Select(i => shards[i])]))) shares[i] = share;
+            if (open.FindIndex(i => shards[i].Pinned.Count > shares[i]) is not (>= 0 and var at)) return shares;
+            total -= shares[open[at]] = shards[open[at]].Pinned.Count;
+            open.RemoveAt(at);
+        }
+    }
+
+    private static int[] SharesOf(long total, ShardLoad[] shards)
+    {
         long weights = shards.Sum(shard => (long)shard.Weight);
         if (weights == 0) throw new ArgumentException("at least one shard must have a weight", nameof(shards));
 
         int[] shares = [.. shards.Select(shard => (int)(total * shard.Weight / weights))];
         int extras = (int)(total - shares.Sum(share => (long)share));
-        IEnumerable<int> rounded = Enumerable.Range(0, shards.Count)
+        IEnumerable<int> rounded = Enumerable.Range(0, shards.Length)
             .Where(i => Remainder(i) > 0)
             .OrderByDescending(i => shards[i].Slots.Count > shares[i])
             .ThenByDescending(Remainder)
@@ -58,7 +78,8 @@ internal static class RebalancePlanner
             {
                 while (below[taker] == 0) taker++; // one exists: together the shards own as many slots as they should have
                 int count = Math.Min(above, below[taker]);
-                transfers.Add(new PlannedMove(shards[giver].Id, shards[taker].Id, Take(owners, giver, taker, count)));
+                int[] slots = Take(owners, giver, taker, count, shards[giver].Pinned);
+                transfers.Add(new PlannedMove(shards[giver].Id, shards[taker].Id, slots));
                 above -= count;
                 below[taker] -= count;
             }
@@ -80,7 +101,8 @@ internal static class RebalancePlanner
         foreach (int taker in Enumerable.Range(0, shards.Count).OrderBy(i => shards[i].Slots.Count == 0 ? SlotRanges.Count : shards[i].Slots.Average()))
         {
             int[] range = owned[next..(next += shares[taker])];
-            transfers.AddRange(range.Where(slot => owners[slot] != taker).GroupBy(slot => owners[slot])
+            transfers.AddRange(range.Where(slot => owners[slot] != taker && !shards[owners[slot]].Pinned.Contains(slot))
+                .GroupBy(slot => owners[slot])
                 .Select(group => new PlannedMove(shards[group.Key].Id, shards[taker].Id, [.. group])));
         }
 
@@ -90,7 +112,8 @@ internal static class RebalancePlanner
     /// <summary>Returns the number of ranges in which the shards own slots.</summary>
     public static int RangesOf(IEnumerable<ShardLoad> shards) => shards.Sum(shard => SlotRanges.Pairs(shard.Slots).Length);
 
-    private static int[] OwnersOf(IReadOnlyList<ShardLoad> shards)
+    /// <summary>Returns the index of each slot's shard, or -1.</summary>
+    public static int[] OwnersOf(IReadOnlyList<ShardLoad> shards)
     {
         int[] owners = new int[SlotRanges.Count];
         Array.Fill(owners, -1);
@@ -103,10 +126,10 @@ internal static class RebalancePlanner
     }
 
     /// <summary>Picks slots of the giver and assigns them to the taker. Returns them in ascending order.</summary>
-    private static int[] Take(int[] owners, int giver, int taker, int count)
+    private static int[] Take(int[] owners, int giver, int taker, int count, IReadOnlySet<int> pinned)
     {
         List<int> taken = [];
-        int[][] ranges = SlotRanges.Pairs(Enumerable.Range(0, owners.Length).Where(slot => owners[slot] == giver));
+        int[][] ranges = SlotRanges.Pairs(Enumerable.Range(0, owners.Length).Where(slot => owners[slot] == giver && !pinned.Contains(slot)));
         foreach (int[] range in ranges.OrderByDescending(Joins).ThenBy(LengthOf))
         {
             if (LengthOf(range) <= count - taken.Count) Give(range[0], LengthOf(range));

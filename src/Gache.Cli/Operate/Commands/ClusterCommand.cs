@@ -79,6 +79,9 @@ internal sealed class ClusterCommand
     /// <summary>The terminal for answers.</summary>
     public Terminal Terminal => terminal;
 
+    /// <summary>The clock for waits.</summary>
+    public TimeProvider Clock => clock;
+
     /// <summary>Returns the current moves, or null if the node has no such page and so no moves.</summary>
     public static async Task<MovesJson?> MovesAsync(ClusterClient client)
     {

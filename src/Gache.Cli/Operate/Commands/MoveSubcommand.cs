@@ -19,16 +19,19 @@ internal static class MoveSubcommand
         var to = new Option<string?>("--to") { HelpName = "SHARD", Description = "The shard that gets the slots" };
         var abort = new Option<bool>("--abort") { Description = "Stops the moves of these slots. Slots that already have their new owner stay with it" };
         var dropCopy = new Option<string?>("--drop-copy") { HelpName = "SHARD", Description = "Deletes the copies of these slots that this shard kept because their new owner was recovered from an older folder; /readyz says so if there are any" };
+        Option<bool> split = SplitOption();
         Command word = common.Acting(
             "move", "Moves slots to another shard. Clients can use the slots meanwhile",
             async (parse, client, view) => parse.GetValue(abort) ? Abort(parse.GetRequiredValue(slots))
                 : parse.GetValue(dropCopy) is { } keeper ? DropCopies(view, parse.GetRequiredValue(slots), keeper)
-                : await WarnAsync(client, view, Move(view, parse.GetRequiredValue(slots), parse.GetValue(to)!)).ConfigureAwait(false),
-            slots, to, abort, dropCopy);
+                : await MoveAsync(client, view, parse.GetRequiredValue(slots), parse.GetValue(to)!, parse.GetValue(split))
+                    .ConfigureAwait(false),
+            slots, to, split, abort, dropCopy);
         word.Validators.Add(result =>
         {
             int given = (result.GetResult(to) is not null ? 1 : 0) + (result.GetValue(abort) ? 1 : 0) + (result.GetResult(dropCopy) is not null ? 1 : 0);
             if (given != 1) result.AddError("give one of --to SHARD, --abort and --drop-copy SHARD");
+            else if (result.GetValue(split) && result.GetResult(to) is null) result.AddError("--split goes only with --to SHARD");
         });
         return word;
     }
@@ -72,22 +75,38 @@ internal static class MoveSubcommand
         Goal = transfers.SelectMany(transfer => transfer.Slots.Select(slot => (slot, transfer.To))).ToDictionary(pair => pair.slot, pair => pair.To),
     };
 
-    /// <summary>Adds a warning for each shard whose clients use several slots in one command, if the plan moves its slots.</summary>
-    public static async Task<Plan> WarnAsync(ClusterClient client, ClusterView view, Plan plan)
+    /// <summary>Adds what the moves do to the shards' memory and to linked slots. Refuses moves that do not fit.</summary>
+    public static Plan Review(ClusterView view, SlotSurvey survey, Plan plan)
     {
         if (plan.Intention is not { } intention) return plan;
-        IEnumerable<ShardJson> givers = view.Shards.Where(
-            shard => shard.Leader.Length > 0 && ClusterView.SlotsOf(shard).Any(intention.Goal.ContainsKey));
-        string?[] warnings = await Task.WhenAll(givers.Select(shard => WarningAsync(client, shard))).ConfigureAwait(false);
-        return intention with { Does = [.. intention.Does, .. warnings.OfType<string>()] };
+        ShardMemory[] memory = ShardMemory.Of(view, intention.Goal, survey);
+        string[] lines = [.. memory.SelectMany(shard => shard.Lines()), .. LinkText.OfMoved(view, intention.Goal, survey)];
+        return Array.Find(memory, shard => shard.Overflows) is { } full
+            ? Plan.Refused(full.WhyNot()) with { Findings = lines }
+            : intention with { Does = [.. intention.Does, .. lines] };
     }
 
-    private static async Task<string?> WarningAsync(ClusterClient client, ShardJson giver)
+    /// <summary>Creates the option that lets a plan part linked slots.</summary>
+    public static Option<bool> SplitOption() =>
+        new("--split") { Description = "Also parts slots that clients have used in one command. Such commands then fail" };
+
+    private static async Task<Plan> MoveAsync(ClusterClient client, ClusterView view, IReadOnlyList<int> named, string to, bool splits)
     {
-        Reply reply = await client.GetAsync($"/cluster/moves?shard={giver.Shard}", CancellationToken.None).ConfigureAwait(false);
-        if (!reply.IsSuccess || reply.Read(Wire.Default.MovesJson)?.CommandsAcrossSlots is not (> 0 and var count)) return null;
-        return $"WARNING: clients of shard {ClusterView.Short(giver.Shard)} use keys of several slots in one command ({count} so far). "
-            + "Such commands FAIL while their keys are in different shards. Keys with the same {tag} always stay together";
+        Plan asNamed = Move(view, named, to);
+        if (asNamed.Intention is not { Goal: var goal }) return asNamed;
+        SlotSurvey survey = await SlotSurvey.TakeAsync(client, view).ConfigureAwait(false);
+
+        // A growing group would take the whole shard along.
+        ShardJson?[] owners = view.Owners();
+        int[] linked =
+        [
+            .. survey.Required.Where(group => !splits && !group.IsGrowing).SelectMany(group => group.Slots.GroupBy(slot => owners[slot]))
+                .Where(part => part.Any(goal.ContainsKey)).SelectMany(part => part).Except(named).Order(),
+        ];
+        if (linked.Length == 0) return Review(view, survey, asNamed);
+        Intention all = Move(view, [.. named.Concat(linked).Order()], to).Intention!;
+        string note = $"also moves slots {SlotRanges.Text(linked, 8)}, which clients use together with yours; --split moves only yours";
+        return Review(view, survey, all with { Does = [note, .. all.Does] });
     }
 
     private static Plan Abort(IReadOnlyList<int> slots) => new Intention

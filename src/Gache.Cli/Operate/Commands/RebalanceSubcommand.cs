@@ -13,6 +13,10 @@ internal static class RebalanceSubcommand
     private const int MaxWeight = 1_000;
     private const int MaxRanges = 8;
     private const int RangesOfScattered = 8; // ranges per shard, on average
+    private const int UnevenPercent = 30; // between the fullest and the emptiest shard
+
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     public static Command Create(ClusterCommand common)
     {
@@ -29,22 +33,69 @@ internal static class RebalanceSubcommand
         });
         var tidy = new Option<bool>("--tidy") { Description = "Gives each shard its share in one range of slots, even if that takes many moves" };
         var keepLeaders = new Option<bool>("--keep-leaders") { Description = "Does not spread the leaders over the hosts" };
-        return common.Acting(
+        var by = new Option<string?>("--by")
+        {
+            HelpName = "slots|memory",
+            Description = "What to spread evenly: the number of slots, which is the default, or the used part of each shard's memory",
+        };
+        Option<bool> split = MoveSubcommand.SplitOption();
+        Command command = common.Acting(
             "rebalance",
             "Spreads the slots evenly over the shards, with as few moves as possible, and the leaders over the hosts. "
             + "The cluster does not remember weights",
             async (parse, client, view) =>
             {
+                (view, SlotSurvey survey) = await AwaitWholeAsync(client, view, common.Clock).ConfigureAwait(false);
+                if (survey.Failure is { } failure) return Plan.Refused($"a shard does not say which slots may move: {failure.Words}");
                 int moving = (await ClusterCommand.MovesAsync(client).ConfigureAwait(false))?.Left ?? 0;
-                Plan plan = Rebalance(view, moving, parse.GetValue(drain) ?? [], parse.GetValue(weight) ?? [], parse.GetValue(tidy));
-                plan = await MoveSubcommand.WarnAsync(client, view, plan).ConfigureAwait(false);
+                SpreadGoal goal = parse.GetValue(tidy) ? SpreadGoal.Ranges : GoalOf(parse.GetValue(by))!.Value;
+                string[] drained = parse.GetValue(drain) ?? [], weighted = parse.GetValue(weight) ?? [];
+                Plan plan = Rebalance(view, survey, moving, drained, weighted, goal, parse.GetValue(split));
+                plan = MoveSubcommand.Review(view, survey, plan);
                 return parse.GetValue(keepLeaders) ? plan : await LeaderSpread.AddAsync(client, view, plan).ConfigureAwait(false);
             },
-            drain, weight, tidy, keepLeaders);
+            by, drain, weight, tidy, split, keepLeaders);
+        command.Validators.Add(result =>
+        {
+            SpreadGoal? goal = GoalOf(result.GetResult(by)?.Tokens is [.., var token] ? token.Value : null);
+            if (goal is null) result.AddError("--by is slots or memory");
+            else if (goal == SpreadGoal.Memory && result.GetResult(tidy) is { Implicit: false })
+                result.AddError("--tidy counts slots, so it does not go with --by memory");
+        });
+        return command;
     }
 
+    private static SpreadGoal? GoalOf(string? text) => text?.Trim().ToUpperInvariant() switch
+    {
+        null or "SLOTS" => SpreadGoal.Slots,
+        "MEMORY" => SpreadGoal.Memory,
+        _ => null,
+    };
+
+    /// <summary>Waits until all slots have an owner and all shards report. A node that has just started knows only a part.</summary>
+    private static async Task<(ClusterView, SlotSurvey)> AwaitWholeAsync(ClusterClient client, ClusterView view, TimeProvider clock)
+    {
+        long began = clock.GetTimestamp();
+        while (true)
+        {
+            bool isLate = clock.GetElapsedTime(began) >= MaxWait;
+            if (isLate || IsWhole(view))
+            {
+                SlotSurvey survey = await SlotSurvey.TakeAsync(client, view).ConfigureAwait(false);
+                if (isLate || survey.Failure is null) return (view, survey);
+            }
+
+            await Task.Delay(PollInterval, clock).ConfigureAwait(false);
+            Reply reply = await client.GetAsync("/cluster", CancellationToken.None).ConfigureAwait(false);
+            if (reply.IsSuccess && reply.Read(Wire.Default.ShardJsonArray) is { } shards) view = new ClusterView(shards);
+        }
+    }
+
+    private static bool IsWhole(ClusterView view) => !view.Owners().Contains(null) && view.Shards.All(shard => shard.Leader.Length > 0);
+
     /// <summary>Returns the plan that gives each shard its share.</summary>
-    private static Plan Rebalance(ClusterView view, int onTheirWay, string[] drained, string[] weighted, bool tidies)
+    private static Plan Rebalance(
+        ClusterView view, SlotSurvey survey, int onTheirWay, string[] drained, string[] weighted, SpreadGoal goal, bool splits)
     {
         // A shard without a leader neither gives nor receives slots. Moves planned for it would wait, perhaps forever.
         ShardJson[] leaderless = [.. view.Shards.Where(shard => shard.Leader.Length == 0)];
@@ -64,25 +115,47 @@ internal static class RebalanceSubcommand
             weights[shard.Shard] = 0;
         }
 
-        ShardLoad[] loads = [.. view.Shards.Except(leaderless).Select(shard => new ShardLoad(shard.Shard, weights[shard.Shard], ClusterView.SlotsOf(shard)))];
+        ShardLoad[] loads =
+        [
+            .. view.Shards.Except(leaderless).Select(shard => new ShardLoad(shard.Shard, weights[shard.Shard], ClusterView.SlotsOf(shard))
+            {
+                LimitBytes = survey.ReportOf(shard.Shard)?.MaxStoreBytes ?? 0,
+            }),
+        ];
         if (loads.All(load => load.Weight == 0)) return Plan.Refused($"no shard would be left to own the slots{(leaderless.Length > 0 ? $"; {WordsOfLeaderless(leaderless)}" : "")}");
 
-        IReadOnlyList<PlannedMove> transfers = tidies ? RebalancePlanner.Tidy(loads) : RebalancePlanner.Plan(loads);
+        if (goal == SpreadGoal.Memory && Array.Find(loads, load => load.LimitBytes == 0) is { } silent)
+            return Plan.Refused($"shard {ClusterView.Short(silent.Id)} does not report the memory of its slots: upgrade all nodes first");
+
+        SlotSpread spread = SlotSpread.Plan(loads, splits ? [] : survey.Required, goal, survey.BytesOf);
+        IReadOnlyList<PlannedMove> transfers = spread.Moves;
+        string[] linked = [.. LinkText.OfLeft(spread, survey)];
+        if (transfers.Count == 0 && spread.Stuck.Count > 0)
+        {
+            const string Words = "nothing was moved, because commands on several slots would fail: give their keys a {tag}, or add --split";
+            return Plan.Refused(Words) with { Findings = linked };
+        }
+
         int[] holes = [.. view.Owners().Index().Where(slot => slot.Item is null).Select(slot => slot.Index)];
         string unowned = string.Create(
             CultureInfo.InvariantCulture, $"slots {SlotRanges.Text(holes, MaxRanges)} ({holes.Length}) have no owner and cannot be moved: start a new shard with them (--cluster-slot)");
-        string? scattered = tidies ? null : WordsOfScattered(loads);
+        string? scattered = goal != SpreadGoal.Slots ? null : WordsOfScattered(loads);
         if (transfers.Count == 0)
         {
             string even = holes.Length == 0
-                ? "every shard has its share: there is nothing to move"
+                ? $"every shard has its share{(goal == SpreadGoal.Memory ? " of the memory, as far as whole slots allow" : "")}: "
+                    + "there is nothing to move"
                 : $"every shard has its share of the slots that are owned: there is nothing to move; {unowned}";
             if (leaderless.Length > 0) even = $"{WordsOfLeaderless(leaderless)}; apart from that, {even}";
             if (onTheirWay > 0) even = $"{even}; {WordsOfMoves(onTheirWay)}";
-            return Plan.Nothing(scattered is null ? even : $"{even}; {scattered}");
+            if (goal != SpreadGoal.Memory && IsMemoryUneven(loads, survey)) even = $"{even}; memory is uneven, so try --by memory";
+            if (scattered is not null) even = $"{even}; {scattered}";
+
+            // The missing part of the cluster may need moves, so a script must not take this for success.
+            return (IsWhole(view) ? Plan.Nothing(even) : Plan.Refused(even)) with { Findings = linked };
         }
 
-        int[] shares = RebalancePlanner.Shares(loads);
+        int[] shares = [.. loads.Select(load => load.Slots.Count + transfers.Sum(move => GainOf(load.Id, move)))];
         IEnumerable<string> before = loads.Select((load, i) =>
             string.Create(CultureInfo.InvariantCulture, $"shard {ClusterView.Short(load.Id)} has {load.Slots.Count} slots and will have {shares[i]}"));
         if (weighted.Length + drained.Length > 0) before = before.Append("--weight and --drain count this time only: the next rebalance without them spreads the slots evenly again");
@@ -90,7 +163,17 @@ internal static class RebalanceSubcommand
         if (onTheirWay > 0) before = before.Append(WordsOfMoves(onTheirWay));
         if (holes.Length > 0) before = before.Append(unowned);
         if (scattered is not null) before = before.Append(scattered);
-        return MoveSubcommand.Carry(view, [.. transfers], before);
+        return MoveSubcommand.Carry(view, [.. transfers], before.Concat(linked));
+    }
+
+    private static int GainOf(string shard, PlannedMove move) =>
+        move.To == shard ? move.Slots.Count : move.From == shard ? -move.Slots.Count : 0;
+
+    private static bool IsMemoryUneven(ShardLoad[] loads, SlotSurvey survey)
+    {
+        IEnumerable<SlotReportJson> reports = loads.Select(load => survey.ReportOf(load.Id)).OfType<SlotReportJson>();
+        long[] percents = [.. reports.Select(report => ShardMemory.PercentOf(report.StoreBytes, report))];
+        return percents.Length > 0 && percents.Max() - percents.Min() >= UnevenPercent;
     }
 
     private static string WordsOfMoves(int count) => string.Create(

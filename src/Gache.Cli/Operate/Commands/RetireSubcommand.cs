@@ -16,14 +16,15 @@ internal static class RetireSubcommand
     public static Command Create(ClusterCommand common)
     {
         var shard = new Argument<string>("SHARD") { Description = "The shard to retire. Give its whole id if it is not listed any more" };
+        Option<bool> split = MoveSubcommand.SplitOption();
         return common.Acting(
             "retire",
             "Takes a shard out of the cluster.\nIt moves all slots to the other shards. Then stop the shard's nodes, and type it again.",
-            (parse, client, view) => PlanAsync(client, view, parse.GetRequiredValue(shard)),
-            shard);
+            (parse, client, view) => PlanAsync(client, view, parse.GetRequiredValue(shard), parse.GetValue(split)),
+            shard, split);
     }
 
-    private static async Task<Plan> PlanAsync(ClusterClient client, ClusterView view, string name)
+    private static async Task<Plan> PlanAsync(ClusterClient client, ClusterView view, string name, bool splits)
     {
         if (view.Find(name, out ShardJson shard) is { } unknown)
         {
@@ -44,7 +45,7 @@ internal static class RetireSubcommand
         }
 
         var retirement = new Retirement(shard.Shard, NextSteps(shard, takers[0]));
-        if (shard.Leader.Length > 0) return await EmptyAsync(client, view, shard, takers, retirement).ConfigureAwait(false);
+        if (shard.Leader.Length > 0) return await EmptyAsync(client, view, shard, takers, retirement, splits).ConfigureAwait(false);
         if (shard.Slots.Length > 0)
         {
             return Plan.Refused($"shard {ClusterView.Name(shard)} has no leader now, so its slots cannot leave it: start its nodes. "
@@ -69,7 +70,7 @@ internal static class RetireSubcommand
 
     /// <summary>Returns the plan for a shard that has a leader: its slots leave, or it waits for those that are leaving.</summary>
     private static async Task<Plan> EmptyAsync(
-        ClusterClient client, ClusterView view, ShardJson shard, ShardJson[] takers, Retirement retirement)
+        ClusterClient client, ClusterView view, ShardJson shard, ShardJson[] takers, Retirement retirement, bool splits)
     {
         string name = ClusterView.Short(shard.Shard);
         (MovesJson? moves, Reply reply) = await RetireProgress.MovesOfAsync(client, shard.Shard, default).ConfigureAwait(false);
@@ -87,15 +88,24 @@ internal static class RetireSubcommand
         }
 
         if (shard.Slots.Length == 0) return StillRunning(retirement);
+        SlotSurvey survey = await SlotSurvey.TakeAsync(client, view).ConfigureAwait(false);
         ShardLoad[] loads =
         [
             new(shard.Shard, 0, ClusterView.SlotsOf(shard)),
-            .. takers.Select(taker => new ShardLoad(taker.Shard, 1, ClusterView.SlotsOf(taker))),
+            .. takers.Select(taker => new ShardLoad(taker.Shard, 1, ClusterView.SlotsOf(taker))
+            {
+                Pinned = ClusterView.SlotsOf(taker).ToHashSet(), LimitBytes = survey.ReportOf(taker.Shard)?.MaxStoreBytes ?? 0,
+            }),
         ];
-        PlannedMove[] transfers = [.. RebalancePlanner.Plan(loads).Where(transfer => transfer.From == shard.Shard)];
         string summary = $"empties shard {name}; users and stored scripts move with their slots. Its nodes must run until that is done";
-        Intention intention = MoveSubcommand.Carry(view, transfers, [summary]) with { Retirement = retirement };
-        return await MoveSubcommand.WarnAsync(client, view, intention).ConfigureAwait(false);
+        Plan even = PlanBy(SpreadGoal.Slots);
+        return even.IsRefused && loads.Skip(1).All(load => load.LimitBytes > 0) ? PlanBy(SpreadGoal.Memory) : even;
+
+        Plan PlanBy(SpreadGoal goal)
+        {
+            IReadOnlyList<PlannedMove> planned = SlotSpread.Plan(loads, splits ? [] : survey.Required, goal, survey.BytesOf).Moves;
+            return MoveSubcommand.Review(view, survey, MoveSubcommand.Carry(view, planned, [summary]) with { Retirement = retirement });
+        }
     }
 
     /// <summary>Returns the plan for a shard without slots whose nodes have stopped.</summary>

@@ -43,6 +43,7 @@ internal static class PeerFrame
         LostDataNotice = 4,
         SpeedTest = 5,
         KeysRead = 6,
+        SlotsLinked = 7,
     }
 
     /// <summary>Returns the number of bytes that <see cref="Write"/> will write for this message.</summary>
@@ -57,6 +58,7 @@ internal static class PeerFrame
             LostDataNotice notice => LostDataNoticeBody.SizeOf(notice),
             SpeedTestMessage test => SpeedTestBody.SizeOf(test),
             KeysRead read => read.Hashes.Count * sizeof(uint),
+            SlotsLinked linked => sizeof(uint) + linked.Command.Length,
             _ => throw new InvariantBrokenException($"{message.GetType()} has no frame"),
         };
         Invariant.Holds(size <= MaxLength, $"a frame of {size} bytes would exceed {MaxLength}");
@@ -92,6 +94,10 @@ internal static class PeerFrame
             case KeysRead read:
                 Begin(writer, FrameType.KeysRead);
                 foreach (uint hash in read.Hashes) writer.WriteUInt32(hash);
+                break;
+            case SlotsLinked linked:
+                Begin(writer, FrameType.SlotsLinked);
+                writer.WriteBlob(linked.Command.Span);
                 break;
             default:
                 throw new InvariantBrokenException($"{message.GetType()} has no frame");
@@ -133,7 +139,7 @@ internal static class PeerFrame
             return PeerFrameRead.Bad;
         }
 
-        if (type > (byte)FrameType.KeysRead)
+        if (type > (byte)FrameType.SlotsLinked)
         {
             fault = $"a frame has the unknown type {type}";
             return PeerFrameRead.Bad;
@@ -160,6 +166,7 @@ internal static class PeerFrame
             case FrameType.LostDataNotice: isWhole = LostDataNoticeBody.TryRead(ref reader, from, to, out message); break;
             case FrameType.SpeedTest: isWhole = SpeedTestBody.TryRead(ref reader, to, out message); break;
             case FrameType.KeysRead: message = new KeysRead { To = to, Hashes = ReadHashes(ref reader) }; break;
+            case FrameType.SlotsLinked: message = new SlotsLinked { To = to, Command = reader.ReadBlob().ToArray() }; break;
         }
 
         if (isWhole && reader.IsValid && reader.Remaining == 0) return message is null ? PeerFrameRead.KeepAlive : PeerFrameRead.Message;

@@ -381,7 +381,7 @@ internal static class Operations
             QueryParameters.OfMoves,
             [new(200, "the moves, as the leader of each shard knows them", new Content(
                 Json, "the moves", OperatorForms.Moves, OperatorForms.Importing, OperatorForms.Left, OperatorForms.CommandsAcrossSlots,
-                OperatorForms.Unreachable)), Elsewhere],
+                OperatorForms.Unreachable, SlotReportText.Report)), Elsewhere],
             [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, NoLeader, NoQuorum, ShuttingDown, QueueTimeout, Overloaded, RoutingLoop], "ADDRESS/cluster/moves"),
         new("POST", "/cluster/members", Rights.Operate, Cluster, "Add a member to a shard, or remove one")
         {

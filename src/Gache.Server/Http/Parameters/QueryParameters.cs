@@ -156,6 +156,18 @@ internal static class QueryParameters
 
     public static readonly Parameter MovesOf = new("shard", Place.Query, "string", "the id of a shard: lists what its own log says") { Pattern = IdPattern, Example = ExampleShard };
 
+    public static readonly Parameter Report = new(
+        "report", Place.Query, "boolean", "of one shard: the memory of each slot, and the slots that clients use together")
+    {
+        Example = True,
+    };
+
+    public static readonly Parameter ReportedPrefixes = new(
+        "prefixes", Place.Query, "boolean", "true: the report also says how their keys begin; needs the right to read all keys")
+    {
+        Example = True,
+    };
+
     public static readonly Parameter ShownBy = new("node", Place.Query, "string", "the API address of another node: answers what that node shows") { Example = "127.0.0.1:8002" };
 
     private static readonly Parameter[] OfKeyRead = [Level, MinRevision, WaitForChange, Format, ItemLimit, ItemCursor, Database];
@@ -176,7 +188,7 @@ internal static class QueryParameters
     public static IReadOnlyList<Parameter> OfBackup { get; } = [BackedUpSlots, BackedUpShard, MinIndex, HoldMoves, ShownBy];
 
     /// <summary>The parameters of <c>/cluster/moves</c>.</summary>
-    public static IReadOnlyList<Parameter> OfMoves { get; } = [MovesOf];
+    public static IReadOnlyList<Parameter> OfMoves { get; } = [MovesOf, Report, ReportedPrefixes];
 
     /// <summary>The parameters of <c>/top</c>.</summary>
     public static IReadOnlyList<Parameter> OfTop { get; } =

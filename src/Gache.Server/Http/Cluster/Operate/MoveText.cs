@@ -35,12 +35,13 @@ internal static class MoveText
     });
 
     /// <summary>Writes the moves of one shard, for the node that collects those of all shards.</summary>
-    public static byte[] OfShard(MoveList list) => OperatorText.Write(json =>
+    public static byte[] OfShard(MoveList list, SlotReport? report = null, bool showsPrefixes = false) => OperatorText.Write(json =>
     {
         WriteMoves(json, OperatorForms.Moves.Name, list.Leaving);
         WriteMoves(json, OperatorForms.Importing.Name, list.Importing);
         json.WriteNumber(OperatorForms.Left.Name, list.Left);
         json.WriteNumber(OperatorForms.CommandsAcrossSlots.Name, list.CommandsAcrossSlots);
+        if (report is not null) SlotReportText.Write(json, report, showsPrefixes);
     });
 
     /// <summary>Reads what <see cref="OfShard"/> wrote. Returns null for anything else.</summary>

@@ -1,3 +1,4 @@
+using Gache.Node.Access;
 using Gache.Node.Operate;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
@@ -10,33 +11,42 @@ namespace Gache.Server.Http.Cluster.Operate;
 
 /// <summary>
 /// <c>GET /cluster/moves</c>: lists the slots that are between two shards, as each shard's leader reports them. <c>?shard=</c> asks for one
-/// shard only.
+/// shard only, and <c>?report=true</c> adds the facts that a plan of moves needs.
 /// </summary>
 internal sealed class MovesPage(OperatorForwarding forwarding, Router router)
 {
     private const string Path = "/cluster/moves";
 
     /// <summary>Answers the request.</summary>
-    public Task AnswerAsync(HttpContext context, Permit permit, IShard shard, ReadOnlySpan<char> query)
+    public Task AnswerAsync(HttpContext context, Grant grant, Permit permit, IShard shard, ReadOnlySpan<char> query)
     {
         if (Page.RefuseUnlessRead(context) is { } refused) return refused;
         ShardId? one = null;
+        (bool reports, bool showsPrefixes) = (false, false);
         var parameters = new QueryReader(query, HttpMethods.Get, Path, QueryParameters.OfMoves);
         while (parameters.Read())
         {
-            if (ShardId.TryParse(parameters.Text.ToString(), out ShardId named)) one = named;
+            if (parameters.Parameter == QueryParameters.Report) reports = parameters.IsTrue;
+            else if (parameters.Parameter == QueryParameters.ReportedPrefixes) showsPrefixes = parameters.IsTrue;
+            else if (ShardId.TryParse(parameters.Text.ToString(), out ShardId named)) one = named;
             else parameters.Refuse(
                 ProblemTable.ParameterUnknown, "shard must be a shard's id, 32 hexadecimal digits; GET /cluster lists the shards");
         }
 
         if (parameters.Wrong is { } wrong) return ProblemAnswer.SendAsync(context, wrong, parameters.Detail);
-        if (one is { } asked) return OfOneAsync(context, permit, shard, asked, isInner: true);
+        if (showsPrefixes && grant.ForAll(Rights.Read, []) is null)
+            return ProblemAnswer.SendAsync(context, ProblemTable.Forbidden, "prefixes=true needs the right to read all keys: --read ''");
+
+        if (one is not null || reports || showsPrefixes)
+            return OfOneAsync(context, permit, shard, one ?? shard.Status.Shard, isInner: true, reports || showsPrefixes, showsPrefixes);
+
         return router.Cluster is null
             ? OfOneAsync(context, permit, shard, shard.Status.Shard, isInner: false)
             : OfAllAsync(context, permit, shard);
     }
 
-    private async Task OfOneAsync(HttpContext context, Permit permit, IShard own, ShardId shard, bool isInner)
+    private async Task OfOneAsync(
+        HttpContext context, Permit permit, IShard own, ShardId shard, bool isInner, bool reports = false, bool showsPrefixes = false)
     {
         LeaderPlace place = router.LeaderOf(own, shard);
         if (!place.IsHere)
@@ -46,11 +56,14 @@ internal sealed class MovesPage(OperatorForwarding forwarding, Router router)
         }
 
         (MoveList? list, Declined? declined) = await ShardMoves.ListAsync(permit, own).ConfigureAwait(false);
-        await (list is not null
+        SlotReport? report = null;
+        if (reports && declined is null) (report, declined) = await ShardMoves.ReportAsync(permit, own).ConfigureAwait(false);
+        await (declined is null
             ? Page.SendAsync(
                 context, Headers.Json,
-                isInner ? MoveText.OfShard(list) : MoveText.List(list.Leaving.Concat(list.Importing), list.Left + list.Importing.Count, []))
-            : declined!.SendAsync(context)).ConfigureAwait(false);
+                isInner ? MoveText.OfShard(list!, report, showsPrefixes)
+                    : MoveText.List(list!.Leaving.Concat(list.Importing), list.Left + list.Importing.Count, []))
+            : declined.SendAsync(context)).ConfigureAwait(false);
     }
 
     private async Task OfAllAsync(HttpContext context, Permit permit, IShard own)

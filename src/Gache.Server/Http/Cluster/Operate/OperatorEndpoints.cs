@@ -1,3 +1,4 @@
+using Gache.Node.Access;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Replication.Node;
@@ -18,10 +19,11 @@ internal sealed class OperatorEndpoints(OperatorForwarding forwarding, Router ro
     private readonly MaintenanceEndpoint maintenance = new(forwarding);
 
     /// <summary>Answers the request.</summary>
-    public Task AnswerAsync(HttpContext context, Permit permit, IShard? shard, ReadOnlySpan<char> path, ReadOnlySpan<char> query)
+    public Task AnswerAsync(
+        HttpContext context, Grant grant, Permit permit, IShard? shard, ReadOnlySpan<char> path, ReadOnlySpan<char> query)
     {
         if (shard is null) return ProblemAnswer.SendAsync(context, ProblemTable.NotServing, "the node is starting");
-        if (path is "/cluster/moves") return moves.AnswerAsync(context, permit, shard, query);
+        if (path is "/cluster/moves") return moves.AnswerAsync(context, grant, permit, shard, query);
         if (!query.IsEmpty) return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, $"{path} takes a JSON body and no parameters");
         if (path is "/cluster/move") return move.AnswerAsync(context, permit, shard);
         if (context.Request.Method != HttpMethods.Post)

@@ -1,0 +1,91 @@
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.View;
+using Gache.Store.Commands;
+
+namespace Gache.Cli.Operate.Balance;
+
+/// <summary>Tells an operator what a plan means for commands on several slots.</summary>
+internal static class LinkText
+{
+    private const int MaxNamed = 8;
+    private const int MaxRanges = 4;
+
+    /// <summary>Returns the lines about the linked slots that a rebalance leaves where they are.</summary>
+    public static IEnumerable<string> OfLeft(SlotSpread spread, SlotSurvey survey)
+    {
+        if (spread.Left.Count == 0) yield break;
+        yield return $"leaves {Describe(spread.Left, survey)}";
+        foreach (string shard in spread.Stuck)
+            yield return $"WARNING: too little is left to move, so shard {ClusterView.Short(shard)} keeps all its slots";
+
+        yield return $"{Cure(spread.Left)}. --split moves these slots all the same, and such commands then FAIL";
+    }
+
+    /// <summary>Returns the warnings about the linked slots that a plan moves.</summary>
+    /// <param name="view">The cluster before the moves.</param>
+    /// <param name="goal">The target shard of each slot that moves.</param>
+    /// <param name="survey">The links.</param>
+    public static IEnumerable<string> OfMoved(ClusterView view, IReadOnlyDictionary<int, string> goal, SlotSurvey survey)
+    {
+        ShardJson?[] owners = view.Owners();
+        ShardJson[] givers = [.. goal.Keys.Select(slot => owners[slot]).OfType<ShardJson>().Distinct()];
+        HashSet<string?> divided = [.. givers.Where(giver => EndApart(ClusterView.SlotsOf(giver))).Select(giver => giver.Shard)];
+        SlotGroup[] parted = [.. survey.Required.Where(IsParted)];
+        SlotGroup[] whole = [.. survey.Required.Where(group => !IsParted(group) && PartsOf(group).Any(part => part.Any(goal.ContainsKey)))];
+        if (parted.Length > 0) yield return $"WARNING: this parts {Describe(parted, survey)}. Such commands FAIL from then on";
+        if (whole.Length > 0)
+        {
+            yield return $"WARNING: this moves {Describe(whole, survey)}. Slots that belong together go to one shard, "
+                + "but one by one: such commands FAIL until all have arrived, so stop their clients first";
+        }
+
+        if (parted.Length + whole.Length > 0) yield return Cure([.. parted, .. whole]);
+        if (survey.Atomic.Where(IsParted).ToArray() is { Length: > 0 } sets)
+        {
+            yield return $"WARNING: MSETs lose their atomicity, because this parts {Describe(sets, survey)}. "
+                + "They go on working, atomic for each shard. Keys with the same {tag} always stay together";
+        }
+
+        foreach (string line in givers.Select(giver => OfUnknown(giver.Shard, survey)).OfType<string>()) yield return line;
+
+        IEnumerable<IGrouping<string?, int>> PartsOf(SlotGroup group) =>
+            group.Slots.GroupBy(slot => owners[slot]?.Shard).Where(part => part.Count() > 1);
+
+        bool IsParted(SlotGroup group) => PartsOf(group).Any(part => group.IsGrowing ? divided.Contains(part.Key) : EndApart(part));
+
+        bool EndApart(IEnumerable<int> slots) => slots.Select(slot => goal.GetValueOrDefault(slot)).Distinct().Count() > 1;
+    }
+
+    /// <summary>Returns a warning if a shard cannot tell all its links; otherwise null.</summary>
+    private static string? OfUnknown(string shard, SlotSurvey survey) => survey.ReportOf(shard) switch
+    {
+        { FeatureLevel: >= FeatureLevels.Fifth } => null,
+        { } => $"WARNING: of the slots that clients use together, shard {ClusterView.Short(shard)} knows only those that its leader has "
+            + "seen since its start. It remembers them for a month after gache cluster upgrade",
+        null when survey.CommandsAcrossSlotsOf(shard) is > 0 and var count =>
+            $"WARNING: clients of shard {ClusterView.Short(shard)} use keys of several slots in one command ({count} so far). "
+            + "Such commands FAIL while their keys are in different shards. Keys with the same {tag} always stay together",
+        null => null,
+    };
+
+    private static string Describe(IReadOnlyList<SlotGroup> groups, SlotSurvey survey)
+    {
+        int[] slots = [.. groups.SelectMany(group => group.Slots).Order()];
+        SlotGroup[] largest = [.. groups.OrderByDescending(group => group.Slots.Length)];
+        string prefixes = survey.HidesPrefixes ? "shown only to a user who may read all keys"
+            : List(largest.SelectMany(group => group.Prefixes).Select(prefix => $"\"{prefix}\""));
+        return $"{slots.Length} slots whose keys clients have used in one command in the last month ({SlotRanges.Text(slots, MaxRanges)}; "
+            + $"commands: {List(largest.SelectMany(group => group.Commands))}; key prefixes: {prefixes})";
+    }
+
+    private static string Cure(IReadOnlyList<SlotGroup> groups) =>
+        (groups.Any(group => group.IsGrowing) ? "the names of these keys keep changing, so the next one may be in any slot. " : "")
+        + "The cure: give the keys of one command the same {tag}, as in {jobs}:waiting and {jobs}:17. "
+        + "Job queues have a setting for such a prefix. New names without a tag are not protected";
+
+    private static string List(IEnumerable<string> names) => names.Distinct().ToArray() switch
+    {
+        [] => "not recorded",
+        var all => string.Join(", ", all.Take(MaxNamed)) + (all.Length > MaxNamed ? " and more" : ""),
+    };
+}

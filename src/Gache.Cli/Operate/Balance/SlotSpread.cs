@@ -1,0 +1,106 @@
+using Gache.Cli.Operate.View;
+
+namespace Gache.Cli.Operate.Balance;
+
+/// <summary>What a <see cref="SlotSpread"/> makes even.</summary>
+internal enum SpreadGoal
+{
+    /// <summary>The number of slots, with the fewest moves.</summary>
+    Slots,
+
+    /// <summary>The number of slots, in one range for each shard.</summary>
+    Ranges,
+
+    /// <summary>The use of memory.</summary>
+    Memory,
+}
+
+/// <summary>Moves that give the shards their shares and part no linked slots.</summary>
+/// <param name="Moves">The moves.</param>
+/// <param name="Stuck">The shards that should give slots and give none, because too many of them are linked.</param>
+/// <param name="Left">The groups that stay in shards that should give slots.</param>
+internal sealed record SlotSpread(IReadOnlyList<PlannedMove> Moves, IReadOnlyList<string> Stuck, IReadOnlyList<SlotGroup> Left)
+{
+    /// <summary>Plans the moves. Linked slots stay where they are. Those of a shard without weight go to one other shard.</summary>
+    /// <param name="shards">The shards.</param>
+    /// <param name="groups">The linked slots.</param>
+    /// <param name="goal">What to make even.</param>
+    /// <param name="bytesOf">Returns the memory of a slot.</param>
+    public static SlotSpread Plan(
+        IReadOnlyList<ShardLoad> shards, IReadOnlyList<SlotGroup> groups, SpreadGoal goal, Func<int, long> bytesOf)
+    {
+        IReadOnlyList<PlannedMove> ideal = PlanOf(shards);
+        if (groups.Count == 0) return new SlotSpread(ideal, [], []);
+        Func<int, long> sizeOf = goal == SpreadGoal.Memory ? bytesOf : static _ => 1;
+        int[] before = RebalancePlanner.OwnersOf(shards), owners = [.. before];
+        long[] shares = goal == SpreadGoal.Memory ? MemoryPlanner.Shares(shards, bytesOf)
+            : [.. RebalancePlanner.Shares(shards).Select(static share => (long)share)];
+        PlaceDrained(shards, groups, owners, shares, sizeOf);
+
+        HashSet<int> pinned = [.. Enumerable.Range(0, owners.Length).Where(slot => owners[slot] != before[slot])];
+        foreach (SlotGroup group in groups)
+            pinned.UnionWith(group.Slots.GroupBy(slot => owners[slot]).Where(part => part.Count() > 1).SelectMany(part => part));
+
+        // The next key of a growing group may be in any slot of its shard.
+        HashSet<int> closed = [.. groups.Where(group => group.IsGrowing).SelectMany(group => group.Slots).Select(slot => owners[slot])];
+        int[] stuck = [.. Enumerable.Range(0, shards.Count).Where(i => shards[i].Weight > 0 && IsStuck(i))];
+        closed.UnionWith(stuck);
+        foreach (PlannedMove move in PlanOf(Pinned()))
+        {
+            int taker = shards.Select(shard => shard.Id).ToList().IndexOf(move.To);
+            foreach (int slot in move.Slots) owners[slot] = taker;
+        }
+
+        HashSet<string> givers = [.. ideal.Select(move => move.From)];
+        return new SlotSpread(
+            [
+                .. Enumerable.Range(0, owners.Length).Where(slot => owners[slot] != before[slot])
+                    .GroupBy(slot => (From: before[slot], To: owners[slot]))
+                    .Select(part => new PlannedMove(shards[part.Key.From].Id, shards[part.Key.To].Id, [.. part])),
+            ],
+            [.. stuck.Select(i => shards[i].Id)],
+            [.. groups.Where(group => group.Slots.Any(slot => pinned.Contains(slot) && StaysInGiver(slot)))]);
+
+        IReadOnlyList<PlannedMove> PlanOf(IReadOnlyList<ShardLoad> loads) => goal switch
+        {
+            SpreadGoal.Memory => MemoryPlanner.Plan(loads, bytesOf),
+            SpreadGoal.Ranges => RebalancePlanner.Tidy(loads),
+            _ => RebalancePlanner.Plan(loads),
+        };
+
+        ShardLoad[] Pinned() => [.. shards.Select((shard, i) =>
+        {
+            int[] slots = [.. Enumerable.Range(0, SlotRanges.Count).Where(slot => owners[slot] == i)];
+            HashSet<int> stay = [.. slots.Where(slot => closed.Contains(i) || pinned.Contains(slot) || shard.Pinned.Contains(slot))];
+            return shard with { Slots = slots, Pinned = stay };
+        })];
+
+        // A shard is stuck if it lacks free slots for half of what it should give. To leave only some linked slots is no failure.
+        bool IsStuck(int i)
+        {
+            long wanted = ideal.Where(move => move.From == shards[i].Id).Sum(move => move.Slots.Sum(sizeOf));
+            return 2 * shards[i].Slots.Where(slot => !closed.Contains(i) && !pinned.Contains(slot)).Sum(sizeOf) < wanted;
+        }
+
+        bool StaysInGiver(int slot) => before[slot] >= 0 && owners[slot] == before[slot] && givers.Contains(shards[before[slot]].Id);
+    }
+
+    /// <summary>Gives each group's slots in drained shards to one shard: that of its other slots, or the one that lacks most.</summary>
+    private static void PlaceDrained(
+        IReadOnlyList<ShardLoad> shards, IReadOnlyList<SlotGroup> groups, int[] owners, long[] shares, Func<int, long> sizeOf)
+    {
+        long[] lacks = [.. shards.Select((shard, i) => shares[i] - shard.Slots.Sum(sizeOf))];
+        int[] takers = [.. Enumerable.Range(0, shards.Count).Where(i => shards[i].Weight > 0)];
+        foreach (SlotGroup group in groups.OrderByDescending(group => group.IsGrowing).ThenByDescending(group => group.Slots.Sum(sizeOf)))
+        {
+            int[] leaving = [.. group.Slots.Where(IsDrained)];
+            if (leaving.Length == 0) continue;
+            if (group.IsGrowing) leaving = [.. leaving.Select(slot => owners[slot]).Distinct().SelectMany(i => shards[i].Slots)];
+            int taker = takers.MaxBy(i => (group.Slots.Count(slot => owners[slot] == i), lacks[i]));
+            foreach (int slot in leaving) owners[slot] = taker;
+            lacks[taker] -= leaving.Sum(sizeOf);
+        }
+
+        bool IsDrained(int slot) => owners[slot] >= 0 && shards[owners[slot]].Weight == 0;
+    }
+}

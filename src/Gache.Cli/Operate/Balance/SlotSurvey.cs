@@ -1,0 +1,96 @@
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.View;
+using Gache.Store.Links;
+
+namespace Gache.Cli.Operate.Balance;
+
+/// <summary>Slots that clients have used together.</summary>
+/// <param name="Slots">The slots, in ascending order.</param>
+/// <param name="IsGrowing">True if the names of their keys keep changing, so that the next one may be in any slot of the shard.</param>
+/// <param name="Commands">Some of their commands.</param>
+/// <param name="Prefixes">The beginnings of some of their keys.</param>
+internal sealed record SlotGroup(int[] Slots, bool IsGrowing, string[] Commands, string[] Prefixes);
+
+/// <summary>The memory and the links of the slots, as the leaders of all shards report them.</summary>
+internal sealed class SlotSurvey
+{
+    private readonly long[] slotBytes = new long[SlotRanges.Count];
+    private readonly Dictionary<string, (Reply Reply, MovesJson? Moves)> answers;
+
+    private SlotSurvey(ClusterView view, Dictionary<string, (Reply Reply, MovesJson? Moves)> answers)
+    {
+        this.answers = answers;
+        foreach (ShardJson shard in view.Shards)
+        {
+            if (ReportOf(shard.Shard) is not { } report) continue;
+            foreach (int slot in SlotRanges.Slots(shard.Slots)) slotBytes[slot] = report.SlotBytes.ElementAtOrDefault(slot);
+        }
+
+        // A shard remembers links after their slots have left it, so the groups of all shards count.
+        GroupJson[] groups = [.. view.Shards.SelectMany(shard => ReportOf(shard.Shard)?.Groups ?? [])];
+        (Required, Atomic) = (Merge(groups.Where(group => group.Required)), Merge(groups.Where(group => !group.Required)));
+    }
+
+    /// <summary>The groups whose commands fail across shards.</summary>
+    public IReadOnlyList<SlotGroup> Required { get; }
+
+    /// <summary>The groups of <c>MSET</c>s, which are atomic only within a shard.</summary>
+    public IReadOnlyList<SlotGroup> Atomic { get; }
+
+    /// <summary>True if the user may not see the prefixes of keys.</summary>
+    public bool HidesPrefixes { get; private init; }
+
+    /// <summary>The reply of a leader that cannot answer at the moment; null if there is none.</summary>
+    public Reply? Failure => answers.Values.Select(answer => answer.Reply).FirstOrDefault(reply => reply.IsForNow);
+
+    /// <summary>Asks the shards that have a leader.</summary>
+    public static async Task<SlotSurvey> TakeAsync(ClusterClient client, ClusterView view)
+    {
+        string[] shards = [.. view.Shards.Where(shard => shard.Leader.Length > 0).Select(shard => shard.Shard)];
+        Dictionary<string, (Reply, MovesJson?)> answers = [];
+        bool hidesPrefixes = false;
+        foreach (string shard in shards)
+        {
+            Reply reply = await AskAsync(shard, "&report=true&prefixes=true").ConfigureAwait(false);
+            hidesPrefixes |= reply.Status == 403;
+            if (reply.Status == 403) reply = await AskAsync(shard, "&report=true").ConfigureAwait(false);
+            if (reply.Status is 400 or 404) reply = await AskAsync(shard, "").ConfigureAwait(false); // an earlier version
+            answers[shard] = (reply, reply.IsSuccess ? reply.Read(Wire.Default.MovesJson) : null);
+        }
+
+        return new SlotSurvey(view, answers) { HidesPrefixes = hidesPrefixes };
+
+        Task<Reply> AskAsync(string shard, string more) => client.GetAsync($"/cluster/moves?shard={shard}{more}", CancellationToken.None);
+    }
+
+    /// <summary>Returns the report of a shard; null if it has no leader, does not answer, or runs an earlier version.</summary>
+    public SlotReportJson? ReportOf(string shard) => answers.GetValueOrDefault(shard).Moves?.Report;
+
+    /// <summary>Returns how many commands on several slots a shard's leader has counted. Earlier versions tell no more.</summary>
+    public long CommandsAcrossSlotsOf(string shard) => answers.GetValueOrDefault(shard).Moves?.CommandsAcrossSlots ?? 0;
+
+    /// <summary>Returns the memory of a slot in bytes; 0 if its owner has no report.</summary>
+    public long BytesOf(int slot) => slotBytes[slot];
+
+    private static SlotGroup[] Merge(IEnumerable<GroupJson> reported)
+    {
+        var merged = new SlotGroups();
+        List<(int First, GroupJson Group)> parts = [];
+        foreach (GroupJson group in reported)
+        {
+            int[] slots = [.. SlotRanges.Slots(group.Slots)];
+            foreach (int slot in slots) merged.Unite(slots[0], slot);
+            if (slots.Length > 0) parts.Add((slots[0], group));
+        }
+
+        ILookup<int, GroupJson> byRoot = parts.ToLookup(part => merged.RootOf(part.First), part => part.Group);
+        return
+        [
+            .. merged.Groups().Select(slots => new SlotGroup(
+                slots,
+                byRoot[slots[0]].Any(part => part.Growing),
+                [.. byRoot[slots[0]].SelectMany(part => part.Commands ?? [])],
+                [.. byRoot[slots[0]].SelectMany(part => part.Prefixes ?? [])])),
+        ];
+    }
+}

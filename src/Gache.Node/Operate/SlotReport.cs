@@ -1,0 +1,48 @@
+using Gache.Store;
+using Gache.Store.Links;
+using Gache.Store.Slots;
+
+namespace Gache.Node.Operate;
+
+/// <summary>The facts about a shard's slots that a plan of moves needs.</summary>
+/// <param name="FeatureLevel">The shard's level. Below the fifth, its leader knows only the links that it has seen itself.</param>
+/// <param name="StoreBytes">The memory that the store uses.</param>
+/// <param name="MaxStoreBytes">Its limit.</param>
+/// <param name="Evicts">True if the shard evicts keys when memory is short.</param>
+/// <param name="SlotBytes">The part of that memory that each slot takes.</param>
+/// <param name="Links">The slots that clients have used together.</param>
+internal sealed record SlotReport(uint FeatureLevel, long StoreBytes, long MaxStoreBytes, bool Evicts, long[] SlotBytes, LinkSet Links)
+{
+    /// <summary>A group is growing if different commands have brought so many of its slots.</summary>
+    private const int GrowingSlots = 32;
+
+    /// <summary>Reads the facts from a store, at a store time.</summary>
+    public static SlotReport Of(KeyValueStore store, ulong time, long maxStoreBytes) => new(
+        store.FeatureLevel, store.Bytes - store.PreimageBytes, maxStoreBytes, store.Reads is not null, store.EstimateSlotBytes(),
+        store.Links.All(time));
+
+    /// <summary>Lists the groups of linked slots.</summary>
+    public IEnumerable<LinkedGroup> Groups()
+    {
+        var grown = new SlotSet();
+        foreach (int slot in Links.GroupsOf(LinkKind.Growth).SelectMany(static slots => slots)) grown.Add(slot);
+        foreach (LinkKind kind in (LinkKind[])[LinkKind.Required, LinkKind.Atomic])
+        {
+            foreach (int[] slots in Links.GroupsOf(kind))
+            {
+                bool isRequired = kind == LinkKind.Required;
+                IEnumerable<SlotLink> examples = Links.Examples.Where(link => link.Kind == kind && Links.Has(kind, link.Other, slots[0]));
+                yield return new LinkedGroup(
+                    slots, isRequired, isRequired && slots.Count(grown.Contains) >= GrowingSlots,
+                    [.. examples.Select(one => one.Example!)]);
+            }
+        }
+    }
+}
+
+/// <summary>Slots that clients have used together.</summary>
+/// <param name="Slots">The slots, in ascending order.</param>
+/// <param name="IsRequired">True if their commands fail across shards; false if they only lose their atomicity.</param>
+/// <param name="IsGrowing">True if the names of their keys keep changing, so that the next one may be in any slot.</param>
+/// <param name="Examples">Some of their commands and keys.</param>
+internal sealed record LinkedGroup(int[] Slots, bool IsRequired, bool IsGrowing, IReadOnlyList<LinkExample> Examples);

@@ -1,0 +1,72 @@
+using System.Text.Json;
+using Gache.Node.Json;
+using Gache.Node.Operate;
+using Gache.Server.Http.Parameters;
+using Gache.Store.Slots;
+
+namespace Gache.Server.Http.Cluster.Operate;
+
+/// <summary>Describes and writes the field <c>report</c> of <c>GET /cluster/moves</c>.</summary>
+internal static class SlotReportText
+{
+    private static readonly Field Level = new("featureLevel", "integer", "below 5 only the leader's own links since its start are known");
+    private static readonly Field StoreBytes = new("storeBytes", "integer", "the memory that the store uses");
+    private static readonly Field MaxStoreBytes = new("maxStoreBytes", "integer", "the limit of that memory");
+    private static readonly Field Evicts = new("evicts", "boolean", "true if the shard evicts keys when memory is short");
+    private static readonly Field SlotBytes = new("slotBytes", "array", "the memory of each of the 16,384 slots")
+    {
+        Item = new Field("", "integer", "an estimate in bytes"),
+    };
+
+    private static readonly Field Slots = OperatorForms.SlotsOf("its slots");
+    private static readonly Field Required = new("required", "boolean", "true: the commands fail across shards; false: they are MSETs");
+    private static readonly Field Growing = new("growing", "boolean", "true if new commands keep adding slots");
+    private static readonly Field Commands = new("commands", "array", "some of its commands") { Item = new Field("", "string", "a name") };
+    private static readonly Field Prefixes = new("prefixes", "array", "with prefixes=true: how some of its keys begin")
+    {
+        Item = new Field("", "string", "a prefix"),
+    };
+
+    private static readonly Field Groups = new("groups", "array", "the slots that clients have used together in the last month")
+    {
+        Item = new Field("", "object", "a group of slots") { Fields = [Slots, Required, Growing, Commands, Prefixes] },
+    };
+
+    /// <summary>The field.</summary>
+    public static Field Report { get; } = new("report", "object", "with report=true: the facts for a plan of moves")
+    {
+        Fields = [Level, StoreBytes, MaxStoreBytes, Evicts, SlotBytes, Groups],
+    };
+
+    /// <summary>Writes the field. Only a user who may read all keys gets their prefixes (P13).</summary>
+    public static void Write(Utf8JsonWriter json, SlotReport report, bool showsPrefixes)
+    {
+        json.WriteStartObject(Report.Name);
+        json.WriteNumber(Level.Name, report.FeatureLevel);
+        json.WriteNumber(StoreBytes.Name, report.StoreBytes);
+        json.WriteNumber(MaxStoreBytes.Name, report.MaxStoreBytes);
+        json.WriteBoolean(Evicts.Name, report.Evicts);
+        json.WriteStartArray(SlotBytes.Name);
+        foreach (long bytes in report.SlotBytes) json.WriteNumberValue(bytes);
+        json.WriteEndArray();
+        json.WriteStartArray(Groups.Name);
+        foreach (LinkedGroup group in report.Groups()) Write(json, group, showsPrefixes);
+        json.WriteEndArray();
+        json.WriteEndObject();
+    }
+
+    private static void Write(Utf8JsonWriter json, LinkedGroup group, bool showsPrefixes)
+    {
+        var slots = new SlotSet();
+        foreach (int slot in group.Slots) slots.Add(slot);
+        json.WriteStartObject();
+        json.WritePropertyName(Slots.Name);
+        ClusterPage.WriteSlots(json, slots.Ranges);
+        json.WriteBoolean(Required.Name, group.IsRequired);
+        if (group.IsGrowing) json.WriteBoolean(Growing.Name, true);
+        if (group.Examples.Count > 0) json.WriteStrings(Commands.Name, group.Examples.Select(static one => one.Command).Distinct());
+        IEnumerable<string> prefixes = group.Examples.SelectMany(static one => (string[])[one.FirstPrefix, one.OtherPrefix]);
+        if (group.Examples.Count > 0 && showsPrefixes) json.WriteStrings(Prefixes.Name, prefixes.Except([""]));
+        json.WriteEndObject();
+    }
+}

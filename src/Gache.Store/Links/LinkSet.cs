@@ -1,0 +1,68 @@
+using Gache.Primitives;
+
+namespace Gache.Store.Links;
+
+/// <summary>The groups that some links make, for each kind, and a few of these links as examples.</summary>
+public sealed class LinkSet
+{
+    private const int MaxExamples = 64;
+    private const int MaxExamplesOfCommand = 16;
+
+    private readonly SlotGroups?[] groups = new SlotGroups?[SlotLink.Kinds];
+    private readonly List<SlotLink> examples = [];
+
+    /// <summary>The first links with different examples.</summary>
+    public IReadOnlyList<SlotLink> Examples => examples;
+
+    /// <summary>Lists the groups of a kind, each in ascending order.</summary>
+    public IEnumerable<int[]> GroupsOf(LinkKind kind) => groups[(int)kind]?.Groups() ?? [];
+
+    /// <summary>Returns true if two slots are in one group of a kind.</summary>
+    public bool Has(LinkKind kind, int one, int other) => groups[(int)kind]?.AreUnited(one, other) is true;
+
+    /// <summary>Reads what <see cref="WriteTo"/> wrote. Returns null if it is invalid.</summary>
+    internal static LinkSet? ReadFrom(ref ByteReader reader)
+    {
+        var set = new LinkSet();
+        for (uint left = reader.ReadUInt32(); left > 0; left--)
+        {
+            if (SlotLink.ReadFrom(ref reader) is not { } link) return null;
+            set.Add(link);
+        }
+
+        return set;
+    }
+
+    /// <summary>Adds a link. Returns false if its slots were in one group already.</summary>
+    internal bool Add(in SlotLink link)
+    {
+        if (link.Example is not null && WouldKeep(link.Example)) examples.Add(link);
+        return (groups[(int)link.Kind] ??= new SlotGroups()).Unite(link.First, link.Other);
+    }
+
+    /// <summary>Lists links that make an equal set. Equal sets give equal lists (P5).</summary>
+    internal IEnumerable<SlotLink> Links() => examples.Concat(Enumerable.Range(0, SlotLink.Kinds)
+        .SelectMany(kind => (groups[kind]?.Members() ?? []).Select(one => new SlotLink((LinkKind)kind, one.Root, one.Slot))));
+
+    /// <summary>Lists the part of <see cref="Links"/> that belongs to one slot.</summary>
+    internal IEnumerable<SlotLink> LinksOf(int slot) => examples.Where(link => link.Other == slot).Concat(
+        Enumerable.Range(0, SlotLink.Kinds).Select(kind => new SlotLink((LinkKind)kind, groups[kind]?.RootOf(slot) ?? slot, slot))
+            .Where(static link => link.First != link.Other));
+
+    /// <summary>Writes the number of links (4 bytes), and the links.</summary>
+    internal void WriteTo(ByteWriter writer)
+    {
+        (int countAt, uint count) = (writer.Length, 0);
+        writer.WriteUInt32(0);
+        foreach (SlotLink link in Links())
+        {
+            link.WriteTo(writer);
+            count++;
+        }
+
+        writer.PatchUInt32(countAt, count);
+    }
+
+    private bool WouldKeep(LinkExample example) => examples.Count < MaxExamples && !examples.Exists(one => one.Example == example)
+        && examples.Count(one => one.Example!.Command == example.Command) < MaxExamplesOfCommand;
+}

@@ -1,0 +1,231 @@
+using System.Text.Json;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.View;
+using Xunit;
+using static Gache.Cli.Tests.Operate.CannedPages;
+
+namespace Gache.Cli.Tests.Operate;
+
+/// <summary>Checks what plans of moves make of linked slots and of memory.</summary>
+public sealed class PlanTests : IDisposable
+{
+    private const long MiB = 1 << 20;
+    private const string All = "[[0,16383]]", Lower = "[[0,8191]]", Upper = "[[8192,16383]]";
+
+    private readonly CannedNode node = new();
+
+    public void Dispose() => node.Dispose();
+
+    [Theory]
+    [InlineData]
+    [InlineData("--tidy")]
+    [InlineData("--by", "Memory")]
+    public async Task A_rebalance_leaves_linked_slots_and_says_why(params string[] more)
+    {
+        Cluster(new(A, All) { Groups = [Group("9000,16383")], BytesOf = static _ => 1_000 }, new(B, "[]"));
+
+        Said said = await PlanAsync(["rebalance", .. more]);
+
+        Assert.InRange(MovedTo(said, B).Length, 8_190, 8_192);
+        Assert.DoesNotContain(MovedTo(said, B), static slot => slot is 9_000 or 16_383);
+        AssertHas(said.Output, "leaves 2 slots", "commands: EVAL", "key prefixes: \"jobs:\"", "{tag}", "--split");
+    }
+
+    [Theory]
+    [InlineData("0-13000", false)]
+    [InlineData("0-40", true)]
+    public async Task Nothing_moves_if_too_little_is_left_unless_the_operator_splits(string slots, bool isGrowing)
+    {
+        Cluster(new(A, All) { Groups = [Group(slots) with { Growing = isGrowing }] }, new(B, "[]"));
+
+        Said said = await TypeAsync("rebalance", "--yes");
+        Said split = await PlanAsync("rebalance", "--split");
+
+        Assert.Equal((1, 0), (said.ExitCode, node.Changes.Count));
+        AssertHas(said.Output, "too little is left to move", "EVAL", "jobs:", "{tag}");
+        Assert.Equal(8_192, MovedTo(split, B).Length);
+        AssertHas(split.Output, "WARNING: this parts");
+    }
+
+    [Fact]
+    public async Task Other_shards_are_balanced_beside_one_that_cannot_give_slots()
+    {
+        Cluster(new(A, Lower) { Groups = [Group("0-40") with { Growing = true }] }, new(B, Upper), new(C, "[]"));
+
+        Said said = await PlanAsync("rebalance");
+
+        Assert.Equal(Enumerable.Range(12_288, 4_096), MovedTo(said, C));
+        AssertHas(said.Output, "shard aaaa0000 keeps all its slots");
+    }
+
+    [Theory]
+    [InlineData("retire", C)]
+    [InlineData("rebalance", "--drain", C)]
+    [InlineData("rebalance", "--drain", C, "--by", "memory")]
+    public async Task An_emptied_shard_sends_linked_slots_to_one_shard_and_warns(params string[] line)
+    {
+        Cluster(new(A, "[[0,4095]]"), new(B, "[[4096,8191]]"), new(C, Upper) { Groups = [Group("8192,16383")], BytesOf = static _ => 99 });
+
+        Said said = await PlanAsync(line);
+
+        Assert.Equal(Enumerable.Range(8_192, 8_192), MovedTo(said, A).Concat(MovedTo(said, B)).Order());
+        Assert.Equal(MovedTo(said, A).Contains(8_192), MovedTo(said, A).Contains(16_383));
+        Assert.InRange(MovedTo(said, A).Length, 4_000, 4_200);
+        AssertHas(said.Output, "WARNING: this moves 2 slots", "EVAL", "jobs:", "{tag}");
+    }
+
+    [Fact]
+    public async Task A_move_takes_linked_slots_along_unless_the_operator_splits()
+    {
+        Cluster(new(A, Lower) { Groups = [Group("5,700")] }, new(B, Upper));
+
+        Said whole = await PlanAsync("move", "5-6", "--to", B), split = await PlanAsync("move", "5-6", "--to", B, "--split");
+
+        Assert.Equal([5, 6, 700], MovedTo(whole, B));
+        AssertHas(whole.Output, "also moves slots 700", "WARNING: this moves");
+        Assert.Equal([5, 6], MovedTo(split, B));
+        AssertHas(split.Output, "WARNING: this parts");
+        Assert.DoesNotContain("WARNING", (await PlanAsync("move", "6", "--to", B)).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_plan_warns_of_MSETs_that_it_parts_and_of_a_shard_below_level_5()
+    {
+        Cluster(new(A, All) { Groups = [Group("5,16383") with { Required = false }], Level = 4 }, new(B, "[]"));
+
+        Said said = await PlanAsync("rebalance");
+
+        Assert.Equal(Enumerable.Range(8_192, 8_192), MovedTo(said, B));
+        AssertHas(said.Output, "MSETs lose their atomicity", "gache cluster upgrade");
+    }
+
+    [Theory]
+    [InlineData(6, 2)]
+    [InlineData(2, 1)]
+    [InlineData(1, 0)]
+    public async Task Large_slots_are_spread_by_memory_as_far_as_they_can_be(int tenants, int toEach)
+    {
+        Cluster(new(A, All) { BytesOf = slot => slot < tenants ? (10 * MiB) + slot : 0 }, new(B, "[]"), new(C, "[]"));
+
+        Said said = await PlanAsync("rebalance", "--by", "memory");
+
+        Assert.Equal(toEach, Math.Max(MovedTo(said, B).Length, MovedTo(said, C).Length));
+        Assert.Equal(tenants - Math.Max(1, toEach), MovedTo(said, B).Length + MovedTo(said, C).Length);
+    }
+
+    [Fact]
+    public async Task Small_slots_move_in_a_range_and_a_shard_with_more_memory_gets_more()
+    {
+        Cluster(new(A, All) { BytesOf = static slot => slot % 2 * 4_096 }, new(B, "[]") { LimitBytes = 300 * MiB });
+
+        Said said = await PlanAsync("rebalance", "--by", "memory");
+
+        Assert.Equal(Enumerable.Range(4_097, 12_287), MovedTo(said, B));
+        AssertHas(said.Output, "shard aaaa0000 uses 32 MiB (32 %) of 100 MiB, and will use 8 MiB (8 %)", "will use 24 MiB (8 %)");
+    }
+
+    [Theory]
+    [InlineData("retire", B)]
+    [InlineData("rebalance", "--drain", B)]
+    [InlineData("move", "8192-16383", "--to", A)]
+    public async Task Moves_that_do_not_fit_are_refused_unless_the_target_evicts(params string[] line)
+    {
+        Shard first = new(A, Lower) { BytesOf = static _ => 6_400 }, second = first with { Id = B, Slots = Upper };
+        Cluster(first, second);
+        Said said = await TypeAsync([.. line, "--yes"]);
+        Assert.Equal((1, 0), (said.ExitCode, node.Changes.Count));
+        AssertHas(said.Errors, "do not fit: shard aaaa0000 would use 100 MiB (100 %)");
+
+        Cluster(first with { Evicts = true }, second);
+        AssertHas((await PlanAsync(line)).Output, "will evict keys");
+    }
+
+    [Fact]
+    public async Task A_retired_shard_spares_one_that_is_nearly_full()
+    {
+        Cluster(
+            new(A, "[[0,99]]") { BytesOf = static _ => 850 << 10 }, new(B, "[[100,8191]]"), new(C, Upper) { BytesOf = static _ => 4_096 });
+
+        Assert.Equal(8_192, MovedTo(await PlanAsync("retire", C), B).Length);
+    }
+
+    [Fact]
+    public async Task A_rebalance_waits_for_a_whole_map_and_fails_without_one()
+    {
+        node.Answers("GET /cluster", 200, ClusterPage((A, "[]")), ClusterPage((A, "[]")), ClusterPage((A, All), (B, "[]")));
+        Assert.Equal(8_192, MovedTo(await PlanAsync("rebalance"), B).Length);
+
+        node.Answers("GET /cluster", 200, ClusterPage((A, "[]")));
+        Assert.Equal(1, (await TypeAsync("rebalance", "--yes")).ExitCode);
+    }
+
+    [Fact]
+    public async Task A_rebalance_does_not_go_on_without_the_links_of_a_shard()
+    {
+        Cluster(new(A, All), new(B, "[]"));
+        node.Answers($"GET /cluster/moves?shard={A}&report=true&prefixes=true", 503, "{}");
+
+        Assert.Equal((1, 0), ((await TypeAsync("rebalance", "--yes")).ExitCode, node.Changes.Count));
+    }
+
+    [Theory]
+    [InlineData("rebalance", "--by", "keys")]
+    [InlineData("rebalance", "--by", "memory", "--tidy")]
+    [InlineData("move", "1", "--abort", "--split")]
+    public async Task Options_without_effect_are_refused(params string[] line) => Assert.Equal(64, (await TypeAsync(line)).ExitCode);
+
+    private static GroupJson Group(string slots)
+    {
+        Assert.Null(SlotRanges.Parse(slots, out IReadOnlyList<int> all));
+        return new GroupJson(SlotRanges.Pairs(all), Required: true, Growing: false, ["EVAL"], ["jobs:"]);
+    }
+
+    private static void AssertHas(string text, params string[] parts) =>
+        Assert.All(parts, part => Assert.Contains(part, text, StringComparison.Ordinal));
+
+    private static int[] MovedTo(Said said, string shard) =>
+    [
+        .. said.Output.Split('\n').Where(static line => line.StartsWith("would send", StringComparison.Ordinal))
+            .Select(static line => JsonSerializer.Deserialize(line.Split('\'')[1], Wire.Default.MoveRequest)!)
+            .Where(move => move.To == shard).SelectMany(static move => SlotRanges.Slots(move.Slots)).Order(),
+    ];
+
+    private void Cluster(params Shard[] shards)
+    {
+        string page = ClusterPage([.. shards.Select(static shard => (shard.Id, shard.Slots))]);
+        ShardJson[] listed = JsonSerializer.Deserialize(page, Wire.Default.ShardJsonArray)!;
+        listed = [.. listed.Select(static (one, i) => one with { Founding = i == 0 })];
+        node.Answers("GET /cluster", 200, JsonSerializer.Serialize(listed, Wire.Default.ShardJsonArray));
+        foreach ((Shard shard, ShardJson json) in shards.Zip(listed))
+        {
+            long[] bytes = new long[SlotRanges.Count];
+            foreach (int slot in ClusterView.SlotsOf(json)) bytes[slot] = shard.BytesOf(slot);
+            var report = new SlotReportJson(shard.Level, bytes.Sum(), shard.LimitBytes, shard.Evicts, bytes, shard.Groups);
+            string answer = JsonSerializer.Serialize(new MovesJson([], 0, 0) { Report = report }, Wire.Default.MovesJson);
+            node.Answers($"GET /cluster/moves?shard={shard.Id}&report=true&prefixes=true", 200, answer)
+                .Answers($"GET /cluster/moves?shard={shard.Id}", 200, NoMoves);
+        }
+    }
+
+    private async Task<Said> PlanAsync(params string[] line)
+    {
+        Said said = await TypeAsync([.. line, "--dry-run"]);
+        Assert.True(said.ExitCode == 0, said.Errors);
+        return said;
+    }
+
+    private Task<Said> TypeAsync(params string[] line) => Words.TypeAsync(["cluster", .. line, "--at", node.At]);
+
+    private sealed record Shard(string Id, string Slots)
+    {
+        public GroupJson[] Groups { get; init; } = [];
+
+        public Func<int, long> BytesOf { get; init; } = static _ => 0;
+
+        public long LimitBytes { get; init; } = 100 * MiB;
+
+        public uint Level { get; init; } = 5;
+
+        public bool Evicts { get; init; }
+    }
+}

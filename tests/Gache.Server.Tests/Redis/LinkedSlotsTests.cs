@@ -1,0 +1,88 @@
+using System.Text.Json;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
+using Gache.Server.Tests.Access;
+using Xunit;
+
+namespace Gache.Server.Tests.Redis;
+
+/// <summary>Checks which commands link slots, and who may see the prefixes of their keys (P13).</summary>
+/// <remarks>The key <c>b</c> has slot 3300, <c>c</c> 7365, and <c>f</c> 3168.</remarks>
+public sealed class LinkedSlotsTests
+{
+    private const string Report = "/cluster/moves?report=true";
+
+    [Theory]
+    [InlineData("[[3300,3300],[7365,7365]] MULTI with INCR b c", "MULTI", "INCR b", "INCR c", "EXEC")]
+    [InlineData("[[3300,3300],[7365,7365]] MULTI with MGET b c", "MULTI", "MGET b c", "EXEC")]
+    [InlineData("[[3300,3300],[7365,7365]] MULTI with INCR b c", "WATCH c", "MULTI", "INCR b", "EXEC")]
+    [InlineData("[[3300,3300],[7365,7365]] SINTER b c", "SINTER b c")]
+    [InlineData("[[3300,3300],[7365,7365]] BLPOP b c", "RPUSH b 1", "BLPOP b c 1")]
+    [InlineData("[[3300,3300],[7365,7365]] EVAL b c", "EVAL return(1) 2 b c")]
+    [InlineData("[[3300,3300],[7365,7365]] EVAL b c", "EVAL return(redis.call(ARGV[1],ARGV[2])) 1 b GET c")]
+    [InlineData("[[0,0],[7365,7365]] EVAL c", "EVAL return(redis.call(ARGV[1],ARGV[2])) 0 GET c")]
+    [InlineData("", "MGET b c", "DEL b c", "EXISTS b c", "SET b 1", "SET c 1", "KEYS *")]
+    [InlineData("", "MULTI", "INCR {b}1", "INCR {b}2", "EXEC", "EVAL return(redis.call(ARGV[1],ARGV[2])) 1 b GET {b}3")]
+    public async Task A_command_links_its_slots_unless_it_works_across_shards(string groups, params string[] lines)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        foreach (string line in lines) Assert.DoesNotMatch("^-", await client.AskLineAsync(line));
+
+        Assert.Equal(groups, string.Join(';', (await GroupsAsync(node.Node)).Select(Describe)));
+
+        static string Describe(JsonElement group) => $"{group.GetProperty("slots")} " + string.Join(
+            ' ', group.GetProperty("commands").EnumerateArray().Concat(group.GetProperty("prefixes").EnumerateArray()));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_group_is_growing_only_if_many_commands_have_brought_its_slots(bool oneByOne)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        string[] jobs = [.. Enumerable.Range(0, 40).Select(static i => $"job:{i}")];
+
+        await client.AskLinesAsync(oneByOne ? [.. jobs.Select(static job => $"SUNION b {job}")] : [$"SUNION b {string.Join(' ', jobs)}"]);
+
+        Assert.Equal(oneByOne, Assert.Single(await GroupsAsync(node.Node)).TryGetProperty("growing", out _));
+    }
+
+    [Fact]
+    public async Task Only_a_user_who_may_read_all_keys_sees_prefixes()
+    {
+        await using TestNode node = await SecuredNode.StartRealAsync(
+            ("ann", new AccessUser { Roles = Rights.Admin }), ("bob", new AccessUser { Roles = Rights.Observe, Read = ["x"u8.ToArray()] }));
+        const string Txn = """{"then":[{"op":"add","key":"secret:1","value":1},{"op":"add","key":"secret:2","value":1}]}""";
+        (string ann, string bob) = (SecuredNode.LoginOf("ann"), SecuredNode.LoginOf("bob"));
+        Assert.Equal(200, (await node.AskAsync("POST", "/txn", ann, Txn)).Status);
+
+        RawAnswer hidden = await node.AskAsync("GET", Report, bob);
+
+        Assert.Contains("POST /txn", hidden.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", hidden.Text, StringComparison.Ordinal);
+        Assert.Equal(403, (await node.AskAsync("GET", $"{Report}&prefixes=true", bob)).Status);
+        Assert.Contains("\"secret:\"", (await node.AskAsync("GET", $"{Report}&prefixes=true", ann)).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_move_through_another_shard_takes_linked_slots_along()
+    {
+        await using var group = new ServerGroup();
+        await group.StartTwoShardsAsync("--redis-mode", "standalone");
+        using RespClient client = await group.ConnectAsync(0);
+        await client.AskLinesAsync("SET a 1", "RENAME a d"); // both in the second shard
+
+        string said = await group.MoveAsync("15495", to: 0);
+
+        Assert.Contains("commands: RENAME; key prefixes: \"a\", \"d\"", said, StringComparison.Ordinal);
+        Assert.Equal("OK", await client.AskLineAsync("RENAME d a"));
+    }
+
+    private static async Task<JsonElement[]> GroupsAsync(TestNode node)
+    {
+        using var json = JsonDocument.Parse((await node.AskAsync("GET", $"{Report}&prefixes=true")).Body);
+        return [.. json.RootElement.GetProperty("report").GetProperty("groups").Clone().EnumerateArray()];
+    }
+}
