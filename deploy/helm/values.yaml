@@ -3,7 +3,9 @@ image: gache:0.3.0
 # Names of Secrets.
 imagePullSecrets: []
 
-# 3 or 5. One of three may fail, and two of five.
+# You can raise it while the cluster runs. Then give the new shards their slots: see README.md.
+shards: 1
+# The pods of each shard: 3 or 5. One of three may fail, and two of five.
 voters: 3
 # A pod waits until a host without another one is free. Turn this off only for a trial.
 onePerHost: true

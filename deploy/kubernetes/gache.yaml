@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 8e4609513b3938ab
+# Written by ./render from ../helm. Checksum: 70c2859c9b479b24
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 9de65b25de9eee02
+# Written by ./render from ../helm. Checksum: 3b93cb610aca648f
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

@@ -95,6 +95,9 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     /// <summary>The nodes that gossip knows.</summary>
     public GossipView View => view;
 
+    /// <summary>Cluster addresses at which there may be nodes that gossip has lost. Any thread may set them.</summary>
+    public IReadOnlyList<string> Hints { get; set; } = [];
+
     /// <summary>Where the slots are, as far as is known.</summary>
     public SlotMap Map => map;
 
@@ -315,7 +318,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         {
             if (status.Node != gossipsAs) BeginAnew(status);
             toRead = own.Publish(status, gossip);
-            if (HasPassed(RedialEveryTicks)) gossip.Seek(UnknownMembers(status));
+            if (HasPassed(RedialEveryTicks)) gossip.Seek([.. UnknownMembers(status), .. Hints]);
             gossip.Tick();
             TakeWhatWoke();
         }

@@ -4,6 +4,7 @@ using Gache.Cluster.Gossip.Records;
 using Gache.Cluster.Moves;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Transport;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Cluster;
@@ -66,8 +67,11 @@ public sealed record ClusterNodeOptions
     /// <summary>True if the node was started to belong to no shard, and only to forward requests.</summary>
     public bool RoutesOnly { get; init; }
 
-    /// <summary>How the node treats its clients.</summary>
-    public NodeTraits Traits { get; init; }
+    /// <summary>Returns how the node treats its clients.</summary>
+    public Func<NodeTraits> Traits { get; init; } = static () => NodeTraits.None;
+
+    /// <summary>Returns the node's values of the options that belong to the cluster.</summary>
+    public Func<SharedOptions> Options { get; init; } = static () => SharedOptions.None;
 
     /// <summary>Ends the node, because it must not join the cluster that it has found. It gets the reason, and must not block.</summary>
     public Action<string> Refuse { get; init; } = static _ => { };

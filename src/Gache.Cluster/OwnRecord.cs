@@ -47,7 +47,8 @@ internal sealed class OwnRecord(ClusterNodeOptions options, Lock gate, Action ch
         Replica? toRead = mayTellSlots && !IsReadingSlots && (own!.SlotsVersion != readVersion || IsNewLeader(status)) ? own : null;
         if (toRead is not null) IsReadingSlots = true;
         IReadOnlyList<ShardId> succeeds = options.Succeeds();
-        if (ReferenceEquals(status, publishedStatus) && succeeds.SequenceEqual(publishedSucceeds)) return toRead;
+        bool isPublished = ReferenceEquals(status, publishedStatus) && gossip.Own.Options == options.Options();
+        if (isPublished && succeeds.SequenceEqual(publishedSucceeds)) return toRead;
         (publishedStatus, publishedSucceeds) = (status, succeeds);
         if (!mayTellSlots) (slots, isFoundingShard, readVersion) = ([], false, -1);
         gossip.Update(Describe(status));
@@ -72,11 +73,12 @@ internal sealed class OwnRecord(ClusterNodeOptions options, Lock gate, Action ch
         Succeeds = status.Shard.IsNone ? [] : options.Succeeds(), // what this node's last shard had replaced says nothing about the next one
         Revisions = Math.Min(status.Revision / RecoveryRaise.RevisionsASecond, GossipLimits.MaxRevisions),
         FeatureLevel = status.FeatureLevel,
-        Traits = options.Traits | (status.Own is { IsSpare: true } ? NodeTraits.IsSpare : NodeTraits.None),
+        Traits = options.Traits() | (status.Own is { IsSpare: true } ? NodeTraits.IsSpare : NodeTraits.None),
         Zone = status.Own?.Zone ?? "",
         Members = status.Members.Count <= GossipLimits.MaxMembers ? [.. status.Members.Select(static member => member.Node)] : [],
         Size = byte.CreateSaturating(status.Size),
         FailuresTolerated = status.Role == ReplicaRole.Leader ? (byte)Math.Min(status.FailuresTolerated, sbyte.MaxValue) : null,
+        Options = options.Options(),
     };
 
     /// <summary>Reads the slots that the shard has. Any thread may call this, without the lock.</summary>

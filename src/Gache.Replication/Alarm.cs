@@ -145,7 +145,7 @@ public enum AlarmCode
     /// <summary>The stored rights were signed with another key, and do not count.</summary>
     RightsForeign,
 
-    /// <summary>Another member has another value of an option that must be equal.</summary>
+    /// <summary>Another node has another value of an option that must be equal.</summary>
     OptionsDiffer,
 
     /// <summary>Some nodes of the cluster demand a password, and others serve all keys without one.</summary>

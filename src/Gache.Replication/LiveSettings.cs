@@ -3,15 +3,27 @@ using Gache.Store.Settings;
 namespace Gache.Replication;
 
 /// <summary>The settings in force at one node: its options, and over them what it knows of the cluster's. Any thread may use it.</summary>
-/// <param name="options">The values of the node's options.</param>
-public sealed class LiveSettings(SettingValues options)
+/// <param name="given">The values of the node's options, with the defaults for those that it was not given.</param>
+public sealed class LiveSettings(SettingValues given)
 {
     private readonly Lock gate = new();
-    private readonly SettingValues options = options;
-    private volatile SettingValues values = options;
-    private volatile ShardSettings known = ShardSettings.None with { OptionEvents = options.Events };
+    private volatile SettingValues options = given;
+    private volatile SettingValues values = given;
+    private volatile ShardSettings known = ShardSettings.None with { OptionEvents = given.Events };
     private volatile ClusterSettings stored = ClusterSettings.None;
     private Action<SettingValues>? changed;
+
+    /// <summary>The values of the node's options, with the defaults for those that it was not given.</summary>
+    public SettingValues Given { get; } = given;
+
+    /// <summary>The options that this node takes from its cluster. Set them before the first <see cref="Merge"/>.</summary>
+    public IReadOnlyList<ClusterOption> Taken { get; set; } = [];
+
+    /// <summary>The cluster's values that this node was given at an earlier start, and that the operator has changed or removed.</summary>
+    public IReadOnlyList<(ClusterOption Option, string Value)> Revoked { get; set; } = [];
+
+    /// <summary>The node's options with those that it has taken, but without what clients have set.</summary>
+    public SettingValues Options => options;
 
     /// <summary>The values in force.</summary>
     public SettingValues Values => values;
@@ -23,9 +35,9 @@ public sealed class LiveSettings(SettingValues options)
     public ClusterSettings Stored => stored;
 
     /// <summary>The highest time limit of commands so far. A command that is running may have begun under it.</summary>
-    internal TimeSpan LongestCommandTime { get; private set; } = options.MaxCommandTime;
+    internal TimeSpan LongestCommandTime { get; private set; } = given.MaxCommandTime;
 
-    /// <summary>Gives the values to an action, now and after each change. It may run in the replica's step, so it must be quick.</summary>
+    /// <summary>Gives the values to an action, now and after all news. It may run in the replica's step, so it must be quick.</summary>
     public void Follow(Action<SettingValues> use)
     {
         ArgumentNullException.ThrowIfNull(use);
@@ -42,13 +54,30 @@ public sealed class LiveSettings(SettingValues options)
         lock (gate)
         {
             if (known.Cluster.Includes(other)) return;
-            known = known with { Cluster = known.Cluster.Merge(other) };
-            SettingValues next = options.With(known.Cluster);
-            if (next == values) return;
-            if (next.MaxCommandTime > LongestCommandTime) LongestCommandTime = next.MaxCommandTime;
-            values = next;
-            changed?.Invoke(next);
+            ClusterSettings merged = known.Cluster.Merge(other);
+            options = ClusterOption.Take(Given, Taken, merged);
+            known = new ShardSettings(merged, options.Events);
+            values = options.With(merged);
+            if (values.MaxCommandTime > LongestCommandTime) LongestCommandTime = values.MaxCommandTime;
+            changed?.Invoke(values);
         }
+    }
+
+    /// <summary>Returns true if the cluster still has the value of an option that the operator has revoked at this node.</summary>
+    public bool IsRevoked(ClusterOption option)
+    {
+        ArgumentNullException.ThrowIfNull(option);
+        return Revoked.Contains((option, option.ValueIn(known.Cluster)));
+    }
+
+    /// <summary>Makes this node's values of some options those of the cluster. Values that the cluster has already stay.</summary>
+    public void Publish(IEnumerable<ClusterOption> own, DateTimeOffset now)
+    {
+        ClusterSettings before = known.Cluster;
+        ulong date = (ulong)Math.Max(0, now.ToUnixTimeMilliseconds());
+        Merge(own.Except(Taken)
+            .Where(option => option.Write(Given) != option.ValueIn(before))
+            .Aggregate(before, (all, option) => all.WithText(option.Id, option.Write(Given), date)));
     }
 
     /// <summary>Takes the settings of the replica's store. It is cheap while they stay the same.</summary>

@@ -76,7 +76,6 @@ public sealed class Replica : ITransportEvents
     private readonly Applier applier;
     private readonly StateComparison comparison;
     private readonly SpaceWatch space;
-    private readonly Evictor? evictor;
     private readonly MissingFiles missing;
     private readonly KeptFiles files;
     private readonly SnapshotTaker taker;
@@ -156,8 +155,8 @@ public sealed class Replica : ITransportEvents
         proposer = new WriteProposer(state, writes, answers, waits, space, levels, parts.Pacer);
         overdueLoan = new OverdueLoan(state, loan);
         rehearser = new Rehearser(state, answers, reads, space, levels, loan);
-        if (parts.Options.Evict is { } cache) evictor = new Evictor(state, space, rehearser, cache);
-        turns = new ProposalTurns(state, evictor, rehearser, writes, proposer, expiry, parts.Pacer);
+        Evictor.Follow(state, space, rehearser);
+        turns = new ProposalTurns(state, rehearser, writes, proposer, expiry, parts.Pacer);
         stoppedRequests = new StoppedRequests(state, incoming, writes, rehearser, reads, answers);
         receipts = new Receipts(
             parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, parts.Options.MaxReceiptBytes, answers.AfterStep);
@@ -165,7 +164,7 @@ public sealed class Replica : ITransportEvents
             state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, parts.RememberAdopted);
         quiet = new QuietTime(state, expiry);
         status = new StatusSource(
-            state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads, evictor);
+            state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads);
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);
@@ -785,7 +784,7 @@ public sealed class Replica : ITransportEvents
         reads.Freshness.Tick(now);
         if (now / StatusEveryTicks == before / StatusEveryTicks) return;
         files.Tick(now);
-        if (!state.IsLoading) evictor?.Report();
+        if (!state.IsLoading) state.Evictor?.Report();
         if (!state.IsLoading) links.Report();
         snapshots.Look(isNeededNow: supply.NeedSnapshotNow());
         if (now / DiskEveryTicks != before / DiskEveryTicks) LookAtTheDisk();
@@ -813,7 +812,7 @@ public sealed class Replica : ITransportEvents
                 case CoreMessage message: Take(message, arrival.From, arrival.Order); break;
                 case SnapshotChunk chunk when !members.Own.IsMute && !isLent: installer.Take(chunk); break; // it is sent again
                 case SnapshotChunkAnswer answer: sender.Take(answer, state.NowTick); break;
-                case KeysRead read when state.IsLeader && !isLent: evictor?.Take(read); break;
+                case KeysRead read when state.IsLeader && !isLent: state.Evictor?.Take(read); break;
                 case SlotsLinked linked when state.IsLeader && !isLent && !state.IsLoading: links.Take(linked); break;
                 case LostDataNotice notice: Take(notice); break;
                 case SpeedTestMessage test when members.Own.NotServing is null: slow.Take(test, arrival.From); break;
@@ -1006,6 +1005,7 @@ public sealed class Replica : ITransportEvents
         bool isLeft = applier.Apply();
         if (state.IsLoading) return false;
         state.Settings.NoteStored(store.Settings.Cluster);
+        Evictor.Follow(state, space, rehearser);
         History.Signal(parts.HandOver);
         space.Wrote(taker.Pump(state.IsLeader, isUrgent: space.IsOwnLow));
         if (space.IsLookDue) LookAtTheDisk();

@@ -47,6 +47,9 @@ public sealed record MemberStatus(NodeId Node, string RaftAddress, string ApiAdd
 
     /// <summary>The latest feature level that the member's program knows. Null if the member has not dialled this one since this process began.</summary>
     public uint? FeatureLevel { get; init; }
+
+    /// <summary>The options that the member told when it dialled this one; none before that.</summary>
+    public Transport.SharedOptions Options { get; init; } = Transport.SharedOptions.None;
 }
 
 /// <summary>The status of a replica, for <c>/cluster</c>, <c>/readyz</c> and <c>/metrics</c>. It is immutable; <see cref="Replica.Status"/> says when

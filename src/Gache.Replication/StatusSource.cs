@@ -22,7 +22,7 @@ namespace Gache.Replication;
 internal sealed class StatusSource(
     StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space,
     StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow, StoreLoan loan, OverdueLoan overdueLoan,
-    FollowerReads followerReads, Evictor? evictor)
+    FollowerReads followerReads)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
 
@@ -69,7 +69,7 @@ internal sealed class StatusSource(
         {
             totals = (store.ExpiredKeys, Math.Max(totals.PeakBytes, store.Bytes));
             figures = (store.Revision, store.KeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
-            isMemoryFull = space.IsFull && evictor?.Holds(commandBytes: 0) is not true; // writes that wait for it are not refused
+            isMemoryFull = space.IsFull && state.Evictor?.Holds(commandBytes: 0) is not true; // writes that wait for it are not refused
             databases = store.DatabaseSizes();
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
         }
@@ -180,6 +180,7 @@ internal sealed class StatusSource(
             IsMissing = isMissing, Fault = fault, FeatureLevel = members.Peers.LevelOf(member.Id),
             Zone = Placement.ZoneOf(members.Peers.WithPresentZone(member)),
             IsSpare = member.IsSpare && core.Configuration.IsLearner(member.Id),
+            Options = (member.Id == core.Id ? state.Identity : members.Peers.Find(member.Id))?.Options ?? SharedOptions.None,
         };
     }
 
@@ -210,23 +211,6 @@ internal sealed class StatusSource(
         if (store.HasImportMark) yield return ImportUnfinished;
         if (DescribeMemory(figures.Bytes, shard) is { } memory) yield return memory;
         if (space.Answers.Alarm is { } answers) yield return answers;
-        foreach (Member member in core.Configuration.Members)
-        {
-            if (CompareOptions(member) is { } difference) yield return difference;
-        }
-    }
-
-    private Alarm? CompareOptions(Member member)
-    {
-        SharedOptions own = state.Identity.Options;
-        if (members.Peers.Find(member.Id) is not { Options.Text.Length: > 0 } peer || peer.Options == own) return null;
-        string differences = string.Join("; ", own.DifferencesFrom(peer.Options));
-        return differences.Length == 0 ? null : new Alarm(
-            AlarmCode.OptionsDiffer,
-            $"the member at {member.ApiAddress} has other options: {differences}. Give all nodes the same values")
-        {
-            Subject = member.ApiAddress,
-        };
     }
 
     private Alarm Missing(Member member) => new(
@@ -245,7 +229,7 @@ internal sealed class StatusSource(
     {
         if (!shard.IsMemoryFull && usedBytes < shard.LimitBytes / 100 * 85) return null;
         string limit = ByteSize.Describe(shard.LimitBytes);
-        string ofCache = state.Options.Evict is { } cache ? $"No key of --evict {cache} can go. " : "";
+        string ofCache = state.Evictor?.Keys is { } cache ? $"No key of --evict {cache} can go. " : "";
         return shard.IsMemoryFull
             ? new Alarm(
                 AlarmCode.MemoryFull,

@@ -36,6 +36,9 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
     /// <summary>The settings in force at this node.</summary>
     public LiveSettings Settings { get; } = parts.Options.Settings ?? new(new());
 
+    /// <summary>Removes keys when memory is short; null while no key may go.</summary>
+    public Space.Evictor? Evictor { get; set; }
+
     /// <summary>How long a long request may wait, and how long it may then take.</summary>
     public long LongRequestTicks => Options.LongRequestTicks(Settings.Values.MaxCommandTime);
 

@@ -22,7 +22,7 @@ public sealed partial class ManualTests
         string[] manual = [.. Repository.Files("*.md", "docs")];
 
         Assert.InRange(LinesOf("README.md"), 1, MostLinesOfReadme);
-        Assert.InRange(manual.Length, 5, 24);
+        Assert.InRange(manual.Length, 5, 25);
         Assert.All(manual, page => Assert.InRange(LinesOf(page), 1, MostLinesOfPage));
     }
 

@@ -59,6 +59,20 @@ public sealed class OptionsTests
     public void The_list_of_nodes_to_join_may_contain_the_node_itself(params string[] join) => Assert.Equal(
         [new("127.0.0.1", 8000), new("gache.test", 8000), new("127.0.0.1", 8002)], Read(["--raft-addr", "127.0.0.1:7001", .. join]).RaftJoin);
 
+    [Theory]
+    [InlineData("--shards 2 --raft-join a:1,b:1,c:1", "does not divide the 3")]
+    [InlineData("--shards 2", "--shards needs --raft-join")]
+    [InlineData("--shards 0 --raft-join a:1,b:1", "from 1 to")]
+    [InlineData("--shards 2 --raft-join a:1,b:1 --add-to c:1", "only one of them")]
+    [InlineData("--add-to a:1 --raft-join a:1,b:1", "the new shard itself")]
+    [InlineData("--add-to a:1 --cluster-slot none", "leave out --cluster-slot")]
+    public void A_plan_that_cannot_work_is_refused_with_its_reason(string line, string reason)
+    {
+        CommandLineResult result = CommandLine.Read(["--raft-addr", "127.0.0.1:7001", .. line.Split(' ')], new Hashtable(), "1.2.3");
+
+        Assert.Contains(reason, $"{result}", StringComparison.Ordinal);
+    }
+
     [Fact]
     public void The_number_of_names_to_join_is_limited()
     {
@@ -117,7 +131,7 @@ public sealed class OptionsTests
             ["close-clients-after"] = "3s",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
-        string[] names = [.. good.Keys, "requirepass-file"]; // it does not go with --requirepass
+        string[] names = [.. good.Keys, "requirepass-file", "shards", "add-to"]; // they do not go with the others
         Assert.Equal(OptionTable.Rows.Where(row => row.IsShown).Select(row => row.Name).Order(), names.Order());
 
         var environment = new Hashtable();

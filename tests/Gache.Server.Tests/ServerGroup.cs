@@ -24,8 +24,14 @@ internal sealed class ServerGroup : IAsyncDisposable
     {
         string[] members = node == 0 ? [] : ["--cluster-members", Cluster(0)];
         string port = ports[MaxNodes + node].ToString(CultureInfo.InvariantCulture);
-        string[] all = ["--cluster-port", port, "--request-timeout", "30s", .. members, .. options]; // for a busy machine
-        runs.Add(new(ports[node], Path.Combine(folder, port), all));
+        return StartWithoutClusterPort(node, ["--cluster-port", port, .. members, .. options]);
+    }
+
+    /// <summary>Starts a node that has only these options to find others.</summary>
+    public ProcessTests.Run StartWithoutClusterPort(int node, params string[] options)
+    {
+        string own = Path.Combine(folder, node.ToString(CultureInfo.InvariantCulture));
+        runs.Add(new(ports[node], own, ["--request-timeout", "30s", .. options])); // for a busy machine
         return runs[^1];
     }
 

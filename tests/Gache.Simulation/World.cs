@@ -71,8 +71,12 @@ public sealed class World
         for (int i = 0; i < this.options.Shards; i++)
         {
             int first = i * Slot.Count / this.options.Shards;
-            AddShard(IsCluster ? SlotSet.Of(first, ((i + 1) * Slot.Count / this.options.Shards) - 1) : SlotSet.All);
+            AddShard(!IsCluster ? SlotSet.All
+                : Start == ClusterStart.AddTo ? (i == 0 ? SlotSet.All : new SlotSet())
+                : SlotSet.Of(first, ((i + 1) * Slot.Count / this.options.Shards) - 1));
         }
+
+        Starts = new StartLines(this);
 
         if (IsCluster && this.options.Watchers > 0) Changes = new CommittedChanges(this);
         nemesis = new Nemesis(this, random.Fork(), this.options.Faults);
@@ -119,6 +123,15 @@ public sealed class World
 
     /// <summary>True if there are several shards. Nodes then gossip, and slots move.</summary>
     internal bool IsCluster => options.Shards > 1;
+
+    /// <inheritdoc cref="WorldOptions.Start"/>
+    internal ClusterStart Start => options.Start;
+
+    /// <inheritdoc cref="WorldOptions.SharesOptions"/>
+    internal bool SharesOptions => options.SharesOptions;
+
+    /// <summary>Gives the machines their <c>--shards</c> or <c>--add-to</c>.</summary>
+    internal StartLines Starts { get; }
 
     /// <summary>The options of all replicas.</summary>
     internal ReplicaOptions ReplicaOptions => options.Replica;

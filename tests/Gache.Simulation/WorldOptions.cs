@@ -32,6 +32,12 @@ public sealed record WorldOptions
     /// <summary>False if the slots of a cluster stay where they are, and no shard joins later.</summary>
     public bool MovesSlots { get; init; } = true;
 
+    /// <summary>The options by which the nodes of several shards start.</summary>
+    public ClusterStart Start { get; init; }
+
+    /// <summary>True if only the first machine is given the options that belong to the cluster. All others must take them.</summary>
+    public bool SharesOptions { get; init; }
+
     /// <summary>The number of clients that watch keys. They exist only in a world of several shards.</summary>
     public int Watchers { get; init; }
 
@@ -78,4 +84,17 @@ public sealed record WorldOptions
 
     /// <summary>The options of the clients.</summary>
     public WorkloadOptions Workload { get; init; } = new();
+}
+
+/// <summary>The ways to start a cluster of several shards.</summary>
+public enum ClusterStart
+{
+    /// <summary>With <c>--cluster-port</c>, <c>--cluster-slot</c> and <c>--cluster-members</c>.</summary>
+    Slots,
+
+    /// <summary>With one list and <c>--shards</c>. A later shard has <c>--add-to</c>.</summary>
+    Shards,
+
+    /// <summary>The first shard has no option for gossip, and all others have <c>--add-to</c>.</summary>
+    AddTo,
 }

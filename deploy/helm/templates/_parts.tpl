@@ -8,10 +8,34 @@
 {{ .Release.Name }}{{ if .Values.qualifiedNames }}.{{ .Release.Namespace }}.svc{{ end }}
 {{- end }}
 
-{{/* The addresses of all nodes. Takes a list: the context and a port. */}}
+{{/* The name of a shard's StatefulSet. Takes a list: the context and the shard's number, from 1. */}}
+{{- define "gache.shard" -}}
+{{ (first .).Release.Name }}{{ if gt (int (last .)) 1 }}-shard{{ last . }}{{ end }}
+{{- end }}
+
+{{/* The labels of a shard's pods. The selector of the first StatefulSet cannot change, so its pods have no number. Takes the same list. */}}
+{{- define "gache.shardLabels" -}}
+{app.kubernetes.io/name: {{ (first .).Release.Name }}{{ if gt (int (last .)) 1 }}, app.kubernetes.io/component: shard{{ last . }}{{ end }}}
+{{- end }}
+
+{{/* The addresses of a shard's nodes. Takes a list: the context, the shard's number and a port. */}}
 {{- define "gache.addresses" -}}
 {{- $top := first . }}
-{{- range until (int $top.Values.voters) }}{{ if . }},{{ end }}{{ $top.Release.Name }}-{{ . }}.{{ include "gache.domain" $top }}:{{ last $ }}{{ end }}
+{{- $name := include "gache.shard" (initial .) }}
+{{- range until (int $top.Values.voters) }}{{ if . }},{{ end }}{{ $name }}-{{ . }}.{{ include "gache.domain" $top }}:{{ last $ }}{{ end }}
+{{- end }}
+
+{{/* Refuses to lower the number of shards while a shard that would go still runs. Its pods may have the only copies of keys. */}}
+{{- define "gache.checkShards" -}}
+{{- range untilStep (int (add1 .Values.shards)) 101 1 }}
+{{- $name := include "gache.shard" (list $ .) }}
+{{- $set := lookup "apps/v1" "StatefulSet" $.Release.Namespace $name }}
+{{- if not $set }}{{ break }}{{ end }}
+{{- if $set.spec.replicas }}
+{{- $what := printf "Retire it with gache cluster retire, and then type: kubectl scale statefulset/%s --replicas 0" $name }}
+{{- fail (printf "shards=%d would delete the shard %s, which still runs. Nothing was changed. %s" (int $.Values.shards) $name $what) }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{/* The settings of every pod. */}}
@@ -83,14 +107,16 @@ resources:
 {{/*
 Refuses an upgrade that would stop a ready pod while another one is down. Kubernetes replaces the pods from the last to the first, and
 waits for each. But it does not look at the pods before that one, and the disruption budget does not bind it.
+Takes a list: the context and the shard's number.
 */}}
 {{- define "gache.checkPods" -}}
-{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
-{{- if and $set (not .Values.restore) }}
+{{- $top := first . }}
+{{- $set := lookup "apps/v1" "StatefulSet" $top.Release.Namespace (include "gache.shard" .) }}
+{{- if and $set (not $top.Values.restore) }}
 {{- $down := list }}
-{{- range until (int (min $set.spec.replicas .Values.voters)) }}
-{{- $name := printf "%s-%d" $.Release.Name . }}
-{{- $pod := lookup "v1" "Pod" $.Release.Namespace $name }}
+{{- range until (int (min $set.spec.replicas $top.Values.voters)) }}
+{{- $name := printf "%s-%d" $set.metadata.name . }}
+{{- $pod := lookup "v1" "Pod" $top.Release.Namespace $name }}
 {{- $isReady := false }}
 {{- range dig "status" "conditions" list $pod }}
 {{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}{{ $isReady = true }}{{ end }}

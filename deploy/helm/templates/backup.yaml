@@ -56,7 +56,7 @@ spec:
                   ls [0-9]*Z.gache | head -n -{{ int .Values.backup.keep }} | xargs -r rm
                   ls -l
               env:
-                - {name: GACHE_AT, value: {{ include "gache.addresses" (list . 8000) | quote }}}
+                - {name: GACHE_AT, value: {{ include "gache.addresses" (list . 1 8000) | quote }}}
                 {{- if .Values.keySecret }}
                 - {name: GACHE_LOGIN, value: /key/cluster.key}
                 {{- end }}

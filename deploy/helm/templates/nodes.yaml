@@ -8,11 +8,15 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {{ include "gache.labels" . }}
+{{- include "gache.checkShards" . }}
+{{- /* No shard's pods depend on the number of shards, so a higher number restarts none. */}}
+{{- range $shard := untilStep 1 (int (add1 .Values.shards)) 1 }}
+{{- with $ }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "gache.shard" (list . $shard) }}
   labels: {{ include "gache.labels" . }}
 spec:
   serviceName: {{ .Release.Name }}
@@ -23,14 +27,14 @@ spec:
   # A change reaches a pod when deploy/kubernetes/restart replaces it.
   updateStrategy: {type: OnDelete, rollingUpdate: null}
   {{- else }}
-  {{- include "gache.checkPods" . }}
+  {{- include "gache.checkPods" (list . $shard) }}
   updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
   {{- end }}
   selector:
-    matchLabels: {{ include "gache.labels" . }}
+    matchLabels: {{ include "gache.shardLabels" (list . $shard) }}
   template:
     metadata:
-      labels: {{ include "gache.labels" . }}
+      labels: {{ include "gache.shardLabels" (list . $shard) }}
     spec:
       {{- include "gache.pod" . | nindent 6 }}
       # The pause of preStop (10 s), the stop itself (10 s at most), and some reserve.
@@ -48,7 +52,7 @@ spec:
           topologyKey: {{ ternary "topology.kubernetes.io/zone" "kubernetes.io/hostname" .Values.onePerHost }}
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {{ include "gache.labels" . }}
+            matchLabels: {{ include "gache.shardLabels" (list . $shard) }}
       containers:
         - name: gache
           args:
@@ -63,11 +67,16 @@ spec:
             - --raft-dir
             - /data/gache
             - --raft-join
-            - {{ include "gache.addresses" (list . 8000) }}
+            - {{ include "gache.addresses" (list . $shard 8000) }}
             - --cluster-port
             - "9000"
+            {{- if eq $shard 1 }}
             - --cluster-members
-            - {{ include "gache.addresses" (list . 9000) }}
+            - {{ include "gache.addresses" (list . 1 9000) }}
+            {{- else }}
+            - --add-to
+            - {{ include "gache.addresses" (list . 1 8000) }}
+            {{- end }}
             - --routing
             - proxy
             - --redis-mode
@@ -131,3 +140,5 @@ spec:
     - metadata:
         name: data
       spec: {{- include "gache.claim" .Values.storage | nindent 8 }}
+{{- end }}
+{{- end }}

@@ -29,6 +29,9 @@ public sealed class ClusterFounding(
     /// <summary>A text for <c>/readyz</c> that says why the node waits. Empty while it does not wait.</summary>
     public string Waiting { get; private set; } = "";
 
+    /// <summary>True if the members and the slots come from <c>--shards</c> or <c>--add-to</c>. Texts then name no other option.</summary>
+    public bool IsPlanned { get; init; }
+
     /// <summary>Returns true if another node may found a cluster, as far as this one is concerned. If both mean to found one, the node with the lower id does it.</summary>
     /// <param name="asking">The other node.</param>
     /// <param name="own">This node.</param>
@@ -66,7 +69,8 @@ public sealed class ClusterFounding(
             }
             else
             {
-                Tell(node()?.MemberSubcommands is { Length: > 0 } words ? $"looking for the cluster at --cluster-members: {words}" : "looking for the cluster at --cluster-members");
+                string goal = IsPlanned ? "calling the raft ports of the cluster" : "looking for the cluster at --cluster-members";
+                Tell(node()?.MemberSubcommands is { Length: > 0 } words ? $"{goal}: {words}" : goal);
             }
 
             // Gossip asks the members; this loop only reads what it found.
@@ -100,7 +104,7 @@ public sealed class ClusterFounding(
     }
 
     private FoundingPermit Permit(ClusterId cluster, bool isFounding) =>
-        new(cluster, new SlotsCommand(CommandKind.Found, default, isFounding, slots).Encode());
+        new(cluster, new SlotsCommand(CommandKind.Found, default, isFounding, slots).Encode()) { CreatesCluster = isFounding };
 
     private async Task<FoundingPermit?> AskAsync(ShardId shard, string[] others, List<string> learnt)
     {
@@ -115,7 +119,9 @@ public sealed class ClusterFounding(
                 continue;
             }
 
-            if (answer.Verdict == GrantVerdict.Taken) throw new FoundingRefusedException($"--cluster-slot {slots}: {answer.Words}");
+            if (answer.Verdict == GrantVerdict.Taken)
+                throw new FoundingRefusedException($"{(IsPlanned ? "--shards" : $"--cluster-slot {slots}")}: {answer.Words}");
+
             if (answer.Verdict == GrantVerdict.Granted)
             {
                 Tell("");

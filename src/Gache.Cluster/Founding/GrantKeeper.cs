@@ -53,7 +53,7 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
         }).ConfigureAwait(false);
         if (!isFounding) return Elsewhere(known); // at the first look it had not applied its log yet
         if (holder.IsNone && isClosed)
-            return new GrantAnswer(GrantVerdict.Taken, cluster, "", "the founding shard was recovered from one member's folder and may have forgotten grants, so it grants no slots to new shards. Start this node with --cluster-slot none, then move slots to it");
+            return new GrantAnswer(GrantVerdict.Taken, cluster, "", "the founding shard was recovered from one member's folder and may have forgotten grants, so it grants no slots to new shards. Start this node with --add-to or --cluster-slot none, then move slots to it");
         if (holder.IsNone) return new GrantAnswer(GrantVerdict.Taken, cluster, "", $"shard {request.Shard} was already granted other slots, or the cluster cannot have more shards");
         return new GrantAnswer(GrantVerdict.Taken, cluster, "", Words(request, holder, slots, known));
     }
@@ -62,7 +62,7 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
     {
         string where = string.Join(", ", known.Nodes.Where(n => n.Record.Shard == holder).Select(n => n.Record.ApiAddress));
         return $"this node asked for slots {request.Slots}, but shard {holder} ({(where.Length > 0 ? where : "none of its nodes is known")}) was granted {slots?.ToString() ?? "some of them"} when it was founded. The --cluster-slot that its nodes have now does not change that. "
-            + $"To add a shard, start this node with --cluster-slot none, then give it slots with gache cluster rebalance or move. If shard {holder} is lost for good, first type gache cluster adopt {holder} --to and the shard that takes its slots";
+            + $"To add a shard, start its nodes with --add-to or --cluster-slot none, then give it slots with gache cluster rebalance or move. If shard {holder} is lost for good, first type gache cluster adopt {holder} --to and the shard that takes its slots";
     }
 
     private static GrantAnswer Elsewhere(GossipView known)

@@ -10,7 +10,7 @@ internal sealed class PasswordCheck(ClusterNodeOptions options)
 {
     private const int MaxNamed = 8;
 
-    private volatile bool isAdmitted = !options.Traits.HasFlag(NodeTraits.IsOpen) || !options.IsFolderEmpty();
+    private volatile bool isAdmitted = !options.Traits().HasFlag(NodeTraits.IsOpen) || !options.IsFolderEmpty();
     private volatile Alarm? alarm;
     private bool isRefused;
 

@@ -18,6 +18,9 @@ public static class GossipLimits
     /// <summary>The longest advertised address: a DNS name of 253 bytes, a colon and a port.</summary>
     public const int MaxAddressBytes = 259;
 
+    /// <summary>The most characters of a node's options.</summary>
+    public const int MaxOptionsLength = 2_048;
+
     /// <summary>The most slot ranges that all records hold together: enough for sixteen replicas whose every slot is a range of its own.</summary>
     public const int MaxSlotRangesHeld = 16 * Slot.Count;
 

@@ -140,6 +140,17 @@ public sealed class NodeWatches
         if (Room.WaitingSince is { } since && Clock.Now - since > WatchBounds.InTicks(WatchBounds.InTheWay)) CutOffTheSlowest(watchers);
     }
 
+    /// <summary>Lets the watches cover a cluster that the shard has become a part of. Running watches go on.</summary>
+    /// <param name="cluster">The node's part in that cluster.</param>
+    /// <param name="peers">Calls other nodes.</param>
+    /// <param name="own">Returns the node's replica.</param>
+    public void Widen(ClusterNode cluster, ICalls peers, Func<Replica?> own)
+    {
+        (Options.Calls, Options.Replica) = (peers, own); // first, because a map names nodes to call
+        Interlocked.MemoryBarrier();
+        (Options.View, Options.Map) = (() => cluster.View, () => cluster.Map);
+    }
+
     /// <summary>Ends all watches, each with its cursor, and refuses new ones.</summary>
     public void Stop()
     {

@@ -12,16 +12,16 @@ public sealed record WatchesOptions
     public required Func<ReplicaStatus> Status { get; init; }
 
     /// <summary>Returns the node's replica, or null while the node belongs to no shard.</summary>
-    public required Func<Replica?> Replica { get; init; }
+    public required Func<Replica?> Replica { get; set; }
 
     /// <summary>Calls to other nodes. Null for a node whose cluster is its shard.</summary>
-    public ICalls? Calls { get; init; }
+    public ICalls? Calls { get; set; }
 
     /// <summary>Returns where the slots are, as far as is known. Null for a node whose cluster is its shard.</summary>
-    public Func<SlotMap>? Map { get; init; }
+    public Func<SlotMap>? Map { get; set; }
 
     /// <summary>Returns what gossip knows. Null for a node whose cluster is its shard.</summary>
-    public Func<GossipView>? View { get; init; }
+    public Func<GossipView>? View { get; set; }
 
     /// <summary>The most bytes that all watchers together may have in flight.</summary>
     public long MaxInFlightBytes { get; init; } = WatchBounds.MaxInFlightBytesOfAll;

@@ -92,21 +92,28 @@ internal sealed record ApiSettings
     public bool HasLogins => Access is not null || Passwords is not null;
 
     /// <summary>How requests get to the owner of their key.</summary>
-    public RoutingMode Routing { get; init; } = RoutingMode.Redirect;
+    public RoutingMode Routing
+    {
+        get => Live?.Values.Redirects is { } redirects ? (redirects ? RoutingMode.Redirect : RoutingMode.Proxy) : field;
+        init;
+    } = RoutingMode.Redirect;
 
     /// <summary>
     /// True if clients of the Redis protocol are sent to the owner of a key with MOVED. Otherwise their commands are forwarded.
     /// </summary>
-    public bool MovesRedisClients { get; init; }
+    public bool MovesRedisClients { get => Live is null ? field : Live.Values is { Redirects: true, IsStandalone: false }; init; }
 
     /// <summary>How this node appears to clients of the Redis protocol.</summary>
-    public RedisMode RedisMode { get; init; }
+    public RedisMode RedisMode { get => Live is { Values.IsStandalone: true } ? RedisMode.Standalone : field; init; }
 
     /// <summary>True if clients of the Redis protocol may empty database 0.</summary>
-    public bool AllowsRedisFlush { get; init; }
+    public bool AllowsRedisFlush { get => Live?.Values.AllowsFlush ?? field; init; }
 
     /// <summary>The options that the cluster's settings override.</summary>
     public SettingValues Defaults { get; init; } = new();
+
+    /// <summary>The settings in force, which decide the options that belong to the cluster; null if those never change.</summary>
+    public LiveSettings? Live { get; init; }
 
     /// <summary>The Sentinel port; null if there is none.</summary>
     public SentinelOptions? Sentinel { get; init; }
@@ -115,7 +122,7 @@ internal sealed record ApiSettings
     public TimeSpan CloseClientsAfter { get; init; }
 
     /// <summary>The keys of <c>--evict</c>; null for none.</summary>
-    public CacheKeys? Evict { get; init; }
+    public CacheKeys? Evict { get => Live?.Values.Evict ?? field; init; }
 
     /// <summary>The <c>maxmemory-policy</c> that clients see.</summary>
     public string EvictionPolicy => Evict?.Policy ?? CacheKeys.NoPolicy;

@@ -112,7 +112,8 @@ internal sealed class Announcement(
             said.Add($"{answer.Address}: {await AnnounceToAsync(answer, foreign, cancel).ConfigureAwait(false)}");
 
         bool isAnothers = others.Length > 0 && foreign.Count == others.Length && heard.All(entry => entry.Answers.Count > 0);
-        if (isHinted && isAnothers && IsOwnShardGone(status))
+        bool mayListOthers = options.Plan is { AddTo.Count: 0 }; // --shards counts only for empty folders
+        if (isHinted && isAnothers && !mayListOthers && IsOwnShardGone(status))
         {
             throw new ForeignFolderException(
                 $"the data folder {options.Folder} belongs to shard {who.Shard}, but {string.Join(", and ", foreign)}. "

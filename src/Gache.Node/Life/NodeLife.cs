@@ -2,6 +2,7 @@ using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Life.Bootstrap;
 using Gache.Node.Life.Recovery;
+using Gache.Node.Settings;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Membership;
@@ -18,6 +19,7 @@ internal sealed class NodeLife : IAsyncDisposable
     private readonly ShardNodeOptions options;
     private readonly ILogger logger;
     private readonly NodeStateMachine states;
+    private readonly OptionsFile? optionsFile;
     private readonly CancellationTokenSource stopping = new();
     private readonly TaskCompletionSource<NodeEnd> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock gate = new(); // held while a member is opened or begun, and while its lineage changes
@@ -33,7 +35,9 @@ internal sealed class NodeLife : IAsyncDisposable
         logger = options.Loggers.CreateLogger("gache.replica");
         Folder = new DataFolder(options.Files, options.Folder);
         Waiting = new WaitingReason(options.Time, logger);
-        Seeker = new ShardSeeker(options, Folder, Waiting, logger);
+        LiveSettings? settings = options.CallAddress is null ? null : options.Replica.Settings;
+        optionsFile = settings is null ? null : OptionsFile.Open(Folder, settings, options.Threads);
+        Seeker = new ShardSeeker(options, Folder, Waiting, logger) { OptionsFile = optionsFile };
         ulong nonce = (ulong)options.Random.NextInt64(1, long.MaxValue);
         FolderIdentity? who = Folder.ReadIdentity();
         RecoveryRun? recovery = null;
@@ -48,9 +52,9 @@ internal sealed class NodeLife : IAsyncDisposable
         var first = new PeerIdentity(who.Node, who.Shard, who.Cluster, nonce, options.RaftAddress ?? "", options.ApiAddress)
         {
             FeatureLevel = options.KnownLevel,
-            Options = options.Shared,
             Zone = options.Zone,
             IsSpare = options.IsSpare,
+            Options = OptionTexts.WithTaken(options.Shared, settings?.Taken ?? []),
         };
         standing = new Standing(first, Lineage: null);
     }
@@ -92,6 +96,8 @@ internal sealed class NodeLife : IAsyncDisposable
     /// <summary>Completes when the node must end by itself.</summary>
     public Task<NodeEnd> Ended => ended.Task;
 
+    private bool IsMeantToJoin => options.JoinAddresses.Count > 0 || options.Plan is { IsUnlisted: true };
+
     /// <summary>Returns the end of a node that a failure causes.</summary>
     public static NodeEnd EndOf(Exception failure) => failure switch
     {
@@ -111,7 +117,7 @@ internal sealed class NodeLife : IAsyncDisposable
         if (Phase.Recovery is { } recovery) Run(RecoverAsync(recovery));
         else if (Folder.ReadIdentity() is { } who) Resume(who);
         else if (Folder.ReadJoining() is { } joining) ResumeJoin(joining, Folder.ReadFormerShard());
-        else if (options.JoinAddresses.Count > 0) ResumeJoin(new FolderJoining(Identity.Node, []), default);
+        else if (IsMeantToJoin) ResumeJoin(new FolderJoining(Identity.Node, []), default);
         else if (Folder.FindOrphan(options.Log) is { } orphan) throw Orphaned(orphan);
         else if (options.RoutesOnly) RouteOnly();
         else Run(BootstrapAsync());
@@ -157,7 +163,7 @@ internal sealed class NodeLife : IAsyncDisposable
         }
 
         Seeker.Meet(dialler);
-        if (options.JoinAddresses.Count > 0) return; // the seeker creates no shard now, and asks the caller's address as well
+        if (IsMeantToJoin) return; // the seeker creates no shard now, and asks the caller's address as well
         states.TryNoteClaim(ClaimOf(dialler));
     }
 
@@ -250,6 +256,7 @@ internal sealed class NodeLife : IAsyncDisposable
         }
 
         RunningMember member = Open(who);
+        if (member.Replica.Status.Members.Count == 1 && !options.IsGossiping()) optionsFile?.Publish(options.Time.GetUtcNow());
         bool knowsOtherAddresses =
             member.Replica.Status.Members.Any(one => one.ApiAddress != options.ApiAddress || one.RaftAddress != Identity.RaftAddress);
         if (knowsOtherAddresses || options.FindSuccessor is not null)

@@ -15,6 +15,7 @@ using Gache.Replication.Requests;
 using Gache.Replication.Transport;
 using Gache.Replication.Waiting;
 using Gache.Store;
+using Gache.Store.Settings;
 using Gache.Store.Time;
 
 namespace Gache.Node.Life;
@@ -124,6 +125,10 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         {
             Objection = now.Shard.IsNone ? seeker.Objection : null,
             Consent = seeker.Consent,
+            Plan = options.Plan?.Text,
+            CallAddress = options.CallAddress,
+            IsGossiping = options.IsGossiping(),
+            Settings = options.Replica.Settings?.Known.Cluster ?? ClusterSettings.None,
             Process = now.Nonce,
             Up = options.Time.GetElapsedTime(started),
             Clock = options.Time.GetUtcNow(),

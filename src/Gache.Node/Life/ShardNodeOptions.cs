@@ -75,6 +75,21 @@ public sealed record ShardNodeOptions
     /// <summary>Returns what <see cref="Founding"/> is waiting for, in words; empty if for nothing.</summary>
     public Func<string>? FoundingWaits { get; init; }
 
+    /// <summary>Returns why this node must not create a cluster; null if it may.</summary>
+    public Func<string?> FoundingVeto { get; init; } = static () => null;
+
+    /// <summary>The meaning of <c>--shards</c> or <c>--add-to</c>; null without them. It gives the <see cref="JoinAddresses"/>.</summary>
+    internal ClusterPlan? Plan { get; init; }
+
+    /// <summary>See <see cref="FolderReport.CallAddress"/>.</summary>
+    public string? CallAddress { get; init; }
+
+    /// <summary>Returns true if the node gossips.</summary>
+    public Func<bool> IsGossiping { get; init; } = static () => false;
+
+    /// <summary>Called with the cluster address of a member of this node's shard that gossips. This node must gossip, too.</summary>
+    public Action<string> HeardOfGossip { get; init; } = static _ => { };
+
     /// <summary>Finds a live leader of a shard in the cluster, and returns its API address; null without a cluster.</summary>
     public Func<ShardId, CancellationToken, Task<string?>>? FindLeader { get; init; }
 
@@ -130,4 +145,11 @@ public sealed record ShardNodeOptions
 
     /// <summary>The factory of loggers for events.</summary>
     public required ILoggerFactory Loggers { get; init; }
+
+    /// <summary>Learns of the cluster from the report of a member of this node's shard, before this node serves.</summary>
+    internal void LearnFrom(FolderReport member)
+    {
+        Replica.Settings?.Merge(member.Settings);
+        if (member is { IsGossiping: true, CallAddress: { } address }) HeardOfGossip(address);
+    }
 }

@@ -4,6 +4,7 @@ using Gache.Cluster.Slots;
 using Gache.Node.Batches;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
+using Gache.Node.Settings;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Store.Commands;
@@ -135,6 +136,9 @@ internal sealed class ClusterMoves(Router router)
                 $"shard {shard} has feature level {own.Status.FeatureLevel}, but shard {taker} does not, so it could not read these slots. "
                 + "Upgrade its nodes, then type gache cluster upgrade"));
         }
+
+        if (to is { } other && OptionComparison.WhyNoSlotsTo(other, router.Cluster?.View.Nodes ?? [], own.Status.Node) is { } why)
+            return (0, new Declined(ProblemTable.OptionsDiffer, $"shard {other} may not get slots: {why}"));
 
         return to is { } target
             ? await ShardMoves.BeginAsync(permit, own, slots, target).ConfigureAwait(false)

@@ -39,6 +39,8 @@ internal static class ProblemTable
     public static readonly Problem AddressInUse = new("address-in-use", 409, "The address belongs to a live member", NotApplied, true);
     public static readonly Problem NotReachable = new("not-reachable", 409, "The joiner does not answer at its address", NotApplied, true);
     public static readonly Problem WrongShard = new("wrong-shard", 409, "The joiner belongs to another shard", NotApplied, false);
+    public static readonly Problem OptionsDiffer =
+        new("options-differ", 409, "The other shard would treat the keys differently", NotApplied, false);
     public static readonly Problem SlotsThere = new("slots-there", 409, "The slots are already where they should go", NotApplied, false);
     public static readonly Problem SlotsBusy = new("slots-busy", 409, "The slots are moving to another shard", NotApplied, true);
     public static readonly Problem NodeAlive = new("node-alive", 409, "The node is alive", NotApplied, false);
@@ -112,7 +114,7 @@ internal static class ProblemTable
         KeyEmpty, KeyMalformed, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, PrefixRequired, TtlMalformed, ConditionMalformed,
         IdempotencyKeyMalformed, HeaderUnsupported, TxnCrossSlot, BodyMalformed, BodyIncomplete, LoginRequired, LoginUnknown, Forbidden,
         ClearText, CrossOrigin, KeyNotFound, PathUnknown, ShardUnknown, NodeUnknown, UserUnknown, MethodNotAllowed, BodyTooSlow,
-        AddressInUse, NotReachable, WrongShard, SlotsThere, SlotsBusy, NodeAlive, LastVoter, NoVoter, NotANumber, OutOfRange,
+        AddressInUse, NotReachable, WrongShard, OptionsDiffer, SlotsThere, SlotsBusy, NodeAlive, LastVoter, NoVoter, NotANumber, OutOfRange,
         KeyIsCollection,
         AnswerTooLarge, WatchCompacted, LengthRequired, PreconditionFailed, ValueTooLarge, TxnTooLarge, BatchTooLarge, KeyTooLong,
         IdempotencyKeyReused, Overloaded, IdempotencyFull, DiskFull, MemoryFull, NoLeader, NoQuorum, QueueTimeout, Superseded,

@@ -29,7 +29,7 @@ internal sealed class SettingsExchange : IDisposable
     private readonly AllNodes nodes;
     private readonly Func<IShard?> shard;
     private ITimer? timer;
-    private (NodeId Partner, int TicksLeft) compared;
+    private (NodeId Partner, ClusterSettings Sent, int TicksLeft) compared;
 
     /// <summary>Creates the exchange, and replies to other nodes from now on.</summary>
     /// <param name="live">This node's settings.</param>
@@ -39,8 +39,12 @@ internal sealed class SettingsExchange : IDisposable
     public SettingsExchange(LiveSettings live, Router router, AllNodes nodes, Func<IShard?> shard)
     {
         (this.live, this.router, this.nodes, this.shard) = (live, router, nodes, shard);
+        Options = new OptionComparison(live, router, shard);
         nodes.ReplyLaterTo(NodeQuestion.MergeSettings, ReplyAsync);
     }
+
+    /// <summary>Compares the options of the nodes.</summary>
+    public OptionComparison Options { get; }
 
     /// <summary>True if some shard is known to be below feature level 4. Its log cannot hold settings.</summary>
     public bool HasEarlierLevels => Shards().Any(IsOfEarlierLevel);
@@ -113,7 +117,8 @@ internal sealed class SettingsExchange : IDisposable
         var reader = new ByteReader(question.Span);
         if (ClusterSettings.ReadFrom(ref reader) is not { } theirs) return default;
         live.Merge(theirs);
-        bool isStored = live.Stored.Includes(theirs) || await TryStoreAsync().ConfigureAwait(false);
+        ClusterSettings storable = theirs.ForLevel(shard()?.Status.FeatureLevel ?? 0);
+        bool isStored = live.Stored.Includes(storable) || await TryStoreAsync().ConfigureAwait(false);
         var reply = new ByteWriter();
         reply.WriteUInt128(shard()?.Status.Shard.Value ?? UInt128.Zero);
         reply.WriteBoolean(isStored);
@@ -124,7 +129,8 @@ internal sealed class SettingsExchange : IDisposable
     private async Task<bool> TryStoreAsync()
     {
         if (shard() is not { Status: { Role: ReplicaRole.Leader, FeatureLevel: >= FeatureLevels.Fourth } } own) return false;
-        Task<WriteAnswer> write = own.WriteAsync(Grant.Open.Present, live.Known.EncodeCommand()).AsTask();
+        byte[] command = live.Known.ForLevel(own.Status.FeatureLevel).EncodeCommand();
+        Task<WriteAnswer> write = own.WriteAsync(Grant.Open.Present, command).AsTask();
         await ((Task)write.WaitAsync(AllNodes.Timeout / 2, router.Time)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await router.Yield();
         return write.IsCompleted && (await write.ConfigureAwait(false)).Refusal is null;
@@ -146,15 +152,20 @@ internal sealed class SettingsExchange : IDisposable
 
     private async Task CompareAsync()
     {
-        if (FindPartner() is { } peer && (peer.Node != compared.Partner || --compared.TicksLeft <= 0))
+        Options.PublishAgreed();
+        if (FindPartner() is { } peer && IsDue(peer))
         {
+            ClusterSettings sent = live.Known.Cluster;
             NodeReply reply =
                 await nodes.AskAsync(peer, NodeQuestion.MergeSettings, WriteKnown(new()), AllNodes.Timeout).ConfigureAwait(false);
-            if (Take(reply) is not null) compared = (peer.Node, TicksBetweenComparisons);
+            if (Take(reply) is not null) compared = (peer.Node, sent, TicksBetweenComparisons);
         }
 
         timer!.Change(Tick, Timeout.InfiniteTimeSpan);
     }
+
+    private bool IsDue(ClusterPeer peer) =>
+        peer.Node != compared.Partner || live.Known.Cluster != compared.Sent || --compared.TicksLeft <= 0;
 
     /// <summary>Returns the leader of the first other shard. A follower has the log, and needs its leader only to hand over news.</summary>
     private ClusterPeer? FindPartner()
@@ -167,7 +178,7 @@ internal sealed class SettingsExchange : IDisposable
                 .FirstOrDefault(static leader => leader is not null);
         }
 
-        bool hasNews = own.FeatureLevel >= FeatureLevels.Fourth && !live.Stored.Includes(live.Known.Cluster);
+        bool hasNews = own.FeatureLevel >= FeatureLevels.Fourth && !live.Stored.Includes(live.Known.Cluster.ForLevel(own.FeatureLevel));
         return hasNews && own.LeaderApi is { } address ? router.NodeAt(address) : null;
     }
 }

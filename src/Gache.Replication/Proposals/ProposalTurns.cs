@@ -9,7 +9,7 @@ namespace Gache.Replication.Proposals;
 /// "Turns". Owned by the step.
 /// </summary>
 internal sealed class ProposalTurns(
-    StepState state, Evictor? evictor, Rehearser rehearser, WriteQueue writes, WriteProposer proposer, TimeEntries expiry, Pacer pacer)
+    StepState state, Rehearser rehearser, WriteQueue writes, WriteProposer proposer, TimeEntries expiry, Pacer pacer)
 {
     private readonly RaftCore core = state.Core;
     private Source turn;
@@ -30,7 +30,7 @@ internal sealed class ProposalTurns(
     public NextProposal Propose()
     {
         (Source first, ulong lastIndex, long arrivedAt) = (turn, core.LastIndex, writes.Count > 0 ? writes.OldestSince : 0);
-        evictor?.Look();
+        state.Evictor?.Look();
         batch = default;
         NextProposal? stop = null;
         while (stop is null && turn < Source.End)
@@ -52,7 +52,7 @@ internal sealed class ProposalTurns(
 
     private bool HasWork() => turn switch
     {
-        Source.Eviction => evictor is { IsDue: true },
+        Source.Eviction => state.Evictor is { IsDue: true },
         Source.LongRequest => rehearser.IsLongDue,
         Source.Rehearsal => rehearser.IsWaiting,
         Source.PlainWrites => writes.Count > 0,
@@ -64,7 +64,7 @@ internal sealed class ProposalTurns(
     {
         if (!core.TakesProposals) return NextProposal.AfterInput;
         if (turn == Source.Expiry) return null;
-        if (turn != Source.Eviction && IsHeld()) return FreeMemory(evictor!);
+        if (turn != Source.Eviction && IsHeld()) return FreeMemory(state.Evictor!);
         if (turn == Source.LongRequest) return rehearser.IsLogApplied ? null : NextProposal.AfterApply;
         if (turn != Source.Eviction && pacer.IsPacing) return NextProposal.AfterInput;
         if (turn != Source.PlainWrites) return rehearser.CanFollowLog() ? null : NextProposal.AfterApply;
@@ -78,7 +78,7 @@ internal sealed class ProposalTurns(
         (int Commands, long Bytes) proposed = default;
         switch (turn)
         {
-            case Source.Eviction: evictor!.Evict(isUrgent: false); break;
+            case Source.Eviction: state.Evictor!.Evict(isUrgent: false); break;
             case Source.LongRequest: return NextProposal.LongRequest;
             case Source.Rehearsal: proposed = rehearser.Rehearse(); break;
             case Source.PlainWrites when Planted.Is(PlantedFault.RehearsalTakesWholeBatch) && batch.Commands > 0: break;
@@ -90,7 +90,7 @@ internal sealed class ProposalTurns(
         return null;
     }
 
-    private bool IsHeld() => evictor is not null && evictor.Holds(turn == Source.LongRequest ? rehearser.NextLongBytes : 0);
+    private bool IsHeld() => state.Evictor?.Holds(turn == Source.LongRequest ? rehearser.NextLongBytes : 0) is true;
 
     /// <summary>Frees memory on behalf of a source that would be refused. Time entries delete the items of evicted collections.</summary>
     private NextProposal FreeMemory(Evictor cache)

@@ -6,16 +6,17 @@ namespace Gache.Replication.Proposals;
 /// <summary>Proposes the settings that the leader knows and its log lacks. Owned by the step.</summary>
 internal sealed class SettingsEntries(StepState state, LevelSwitch levels)
 {
-    private ShardSettings? logged; // in the log for all that this leader proposes in the term below
-    private ulong term;
+    private ShardSettings? logged; // in the log for all that this leader proposes in the term and level below
+    private (ulong Term, uint Level) at;
 
     /// <summary>Call this before writes are proposed, once the term is applied. So none misses its notifications.</summary>
     public void ProposeIfDue()
     {
         ShardSettings known = state.Settings.Known;
-        if (ReferenceEquals(known, logged) && term == state.Core.Term) return;
+        if (ReferenceEquals(known, logged) && at == (state.Core.Term, levels.Proposed)) return;
         if (levels.Proposed < FeatureLevels.Fourth || !state.Core.TakesProposals || state.NoWrites is not null) return;
-        (logged, term) = (known, state.Core.Term);
+        (logged, at) = (known, (state.Core.Term, levels.Proposed));
+        known = known.ForLevel(levels.Proposed);
         if (state.Store.Settings.Includes(known)) return;
         byte[] command = known.EncodeCommand();
         Command.StampTime(command, state.Clock.Now());

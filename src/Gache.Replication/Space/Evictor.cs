@@ -27,12 +27,15 @@ internal sealed class Evictor
     private bool hasLogged;
 
     /// <summary>Begins to follow the reads and writes of the store.</summary>
-    public Evictor(StepState state, SpaceWatch space, Rehearser rehearser, CacheKeys keys)
+    private Evictor(StepState state, SpaceWatch space, Rehearser rehearser, CacheKeys keys)
     {
         (this.state, store, this.space, this.rehearser, this.keys) = (state, state.Store, space, rehearser, keys);
         store.Reads = reads = new RecentReads(keys, state.Options.MaxStoreBytes);
         store.Observe(cold = new ColdKeys(store, keys, reads));
     }
+
+    /// <summary>The keys that may go.</summary>
+    public CacheKeys Keys => keys;
 
     /// <summary>True if <see cref="Evict"/> has work.</summary>
     public bool HasWork => ExcessBytes > 0 && CanEvict && cold.MayExist && !IsPending;
@@ -56,6 +59,16 @@ internal sealed class Evictor
         UnsweptBytes + Math.Min(store.PreimageBytes, space.MemoryBoundBytes / 8), store.HasDroppedItems ? space.MemoryBoundBytes / 10 : 0);
 
     private long UnsweptBytes => store.HasDroppedItems ? Math.Max(0, sweptGoal - store.SweptBytes) : 0;
+
+    /// <summary>Gives the step the evictor for the keys that the settings name. It is cheap while they stay the same.</summary>
+    public static void Follow(StepState state, SpaceWatch space, Rehearser rehearser)
+    {
+        CacheKeys? wanted = state.Settings.Values.Evict ?? state.Options.Evict;
+        if (wanted?.ToString() == state.Evictor?.keys.ToString()) return;
+        if (state.Evictor is { } old) state.Store.StopObserving(old.cold);
+        (state.Store.Reads, space.ToleratedBytes) = (null, 0);
+        state.Evictor = wanted is null ? null : new Evictor(state, space, rehearser, wanted);
+    }
 
     /// <summary>Returns true if writes must wait for memory that will be freed. They would be refused otherwise.</summary>
     /// <param name="commandBytes">The size of a large command, which needs its memory beforehand; 0 for other writes.</param>

@@ -8,10 +8,10 @@ using Gache.Replication.Node;
 
 namespace Gache.Server.Hosting;
 
-/// <summary>The watches of a node without a cluster port. They cover only its own shard. No timer runs before the first watch.</summary>
+/// <summary>The watches of a node that began without gossip. No timer runs before the first watch.</summary>
 /// <remarks>
 /// The leader reports changes from its own history. Another member redirects its clients to the leader. For clients that cannot follow a redirect, it
-/// reads the changes from the leader itself.
+/// reads the changes from the leader itself. When the node begins to gossip, the same watches cover all shards.
 /// </remarks>
 internal sealed class LoneWatches : IDisposable
 {
@@ -20,6 +20,7 @@ internal sealed class LoneWatches : IDisposable
     private readonly NodeWatches own;
     private readonly NodeWatches ofLeader;
     private Ticker? ticking;
+    private volatile bool isWidened;
     private bool isDisposed;
 
     /// <summary>Creates the watches.</summary>
@@ -46,7 +47,15 @@ internal sealed class LoneWatches : IDisposable
     public NodeWatches Wake()
     {
         Tick();
-        return node.Status is { Role: not ReplicaRole.Leader, IsLeaderHeard: true } ? ofLeader : own;
+        return !isWidened && node.Status is { Role: not ReplicaRole.Leader, IsLeaderHeard: true } ? ofLeader : own;
+    }
+
+    /// <summary>Lets all watches cover the shards of a cluster. Their clients notice nothing.</summary>
+    public void Widen(ClusterNode cluster, ICalls calls)
+    {
+        own.Widen(cluster, calls, () => node.Replica);
+        ofLeader.Widen(cluster, calls, () => node.Replica);
+        isWidened = true;
     }
 
     /// <summary>Ends all watches, and lets no new ones begin.</summary>
@@ -85,6 +94,8 @@ internal sealed class LoneWatches : IDisposable
 
     private sealed class Handler(LoneWatches watches, ICallHandler others) : ICallHandler
     {
+        public void Met(Caller who) => others.Met(who);
+
         public void Handle(
             Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
         {

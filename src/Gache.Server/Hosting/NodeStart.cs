@@ -1,8 +1,7 @@
 using Gache.Log;
 using Gache.Log.Files;
-using Gache.Node.Channels;
-using Gache.Node.Clients;
 using Gache.Node.Life;
+using Gache.Node.Settings;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication;
@@ -10,7 +9,6 @@ using Gache.Replication.Membership;
 using Gache.Replication.Transport;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Options;
-using Gache.Store;
 
 namespace Gache.Server.Hosting;
 
@@ -19,7 +17,7 @@ internal static class NodeStart
 {
     /// <summary>Opens the folder and starts to listen. The caller must start the node.</summary>
     public static ShardNode Open(
-        ServerOptions options, MemoryPlan memory, JoinClient joins, ClusterKeys? keys, CallPart calls, ClusterPart? cluster,
+        ServerOptions options, MemoryPlan memory, JoinClient joins, ClusterKeys? keys, CallPart calls, ClusterPart cluster,
         LiveSettings settings, ILoggerFactory log)
     {
         var node = new ShardNodeOptions
@@ -27,9 +25,10 @@ internal static class NodeStart
             Folder = options.RaftDir,
             RaftAddress = options.AdvertisedRaft?.ToString(),
             ApiAddress = options.AdvertisedApi.ToString(),
-            JoinAddresses = [.. options.RaftJoin.Select(address => address.ToString())],
             IsSpare = options.IsSpare,
             Zone = options.Zone,
+            Plan = options.Plan,
+            JoinAddresses = options.Plan?.OwnShard ?? [.. options.RaftJoin.Select(address => address.ToString())],
             RoutesOnly = ClusterPart.RoutesOnly(options),
             Slots = options.ClusterSlots,
             Replica = memory.Replica with
@@ -38,7 +37,6 @@ internal static class NodeStart
                 ReplaceAfter = options.ReplaceAfter,
                 Settings = settings,
                 MaxGroupBytes = memory.LargeCommandHeapBytes,
-                Evict = options.Evict,
             },
             Raft = memory.Raft.WithElectionTicks((int)(options.ElectionTimeout / ReplicaOptions.Tick)),
             Transport = (identity, events) => Connect(options, keys, identity, events, calls, log),
@@ -46,7 +44,7 @@ internal static class NodeStart
             JoinClient = joins,
             Loggers = log,
         };
-        return new ShardNode(cluster?.Link(node) ?? node);
+        return new ShardNode(cluster.Link(node));
     }
 
     /// <summary>Returns the exit code for an exception of the start; null if the exception is a fault of this program.</summary>
@@ -77,15 +75,14 @@ internal static class NodeStart
 
     /// <summary>Returns the options by which clients would notice a change of their node. No value may depend on a secret.</summary>
     private static SharedOptions SharedOptionsOf(ServerOptions options, MemoryPlan memory) => SharedOptions.Of(
-        ("--evict", options.Evict?.ToString() ?? "not set"),
+    [
         ("--max-value", ByteSize.Format(memory.MaxValueBytes)),
         ("--max-command-time", $"{(long)options.Defaults.MaxCommandTime.TotalMilliseconds}ms"),
-        ("--redis-mode", options.RedisMode == RedisMode.Standalone ? "standalone" : "cluster"),
-        ("--redis-flush", options.AllowsRedisFlush ? "on" : "off"),
-        ("--redis-notify", options.Defaults.Events.AreOn() ? KeyspaceEvents.LettersOf(options.Defaults.Events) : "off"),
+        .. OptionTexts.Of(options.Defaults).Pairs(),
         ("--sentinel-name", options.Sentinel?.Name ?? "none (no --sentinel-port)"),
         ("--sentinel-open", options.Sentinel is { IsOpen: true } ? "on" : "off"),
-        ("--requirepass", options.HasPassword ? "set" : "not set"));
+        ("--requirepass", options.HasPassword ? "set" : "not set"),
+    ]);
 
     private static ITransport Connect(ServerOptions options, ClusterKeys? keys, PeerIdentity identity, ITransportEvents events, CallPart calls, ILoggerFactory log)
     {

@@ -2,7 +2,6 @@ using System.Net;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Gache.Cluster.Calls;
 using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Clients;
@@ -129,7 +128,7 @@ internal sealed partial class ServerProcess(
         {
             var calls = new CallPart(keys, options.AllowsInsecureCluster, settings.Memory, log);
             await using ConfiguredAsyncDisposable callsEnd = calls.ConfigureAwait(false);
-            ClusterPart? cluster;
+            ClusterPart cluster;
             try
             {
                 cluster = await ClusterPart.OpenAsync(options, settings, calls, log).ConfigureAwait(false);
@@ -147,20 +146,19 @@ internal sealed partial class ServerProcess(
             }
             finally
             {
-                if (cluster is not null) await cluster.DisposeAsync().ConfigureAwait(false);
+                await cluster.DisposeAsync().ConfigureAwait(false);
             }
         }
     }
 
-    private async Task<int> RunNodeAsync(ApiHost host, ClusterKeys? keys, CallPart calls, ClusterPart? cluster, Task<PosixSignal> stop)
+    private async Task<int> RunNodeAsync(ApiHost host, ClusterKeys? keys, CallPart calls, ClusterPart cluster, Task<PosixSignal> stop)
     {
         using HttpClient http = JoinClient.CreateHttpClient(keys, options.AllowsInsecureCluster, host.Settings.Passwords);
         ShardNode? node = null;
         try
         {
             node = NodeStart.Open(options, memory, new JoinClient(http), keys, calls, cluster, host.Parts.Live, log);
-            if (cluster is null) ClusterLink.CheckThatNoneIsNeeded(node);
-            cluster?.Attach(node, host, memory.WatchBytes);
+            cluster.Attach(node, host, memory.WatchBytes);
             node.Start();
             if (host.Settings.IsJoinable) host.Parts.SettingsExchange.Start();
         }
@@ -170,8 +168,6 @@ internal sealed partial class ServerProcess(
             return Refuse(NodeStart.ExitCodeOf(failure)!.Value, failure.Message);
         }
 
-        using var watches = new LoneWatches(node, calls.Client, memory.WatchBytes);
-        if (cluster is null) ServeShard(host, calls, node, watches);
         using var idleMemory = new IdleMemory(TimeProvider.System);
         IReadOnlyCollection<string> addresses = host.Addresses;
         LogServing(events, addresses, options.AdvertisedApi, options.RaftDir, Version);
@@ -185,15 +181,7 @@ internal sealed partial class ServerProcess(
         return node.Ended.IsCompleted ? await EndAsync(host, node).ConfigureAwait(false) : await StopAsync(host, calls, cluster, node, stop.Result).ConfigureAwait(false);
     }
 
-    /// <summary>Connects a node without a cluster port. It knows only its shard, whose members call each other at their raft ports.</summary>
-    private static void ServeShard(ApiHost host, CallPart calls, ShardNode node, LoneWatches watches)
-    {
-        host.Dispatcher.Watch(watches.Wake, watches.Stop);
-        host.Parts.Router.Attach(null, calls.Client, () => node.Status);
-        calls.Serve(() => new ClusterIdentity(node.Status.Node, node.Status.Cluster, calls.ProcessNonce), watches.Before(calls.Requests(host)));
-    }
-
-    private async Task<int> StopAsync(ApiHost host, CallPart calls, ClusterPart? cluster, ShardNode node, PosixSignal signal)
+    private async Task<int> StopAsync(ApiHost host, CallPart calls, ClusterPart cluster, ShardNode node, PosixSignal signal)
     {
         LogStopping(events, signal);
         notices.TellStopping($"{signal}: stopping");
@@ -205,7 +193,7 @@ internal sealed partial class ServerProcess(
                 host.AnnounceStop();
                 await node.HandOverAsync(HandOverDeadline).ConfigureAwait(false);
                 await host.StopAsync(RequestsDeadline).ConfigureAwait(false);
-                if (cluster is not null) await cluster.StopAsync(ClusterDeadline).ConfigureAwait(false);
+                await cluster.StopAsync(ClusterDeadline).ConfigureAwait(false);
                 await calls.Connections.StopAsync(ClusterDeadline).ConfigureAwait(false);
                 await node.StopAsync(NodeDeadline).ConfigureAwait(false);
                 await node.DisposeAsync().ConfigureAwait(false);
@@ -266,13 +254,11 @@ internal sealed partial class ServerProcess(
         AllowedHosts = options.AllowedHosts,
         AllowedOrigins = options.AllowedOrigins,
         Routing = options.Routing,
-        MovesRedisClients = options.MovesRedisClients,
         RedisMode = options.RedisMode,
-        AllowsRedisFlush = options.AllowsRedisFlush,
         Defaults = options.Defaults,
+        Live = new LiveSettings(options.Defaults) { Taken = options.Taken },
         Sentinel = options.Sentinel,
         CloseClientsAfter = options.CloseClientsAfter,
-        Evict = options.Evict,
         IsJoinable = options.RaftListen is not null || options.ClusterListen is not null,
         ForwardTimeout = options.RequestTimeout + TimeSpan.FromSeconds(1),
         LeaderTimeout = Router.LeaderTimeoutFor(options.RequestTimeout),

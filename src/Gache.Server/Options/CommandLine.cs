@@ -49,6 +49,7 @@ internal static class CommandLine
 
             // An empty variable counts as unset. But a secret that failed to load must not open the node to everybody.
             if (value is null || (!isSaid && value.Length == 0 && !row.IsSecret)) continue;
+            draft.Given.Add(row.Flag);
             if (row.Set(draft, value) is { } words)
             {
                 string shown = row.IsSecret ? "" : $" '{Printable(value)}'";

@@ -21,6 +21,12 @@ internal abstract record GivenOptions
     /// Without any, the node founds a shard, or continues with the one in its folder.</summary>
     public IReadOnlyList<HostPort> RaftJoin { get; set; } = [];
 
+    /// <summary>The number of shards that the nodes of <see cref="RaftJoin"/> make; null if the option was not given.</summary>
+    public int? Shards { get; set; }
+
+    /// <summary>API addresses of nodes of a cluster that gets this node's shard.</summary>
+    public IReadOnlyList<HostPort> AddTo { get; set; } = [];
+
     /// <summary>The slots of a new shard, or those that the joined shard should have; null if the option was not given.</summary>
     public SlotSet? ClusterSlots { get; set; }
 

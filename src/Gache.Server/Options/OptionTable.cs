@@ -11,6 +11,7 @@ internal static class OptionTable
     public const int DefaultClusterPort = 9000;
     public const int LeastDefaultMaxValueBytes = 1024 * 1024;
     public const int MostJoinAddresses = 32;
+    public const int MostNodes = Cluster.Gossip.GossipLimits.MaxNodes;
     public const int LargestMaxValueBytes = StoreLimits.MaxValueBytes;
     public const long SmallestMaxMemoryBytes = 16L * 1024 * 1024;
 
@@ -62,7 +63,14 @@ internal static class OptionTable
         new("replace-after", "TIME", "2m",
             "a member that is silent for this long is replaced, if a successor or a spare is up to date; 0 for never, or at least 1s",
             OptionValues.ReplaceAfter),
-        new("cluster-port", "PORT", "9000 with the options below, else none", "port at which the nodes of all shards reach each other; members of one shard find each other's port by themselves", OptionValues.ClusterPort),
+        new("shards", "NUMBER", "1",
+            "makes a new cluster of this many shards from the nodes of --raft-join: each shard gets the same number of addresses, "
+            + "in the order of the list. Ignored unless the data folder is empty",
+            OptionValues.Shards),
+        new("add-to", "HOST:PORT,...", "none",
+            "API address of any node of a running cluster; the nodes of --raft-join become one more shard of it, without slots",
+            OptionValues.AddTo) { MayRepeat = true },
+        new("cluster-port", "PORT", "9000 with the options below, else the raft port serves", "port at which the nodes of all shards reach each other; members of one shard find each other's port by themselves", OptionValues.ClusterPort),
         new("cluster-slot", "SLOTS", "0-16383 for a first node",
             "slots of a new shard, as in 0-5000, or none; with --raft-join the slots that the joined shard should have. Ignored unless the data folder is empty",
             OptionValues.ClusterSlot),

@@ -88,7 +88,22 @@ internal static class OptionValues
     {
         if (Others(value, out IReadOnlyList<HostPort> nodes) is { } wrong) return $"{wrong}. Give the API addresses of nodes of the shard";
         draft.RaftJoin = nodes;
-        return nodes.Count > OptionTable.MostJoinAddresses ? $"at most {OptionTable.MostJoinAddresses} addresses; one name may give several" : null;
+        return nodes.Count > OptionTable.MostNodes ? $"a cluster has at most {OptionTable.MostNodes} nodes" : null;
+    }
+
+    public static string? Shards(OptionsDraft draft, string value)
+    {
+        bool isNumber = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int shards);
+        if (!isNumber || shards is < 1 or > OptionTable.MostNodes) return $"use a number from 1 to {OptionTable.MostNodes}";
+        draft.Shards = shards;
+        return null;
+    }
+
+    public static string? AddTo(OptionsDraft draft, string value)
+    {
+        if (Others(value, out IReadOnlyList<HostPort> nodes) is { } wrong) return $"{wrong}. Give the API address of a node of the cluster";
+        draft.AddTo = nodes;
+        return nodes.Count > OptionTable.MostJoinAddresses ? $"at most {OptionTable.MostJoinAddresses} addresses; one is enough" : null;
     }
 
     public static string? ClusterPort(OptionsDraft draft, string value)

@@ -2,8 +2,10 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Gache.Node.Clients;
+using Gache.Node.Life.Bootstrap;
 using Gache.Primitives;
 using Gache.Server.Http;
+using Gache.Store.Settings;
 
 namespace Gache.Server.Options;
 
@@ -38,7 +40,8 @@ internal static class OptionsCheck
             return "others cannot connect to 0.0.0.0 or ::; give an address at which they reach this node, with --advertise HOST";
 
         var api = new HostPort(host, draft.AdvertisePort ?? draft.Port);
-        if (draft.RaftJoin is [var only] && only == api)
+        if (CompletePlan(draft, api, out ClusterPlan? plan) is { } wrongPlan) return wrongPlan;
+        if (plan is null && draft.RaftJoin is [var only] && only == api)
             return $"--raft-join {only} is this node itself; name another member, or leave it out to found a shard";
 
         bool hasCluster = draft.ClusterPort is not null || draft.ClusterSlots is not null || draft.ClusterMembers.Count > 0;
@@ -65,11 +68,50 @@ internal static class OptionsCheck
             CloseClientsAfter = draft.CloseClientsAfter ?? (sentinel is null ? TimeSpan.Zero : 10 * draft.ElectionTimeout),
             Routing = draft.Routing != RoutingMode.Auto ? draft.Routing
                 : hasLogins && (hasCluster || draft.RaftAddress is not null) ? RoutingMode.Proxy
-                : isLocal || !hasCluster ? RoutingMode.Redirect : RoutingMode.Proxy,
-            MovesRedisClients = draft.Routing == RoutingMode.Redirect && draft.RedisMode != RedisMode.Standalone,
+                : isLocal || (!hasCluster && plan is null) ? RoutingMode.Redirect : RoutingMode.Proxy,
+            Plan = plan,
+            Defaults = draft.Defaults with
+            {
+                IsStandalone = draft.RedisMode == RedisMode.Standalone,
+                Redirects = draft.Routing == RoutingMode.Auto ? null : draft.Routing == RoutingMode.Redirect,
+                Evict = draft.Evict,
+                AllowsFlush = draft.AllowsRedisFlush,
+            },
+            Taken = hasCluster || draft.RaftAddress is not null ? [.. ClusterOption.All.Where(one => !draft.Given.Contains(one.Name))] : [],
             ClusterKeyFile = draft.ClusterKeyFile is { } key ? Path.GetFullPath(key) : null,
             ApiCertificateFile = draft.ApiCertificateFile is { } certificate ? Path.GetFullPath(certificate) : null,
         };
+        return null;
+    }
+
+    private static string? CompletePlan(OptionsDraft draft, HostPort api, out ClusterPlan? plan)
+    {
+        plan = null;
+        int count = draft.RaftJoin.Count;
+        if (count / (draft.Shards ?? 1) > OptionTable.MostJoinAddresses)
+            return $"--raft-join is not valid: at most {OptionTable.MostJoinAddresses} addresses for a shard; one name may give several";
+        if (draft.Shards is null && draft.AddTo.Count == 0) return null;
+        string option = draft.Shards is null ? "--add-to" : "--shards";
+        if (draft.Shards is not null && draft.AddTo.Count > 0)
+            return "--shards makes a new cluster, and --add-to adds one shard to a running one: give only one of them";
+        if (draft.ClusterSlots is not null || draft.ClusterMembers.Count > 0)
+            return $"{option} finds the cluster and the slots by itself: leave out --cluster-slot and --cluster-members";
+        if (draft.RaftAddress is null) return $"{option} needs --raft-addr: the other nodes must be able to reach this node";
+
+        string[] list = [.. draft.RaftJoin.Select(address => address.ToString())];
+        if (draft.Shards is not { } shards)
+        {
+            if (draft.AddTo.Intersect([api, .. draft.RaftJoin]).ToArray() is [var both, ..])
+                return $"--add-to {both} is a node of the new shard itself: name a node of the running cluster";
+            bool isAlone = draft.RaftJoin is [var only] && only == api;
+            plan = ClusterPlan.OfNewShard(isAlone ? [] : list, [.. draft.AddTo.Select(address => address.ToString())], api.ToString());
+            return null;
+        }
+
+        if (count == 0) return "--shards needs --raft-join with the API addresses of all nodes";
+        if (count % shards != 0)
+            return $"--shards {shards} does not divide the {count} different addresses of --raft-join: each shard needs the same number";
+        plan = ClusterPlan.OfNewCluster(list, shards, api.ToString());
         return null;
     }
 
@@ -90,6 +132,7 @@ internal static class OptionsCheck
             return "--sentinel-port does not go with --redis-mode cluster: the clients of a Sentinel expect one server with all keys";
 
         draft.RedisMode = RedisMode.Standalone;
+        draft.Given.Add(ClusterOption.Mode.Name);
         var advertised = new HostPort(draft.SentinelAdvertise?.Host ?? host, draft.SentinelAdvertise?.Port ?? port);
         sentinel = new SentinelOptions(port, draft.SentinelName ?? OptionTable.DefaultSentinelName, advertised, draft.IsSentinelOpen);
         return null;

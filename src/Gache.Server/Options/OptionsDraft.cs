@@ -28,6 +28,9 @@ internal sealed record OptionsDraft : GivenOptions
 
     public RoutingMode Routing { get; set; }
 
+    /// <summary>The options that were given, also with their default, as in <c>--routing</c>.</summary>
+    public HashSet<string> Given { get; } = [];
+
     public string? ClusterKeyFile { get; set; }
 
     public string? ApiCertificateFile { get; set; }

@@ -1,5 +1,7 @@
 using Gache.Node.Clients;
+using Gache.Node.Life.Bootstrap;
 using Gache.Primitives;
+using Gache.Store.Settings;
 
 namespace Gache.Server.Options;
 
@@ -29,6 +31,12 @@ internal sealed record ServerOptions : GivenOptions
     /// <summary>Where other nodes reach the cluster port; null if there is none.</summary>
     public required HostPort? AdvertisedCluster { get; init; }
 
+    /// <summary>The meaning of <c>--shards</c> or <c>--add-to</c> for this node; null without them.</summary>
+    public ClusterPlan? Plan { get; init; }
+
+    /// <summary>The options that the node was not given, and may take from its cluster.</summary>
+    public IReadOnlyList<ClusterOption> Taken { get; init; } = [];
+
     /// <summary>The Sentinel port; null if there is none.</summary>
     public SentinelOptions? Sentinel { get; init; }
 
@@ -37,9 +45,6 @@ internal sealed record ServerOptions : GivenOptions
 
     /// <summary>How requests get to the owner of their key. It is never <see cref="RoutingMode.Auto"/>.</summary>
     public required RoutingMode Routing { get; init; }
-
-    /// <summary>True if the operator asked for redirects. Only then clients of the Redis protocol get them, because many cannot follow one.</summary>
-    public bool MovesRedisClients { get; init; }
 
     /// <summary>The absolute path of the cluster's key; null if the cluster has none.</summary>
     public required string? ClusterKeyFile { get; init; }

@@ -24,7 +24,7 @@ public static class FeatureLevels
     /// <summary>Adds groups of entries, settings, the expiry of fields, and the release of kept answers by numbered writes.</summary>
     public const uint Fourth = 4;
 
-    /// <summary>Adds the shard's size, spares and zones to its configuration, links between slots, and bundles.</summary>
+    /// <summary>Adds the shard's size, spares and zones to its configuration, links between slots, bundles, and any settings.</summary>
     public const uint Fifth = 5;
 
     /// <summary>The latest level that this version can apply.</summary>
@@ -37,6 +37,7 @@ public static class FeatureLevels
         CommandKind.Adopt => Second,
         CommandKind.Txn when TxnCommand.SpansSlots(command) => Third,
         CommandKind.Effects => Third,
+        CommandKind.Settings when command.Length > Command.HeadBytes + Settings.ShardSettings.FixedBytes => Fifth,
         CommandKind.EffectsPart or CommandKind.Settings => Fourth,
         CommandKind.Links or CommandKind.Bundle => Fifth,
         CommandKind.DeleteRange when DeleteRangeCommand.Parse(command[Command.HeadBytes..]) is { Prefix.IsEmpty: true } => Third,

@@ -1,71 +1,156 @@
+using System.Buffers.Binary;
+using System.Text;
 using Gache.Primitives;
+using Gache.Store.Commands;
 
 namespace Gache.Store.Settings;
 
-/// <summary>The values that clients have set. Copies are immutable, and merge in any order: the highest version of each wins.</summary>
-/// <remarks>Format, little-endian: for each <see cref="SettingId"/> its version (8 bytes) and its value (8).</remarks>
+/// <summary>The values that a cluster shares. Copies are immutable, and merge in any order: the highest version of each wins.</summary>
+/// <remarks>
+/// Format, little-endian: for each of the first five <see cref="SettingId"/>s its version (8 bytes) and its value (8). From feature level 5
+/// on, further settings follow to the end, each with its id (1), its version (8) and its value as a blob. A copy keeps ids that it does
+/// not know, so a new setting needs no new format.
+/// </remarks>
 public sealed class ClusterSettings
 {
-    private const int Count = (int)SettingId.MaxTrackedKeys + 1;
+    /// <summary>The bytes of the settings that feature level 4 has.</summary>
+    internal const int FixedBytes = FixedCount * 16;
+
+    private const int FixedCount = (int)SettingId.MaxTrackedKeys + 1;
+    private const int MaxValueBytes = 128 * 1024; // the longest list of --evict fits
     private const long NoValue = long.MinValue;
 
-    private readonly (ulong Version, long Value)[] all;
+    private readonly SortedDictionary<SettingId, Setting> all;
 
-    private ClusterSettings((ulong Version, long Value)[] all) => this.all = all;
+    private ClusterSettings(SortedDictionary<SettingId, Setting> all) => this.all = all;
 
     /// <summary>The settings of a cluster in which nothing was ever set.</summary>
-    public static ClusterSettings None { get; } = new([.. Enumerable.Repeat((0ul, NoValue), Count)]);
+    public static ClusterSettings None { get; } = new([]);
 
-    /// <summary>Reads settings. Returns null if the bytes are too few, or if a value is out of its range.</summary>
+    /// <summary>Reads settings from the rest of the bytes. Returns null if they are malformed, or a value is out of its range.</summary>
     public static ClusterSettings? ReadFrom(ref ByteReader reader)
     {
-        var read = new (ulong Version, long Value)[Count];
-        for (int i = 0; i < Count; i++)
+        SortedDictionary<SettingId, Setting> read = [];
+        for (var id = default(SettingId); (int)id < FixedCount; id++)
         {
-            read[i] = (reader.ReadUInt64(), (long)reader.ReadUInt64());
-            (long least, long most) = SettingValues.RangeOf((SettingId)i);
-            if (read[i].Value != NoValue && (read[i].Value < least || read[i].Value > most)) return null;
+            (ulong version, long value) = (reader.ReadUInt64(), (long)reader.ReadUInt64());
+            (long least, long most) = SettingValues.RangeOf(id);
+            if (value != NoValue && (value < least || value > most)) return null;
+            if (version != 0 || value != NoValue) read[id] = new Setting(version, BytesOf(value == NoValue ? null : value));
+        }
+
+        while (reader is { IsValid: true, Remaining: > 0 })
+        {
+            var id = (SettingId)reader.ReadByte();
+            var setting = new Setting(reader.ReadUInt64(), reader.ReadBlob().ToArray());
+            if ((int)id < FixedCount || setting.Value.Length > MaxValueBytes || !read.TryAdd(id, setting)) return null;
         }
 
         return reader.IsValid ? new ClusterSettings(read) : null;
     }
 
-    /// <summary>Returns a value; null if each node uses its option.</summary>
-    public long? ValueOf(SettingId id) => all[(int)id].Value == NoValue ? null : all[(int)id].Value;
+    /// <summary>Returns the value of a setting that is a number; null if each node uses its option.</summary>
+    public long? ValueOf(SettingId id) =>
+        all.TryGetValue(id, out Setting one) && one.Value.Length == sizeof(long) ? BinaryPrimitives.ReadInt64BigEndian(one.Value) : null;
 
-    /// <summary>Returns a copy with a new version of one value.</summary>
+    /// <summary>Returns the value of a setting that is a text; null if it has none.</summary>
+    public string? TextOf(SettingId id) =>
+        all.TryGetValue(id, out Setting one) && one.Value.Length > 0 ? Encoding.UTF8.GetString(one.Value) : null;
+
+    /// <summary>Returns a copy with a new version of one number.</summary>
     /// <param name="id">The setting.</param>
     /// <param name="value">A value in its <see cref="SettingValues.RangeOf"/>; null to go back to the option.</param>
     /// <param name="date">The present, in milliseconds since 1970. With it the value also wins over versions that this copy lacks.</param>
-    public ClusterSettings With(SettingId id, long? value, ulong date)
+    public ClusterSettings With(SettingId id, long? value, ulong date) => With(id, BytesOf(value), date);
+
+    /// <summary>Returns a copy with a new version of one text. The other parameters are those for a number.</summary>
+    public ClusterSettings WithText(SettingId id, string text, ulong date)
     {
-        (ulong Version, long Value)[] next = [.. all];
-        next[(int)id] = (Math.Max(date, all[(int)id].Version + 1), value ?? NoValue);
-        return new ClusterSettings(next);
+        Invariant.Holds((int)id >= FixedCount, $"the setting {id} is a number");
+        return With(id, Encoding.UTF8.GetBytes(text), date);
     }
+
+    /// <summary>Returns the settings that the log of a shard of this feature level can hold.</summary>
+    public ClusterSettings ForLevel(uint level) => level >= FeatureLevels.Fifth ? this : Only(static id => (int)id < FixedCount);
+
+    /// <summary>Returns some of the settings. That is this object if none is left out.</summary>
+    public ClusterSettings Only(Func<SettingId, bool> isWanted) =>
+        all.Keys.All(isWanted) ? this : new(new(all.Where(one => isWanted(one.Key)).ToDictionary()));
 
     /// <summary>Returns true if another copy has no higher version of any value.</summary>
     public bool Includes(ClusterSettings other)
     {
         ArgumentNullException.ThrowIfNull(other);
-        for (int i = 0; i < Count; i++)
-            if (all[i].CompareTo(other.all[i]) < 0) return false;
-
-        return true;
+        return other.all.All(theirs => Has(theirs.Key, theirs.Value));
     }
 
     /// <summary>Returns the highest version of each value. That is this object, unless the other has news.</summary>
-    public ClusterSettings Merge(ClusterSettings other) =>
-        Includes(other) ? this : new([.. all.Zip(other.all, static (own, theirs) => own.CompareTo(theirs) < 0 ? theirs : own)]);
+    public ClusterSettings Merge(ClusterSettings other)
+    {
+        if (Includes(other)) return this;
+        SortedDictionary<SettingId, Setting> merged = new(all);
+        foreach ((SettingId id, Setting theirs) in other.all)
+            if (!Has(id, theirs)) merged[id] = theirs;
 
-    /// <summary>Encodes the settings.</summary>
+        return new ClusterSettings(merged);
+    }
+
+    /// <summary>Encodes the settings. Nothing may follow them.</summary>
     public void WriteTo(ByteWriter writer)
     {
         ArgumentNullException.ThrowIfNull(writer);
-        foreach ((ulong version, long value) in all)
+        for (var id = default(SettingId); (int)id < FixedCount; id++)
         {
-            writer.WriteUInt64(version);
-            writer.WriteUInt64((ulong)value);
+            writer.WriteUInt64(all.GetValueOrDefault(id).Version);
+            writer.WriteUInt64((ulong)(ValueOf(id) ?? NoValue));
+        }
+
+        foreach ((SettingId id, Setting setting) in all.Where(static one => (int)one.Key >= FixedCount))
+        {
+            writer.WriteByte((byte)id);
+            writer.WriteUInt64(setting.Version);
+            writer.WriteBlob(setting.Value);
         }
     }
+
+    /// <summary>Returns the settings as text, for small files and JSON.</summary>
+    public string ToBase64()
+    {
+        var writer = new ByteWriter();
+        WriteTo(writer);
+        return Convert.ToBase64String(writer.Written);
+    }
+
+    /// <summary>Reads what <see cref="ToBase64"/> wrote. Returns <see cref="None"/> for anything else.</summary>
+    public static ClusterSettings FromBase64(string? text)
+    {
+        byte[] bytes = new byte[text?.Length ?? 0];
+        if (!Convert.TryFromBase64String(text ?? "", bytes, out int length)) return None;
+        var reader = new ByteReader(bytes.AsSpan(0, length));
+        return ReadFrom(ref reader) ?? None;
+    }
+
+    private static byte[] BytesOf(long? number)
+    {
+        if (number is null) return [];
+        byte[] bytes = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(bytes, number.Value);
+        return bytes;
+    }
+
+    private ClusterSettings With(SettingId id, byte[] value, ulong date) =>
+        new(new(all) { [id] = new Setting(Math.Max(date, all.GetValueOrDefault(id).Version + 1), value) });
+
+    /// <summary>Of two values with one version the higher wins. Released versions compare their numbers with the sign.</summary>
+    private bool Has(SettingId id, Setting theirs)
+    {
+        if (!all.TryGetValue(id, out Setting own)) return false;
+        if (own.Version != theirs.Version) return own.Version > theirs.Version;
+        return (int)id < FixedCount && own.Value.Length > 0 && theirs.Value.Length > 0
+            ? BinaryPrimitives.ReadInt64BigEndian(own.Value) >= BinaryPrimitives.ReadInt64BigEndian(theirs.Value)
+            : own.Value.AsSpan().SequenceCompareTo(theirs.Value) >= 0;
+    }
+
+    /// <summary>One version of a setting. Its value is empty if there is none.</summary>
+    private readonly record struct Setting(ulong Version, byte[] Value);
 }

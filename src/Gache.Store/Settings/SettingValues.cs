@@ -1,6 +1,8 @@
+using Gache.Store.Eviction;
+
 namespace Gache.Store.Settings;
 
-/// <summary>The settings that a client can change for the whole cluster. The numbers are in the log and in calls between nodes.</summary>
+/// <summary>The settings that a whole cluster shares. The numbers are in the log and in calls between nodes.</summary>
 public enum SettingId
 {
     /// <summary><see cref="SettingValues.Events"/>.</summary>
@@ -17,6 +19,21 @@ public enum SettingId
 
     /// <summary><see cref="SettingValues.MaxTrackedKeys"/>.</summary>
     MaxTrackedKeys = 4,
+
+    /// <summary><see cref="ClusterOption.Mode"/>. This and all later settings need feature level 5.</summary>
+    ModeOption = 5,
+
+    /// <summary><see cref="ClusterOption.Routing"/>.</summary>
+    RoutingOption = 6,
+
+    /// <summary><see cref="ClusterOption.Evict"/>.</summary>
+    EvictOption = 7,
+
+    /// <summary><see cref="ClusterOption.Flush"/>.</summary>
+    FlushOption = 8,
+
+    /// <summary><see cref="ClusterOption.Notify"/>. <see cref="Events"/> overrides it.</summary>
+    NotifyOption = 9,
 }
 
 /// <summary>A value for each <see cref="SettingId"/>. A new object has the defaults.</summary>
@@ -37,6 +54,18 @@ public sealed record SettingValues
     /// <summary>The most keys that a node tracks for the caches of its clients; 0 if only its memory limits them.</summary>
     public long MaxTrackedKeys { get; init; } = 1_000_000;
 
+    /// <summary>True if Redis clients see one server, although the node has other nodes.</summary>
+    public bool IsStandalone { get; init; }
+
+    /// <summary>True if requests for other nodes are redirected, false if they are forwarded; null if the node decides.</summary>
+    public bool? Redirects { get; init; }
+
+    /// <summary>The keys that may go when memory is short; null for none.</summary>
+    public CacheKeys? Evict { get; init; }
+
+    /// <summary>True if Redis clients may empty database 0.</summary>
+    public bool AllowsFlush { get; init; }
+
     /// <summary>Returns the lowest and the highest value that a client may set.</summary>
     public static (long Least, long Most) RangeOf(SettingId id) => id switch
     {
@@ -51,7 +80,7 @@ public sealed record SettingValues
     public SettingValues With(ClusterSettings set)
     {
         ArgumentNullException.ThrowIfNull(set);
-        return new()
+        return this with
         {
             Events = (KeyEvents?)set.ValueOf(SettingId.Events) ?? Events,
             MaxCommandTime = set.ValueOf(SettingId.MaxCommandTime) is { } time ? TimeSpan.FromMilliseconds(time) : MaxCommandTime,

@@ -9,6 +9,9 @@ namespace Gache.Store.Settings;
 /// <param name="OptionEvents">The notifications that the leader's option asks for. Apply needs them, so they must be in the log.</param>
 public sealed record ShardSettings(ClusterSettings Cluster, KeyEvents OptionEvents)
 {
+    /// <summary>The bytes of settings at feature level 4. Longer ones need level 5.</summary>
+    internal const int FixedBytes = sizeof(uint) + ClusterSettings.FixedBytes;
+
     /// <summary>The settings of a shard whose log has none.</summary>
     public static ShardSettings None { get; } = new(ClusterSettings.None, KeyEvents.None);
 
@@ -22,6 +25,9 @@ public sealed record ShardSettings(ClusterSettings Cluster, KeyEvents OptionEven
         ArgumentNullException.ThrowIfNull(other);
         return OptionEvents == other.OptionEvents && Cluster.Includes(other.Cluster);
     }
+
+    /// <summary>Returns the part that the log of a shard of this feature level can hold.</summary>
+    public ShardSettings ForLevel(uint level) => this with { Cluster = Cluster.ForLevel(level) };
 
     /// <summary>Encodes the command that merges these settings into those of a shard.</summary>
     public byte[] EncodeCommand()
@@ -37,7 +43,7 @@ public sealed record ShardSettings(ClusterSettings Cluster, KeyEvents OptionEven
     {
         var reader = new ByteReader(bytes);
         var events = (KeyEvents)reader.ReadUInt32();
-        return ClusterSettings.ReadFrom(ref reader) is { } cluster && reader.Remaining == 0 ? new(cluster, events) : null;
+        return ClusterSettings.ReadFrom(ref reader) is { } cluster ? new(cluster, events) : null;
     }
 
     internal ReadOnlyMemory<byte> Encode()

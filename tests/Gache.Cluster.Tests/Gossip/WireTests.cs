@@ -62,7 +62,7 @@ public sealed class WireTests
     [Fact]
     public void The_record_of_a_version_that_knows_no_zones_is_read() => AnyRecord.Sample(record =>
     {
-        const int AppendedBytes = 7; // an empty zone, the size, the failures, and no members
+        const int AppendedBytes = 11; // an empty zone, the size, the failures, no members and no options
         NodeRecord old = record with { Zone = "", Members = [], Size = 0, FailuresTolerated = null };
         Assert.Equal(old, RecordCodec.TryDecode(old.Node, old.Generation, old.Version, RecordCodec.Encode(old).AsSpan(..^AppendedBytes)));
     });

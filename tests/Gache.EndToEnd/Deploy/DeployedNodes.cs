@@ -60,13 +60,20 @@ internal sealed class DeployedNodes : IAsyncDisposable
     {
         foreach (ChildProcess stopped in processes) await stopped.DisposeAsync();
         processes.Clear();
-        for (int i = 0; i < nodes.Length; i++)
+        await StartMoreAsync(nodes.Length);
+    }
+
+    /// <summary>Starts the next nodes at once and waits until they are ready.</summary>
+    public async Task StartMoreAsync(int count)
+    {
+        int first = processes.Count;
+        for (int i = first; i < first + count; i++)
         {
             Dictionary<string, string> environment = nodes[i].Environment.ToDictionary(variable => variable.Key, variable => Here(i, variable.Value));
             processes.Add(new ChildProcess(nodes[i].Host, ServerBinary.Path, nodes[i].Arguments.Select(argument => Here(i, argument)), folder.Path, environment));
         }
 
-        for (int i = 0; i < nodes.Length; i++) await IsReadyAsync(i);
+        for (int i = first; i < processes.Count; i++) await IsReadyAsync(i);
     }
 
     /// <summary>Runs a command of the file, such as a health check, and returns its exit code.</summary>
@@ -108,6 +115,23 @@ internal sealed class DeployedNodes : IAsyncDisposable
 
         return shards.Count == 1 && shards.Single().Item2 == voters;
     });
+
+    /// <summary>Waits until a node knows so many shards with a leader. Returns the number of slots of each.</summary>
+    public async Task<int[]> SlotsOfShardsAsync(int node, int count)
+    {
+        JsonElement[] shards = [];
+        await Wait.UntilAsync($"there are {count} shards", async () =>
+        {
+            shards = [.. (await Wait.ForAnswerAsync(() => Client.SendAsync(HttpMethod.Get, $"{Url(node)}/cluster"))).Json.EnumerateArray()];
+            return shards.Count(shard => shard.GetProperty("leader").GetString() != "") == count;
+        });
+        return [.. shards.Select(shard => shard.GetProperty("slots").EnumerateArray().Sum(CountSlots))];
+
+        static int CountSlots(JsonElement range) => range[1].GetInt32() - range[0].GetInt32() + 1;
+    }
+
+    /// <summary>Kills a node for good.</summary>
+    public Task KillAsync(int node) => processes[node].KillAsync();
 
     /// <summary>Sends SIGTERM to all nodes and returns their exit codes.</summary>
     public async Task<int[]> StopAsync(TimeSpan within)

@@ -62,6 +62,25 @@ public sealed class HelmTests
     }
 
     [Theory(Explicit = true)]
+    [InlineData("passwordSecret=login", Password)]
+    [InlineData("keySecret=key", null)]
+    public async Task A_higher_number_of_shards_changes_no_pod_and_adds_a_shard_to_the_cluster(string secret, string? password)
+    {
+        Manifest one = await RenderAsync(secret), two = await RenderAsync($"{secret},shards=2");
+        Assert.Equal(one.PodsOf().SelectMany(pod => pod.Arguments), two.PodsOf().Take(3).SelectMany(pod => pod.Arguments));
+        await using DeployedNodes nodes = two.Deploy(Domain, password);
+        await File.WriteAllTextAsync(nodes.Here(0, "/login/password"), Password, TestContext.Current.CancellationToken);
+        await nodes.StartMoreAsync(3);
+
+        await nodes.StartMoreAsync(3);
+
+        int[] slots = await nodes.SlotsOfShardsAsync(node: 1, count: 2);
+        Assert.Equal([16_384, 0], slots);
+        await nodes.AllServeAsync();
+    }
+
+    [Theory(Explicit = true)]
+    [InlineData("shards=0", "shards")]
     [InlineData("voters=4", "voters")]
     [InlineData("backup.keep=0", "keep")]
     [InlineData("passwordSecrets=login", "passwordSecrets")]

@@ -22,23 +22,33 @@ internal sealed class Manifest(IReadOnlyList<Yaml> objects)
         return variables;
     }
 
-    /// <summary>Returns the pods of the StatefulSet, not started.</summary>
+    /// <summary>Returns the pods of all StatefulSets, not started.</summary>
     /// <param name="domain">The end of their DNS names, after the name of the Service.</param>
     /// <param name="password">The password of the test's client.</param>
     public DeployedNodes Deploy(string domain = "", string? password = null)
     {
-        Yaml set = this["StatefulSet"], container = Assert.Single(set["spec"]["template"]["spec"]["containers"].Items);
-        List<DeployedNode> pods = [];
+        DeployedNode[] pods = [.. PodsOf(domain)];
+        Yaml first = objects.First(one => one["kind"].Text == "StatefulSet");
+        int apiPort = ContainerOf(first)["ports"].Items.Single(port => port["name"].Text == "api")["containerPort"].Number;
+        return new DeployedNodes(pods, apiPort, pods[0].Environment.GetValueOrDefault("GACHE_CLUSTER_KEY"), password);
+    }
+
+    /// <summary>Returns the command lines of all pods, shard by shard.</summary>
+    public IEnumerable<DeployedNode> PodsOf(string domain = "") =>
+        objects.Where(one => one["kind"].Text == "StatefulSet").SelectMany(set => PodsOf(set, domain));
+
+    private static Yaml ContainerOf(Yaml set) => Assert.Single(set["spec"]["template"]["spec"]["containers"].Items);
+
+    private static IEnumerable<DeployedNode> PodsOf(Yaml set, string domain)
+    {
+        Yaml container = ContainerOf(set);
         for (int i = 0; i < set["spec"]["replicas"].Number; i++)
         {
             string name = $"{set["metadata"]["name"].Text}-{i}";
             Dictionary<string, string> variables = VariablesOf(container, name);
             string[] arguments = [.. container["args"].Texts.Select(text => Expand(text, variables))];
-            pods.Add(new DeployedNode($"{name}.{set["spec"]["serviceName"].Text}{domain}", arguments, variables));
+            yield return new DeployedNode($"{name}.{set["spec"]["serviceName"].Text}{domain}", arguments, variables);
         }
-
-        int apiPort = container["ports"].Items.Single(port => port["name"].Text == "api")["containerPort"].Number;
-        return new DeployedNodes(pods, apiPort, pods[0].Environment.GetValueOrDefault("GACHE_CLUSTER_KEY"), password);
     }
 
     private static string Expand(string text, Dictionary<string, string> variables) =>

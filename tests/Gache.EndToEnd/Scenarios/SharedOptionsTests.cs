@@ -1,5 +1,4 @@
 using Gache.EndToEnd.Harness;
-using Gache.Replication.Transport;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -37,11 +36,4 @@ public sealed class SharedOptionsTests
         await odd.StartReadyAsync();
         foreach (Node node in shard.Running) await Wait.UntilAsync("the warning ends", async () => !await node.HasAlarmAsync(Code));
     }
-
-    [Theory]
-    [InlineData("")]
-    [InlineData("--of-a-later-version=1\n--max-value=1MiB")]
-    [InlineData("--max-value\n\n--max-value=2\rready")]
-    public void Options_that_are_missing_unknown_or_unreadable_do_not_differ(string peer) =>
-        Assert.Empty(SharedOptions.Of(("--max-value", "1MiB")).DifferencesFrom(new SharedOptions(peer)));
 }

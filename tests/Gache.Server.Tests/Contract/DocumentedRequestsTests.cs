@@ -17,6 +17,7 @@ using Gache.Server.Tests.Many;
 using Gache.Store;
 using Gache.Store.Links;
 using Gache.Store.Scans;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Tests;
 using Xunit;
@@ -247,6 +248,8 @@ public sealed class DocumentedRequestsTests
         node.Shard.Status = status with { Shard = shard, Members = [.. status.Members, new MemberStatus(new NodeId(8), "127.0.0.1:7002", "127.0.0.1:8002", "voter", 0, false) { IsMissing = true }] };
         node.Shard.Folder = new FolderReport(MemoryShard.Node, "127.0.0.1:8001", false, shard, "127.0.0.1:8001")
         {
+            Plan = "--add-to", CallAddress = "127.0.0.1:7001", IsGossiping = true,
+            Settings = ClusterSettings.None.With(SettingId.SlowLogLength, 9, date: 1),
             Objection = "why", Consent = new FoundingConsent(shard, MemoryShard.Node, "127.0.0.1:8001"), Process = 1, IsLeaderHeard = true, IsSilent = true, Conflict = "why", LastTerm = 1, LastIndex = 1,
             Succeeds = [new SucceededShard(shard, then, ["127.0.0.1:8001"])], Stopped = "why", StoppedFor = shard, Outlived = [shard], Members = [(new NodeId(4), "127.0.0.1:8001")], Up = TimeSpan.FromSeconds(5), SucceededBy = new Successor(shard, then, "127.0.0.1:8001"),
             Leader = new LeaderTimes([new LedTime(then, then)]), Clock = then, Recovers = new RecoveryClaim(shard, 1, 1, true),

@@ -63,7 +63,7 @@ public sealed class ModeTests
     public void Redirects_are_for_HTTP_only_in_standalone_mode(string mode, bool answersMoved)
     {
         ServerOptions options = CommandLine.Read(["--routing", "redirect"], new Hashtable { ["GACHE_REDIS_MODE"] = mode }, "1").Options!;
-        Assert.Equal((RoutingMode.Redirect, answersMoved), (options.Routing, options.MovesRedisClients));
+        Assert.Equal((RoutingMode.Redirect, answersMoved), (options.Routing, options.Defaults is { Redirects: true, IsStandalone: false }));
     }
 
     [Fact]

@@ -181,7 +181,7 @@ public sealed class SentinelTests
         ServerOptions options = OptionsOf("--sentinel-port 26379 --raft-addr localhost:7001 --routing redirect");
 
         Assert.Equal(new SentinelOptions(26379, "mymaster", new HostPort("localhost", 26379)), options.Sentinel);
-        Assert.Equal((RedisMode.Standalone, false), (options.RedisMode, options.MovesRedisClients));
+        Assert.Equal((RedisMode.Standalone, true), (options.RedisMode, options.Defaults.IsStandalone));
         Assert.Equal(TimeSpan.FromSeconds(2), options.CloseClientsAfter);
         Assert.Equal(TimeSpan.Zero, OptionsOf("--sentinel-port 26379 --close-clients-after 0").CloseClientsAfter);
         Assert.Equal(TimeSpan.Zero, OptionsOf("-p 8001").CloseClientsAfter);

@@ -28,6 +28,7 @@ internal sealed class SimulatedNode : INodeThreads
     private readonly World world;
     private readonly SeededRandom random;
     private KeyValueStore? opened; // the store of a member that is loaded, also before it runs
+    private ClusterLink? link;
     private NodeState tracedState;
     private bool isStopping;
     private bool hasEnded;
@@ -63,8 +64,11 @@ internal sealed class SimulatedNode : INodeThreads
     /// <summary>Calls to other nodes; null in the first moment of the process.</summary>
     public SimulatedCalls? Calls { get; private set; }
 
-    /// <summary>The node's part in the cluster; null in a world of one shard, and in the first moment of the process.</summary>
-    public ClusterNode? Cluster { get; private set; }
+    /// <summary>The node's part in the cluster; null while it does not gossip, as in a world of one shard.</summary>
+    public ClusterNode? Cluster => link?.Cluster;
+
+    /// <summary>The settings in force; null in the first moment of the process.</summary>
+    public LiveSettings? Settings { get; private set; }
 
     /// <summary>The running member; null while there is none.</summary>
     public SimulatedMember? Member { get; private set; }
@@ -132,15 +136,16 @@ internal sealed class SimulatedNode : INodeThreads
         try
         {
             Calls = world.Network.OpenClusterPort(Machine.ClusterAddress, Machine.RaftAddress, Process, DescribeCaller);
-            var linkOptions =
-                new ClusterLinkOptions(Machine.ClusterAddress, Machine.Members, Calls, Process.Nonce) { Moves = NodeSizes.Moves };
-            ShardNodeOptions options = CreateOptions();
-            ClusterLink? link = world.IsCluster ? new ClusterLink(linkOptions, options) : null;
+            var linkOptions = world.Start == ClusterStart.Slots
+                ? new ClusterLinkOptions(Machine.ClusterAddress, Machine.Members, Calls, Process.Nonce)
+                : new ClusterLinkOptions(Machine.RaftAddress, [], Calls, Process.Nonce);
+            ShardNodeOptions options = world.Starts.Complete(Machine, CreateOptions());
+            Settings = options.Replica.Settings;
+            link = world.IsCluster ? new ClusterLink(linkOptions with { Moves = NodeSizes.Moves }, options) : null;
             Shard = new ShardNode(link?.NodeOptions ?? options);
             ICallHandler requests = world.ServerPart?.Enter(this) ?? new NoRequests();
-            Cluster = link?.Attach(Shard, requests);
-            Calls.Serve(Cluster ?? requests);
-            if (Cluster is not null) StartTicks(Cluster);
+            link?.Attach(Shard, requests, StartTicks);
+            Calls.Serve(link ?? requests);
             Shard.Start();
             world.ServerPart?.Start(this);
         }

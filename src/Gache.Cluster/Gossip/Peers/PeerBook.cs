@@ -82,7 +82,7 @@ internal sealed class PeerBook
         if (live is not null)
         {
             foreach (SavedPeer peer in peers.Values) Consider(peer.ClusterAddress, every);
-            foreach (string sought in Sought) Consider(sought, every < unmetEvery ? unmetEvery : every);
+            foreach (string sought in Sought) Consider(sought, unmetEvery);
         }
 
         if (next is not null) triedAt[next] = now;

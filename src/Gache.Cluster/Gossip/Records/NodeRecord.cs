@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Replication.Transport;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 
@@ -72,13 +73,17 @@ public sealed record NodeRecord
     /// <summary>How many more voters of the shard may fail. Only a leader tells it, and not one of an earlier version.</summary>
     public byte? FailuresTolerated { get; init; }
 
+    /// <summary>The node's values of the options that belong to the cluster. None from an earlier version.</summary>
+    public SharedOptions Options { get; init; } = SharedOptions.None;
+
     /// <summary>True if the record is within the limits that every node checks before it believes a record.</summary>
     public bool IsValid =>
         !Node.IsNone && Generation < GossipLimits.MaxCounter && Version < GossipLimits.MaxCounter && Role <= NodeRole.Leader
         && AdvertisedAddress.IsValid(ApiAddress) && AdvertisedAddress.IsValid(ClusterAddress)
         && (RaftAddress.Length == 0 || AdvertisedAddress.IsValid(RaftAddress)) && AreSlotsValid(Slots)
         && Succeeds.Count <= GossipLimits.MaxSucceeded && Revisions <= GossipLimits.MaxRevisions
-        && Zone.Length <= GossipLimits.MaxAddressBytes && Members.Count <= GossipLimits.MaxMembers && FailuresTolerated != byte.MaxValue;
+        && Zone.Length <= GossipLimits.MaxAddressBytes && Members.Count <= GossipLimits.MaxMembers && FailuresTolerated != byte.MaxValue
+        && Options.Text.Length <= GossipLimits.MaxOptionsLength;
 
     /// <inheritdoc/>
     public bool Equals(NodeRecord? other) =>
@@ -93,7 +98,8 @@ public sealed record NodeRecord
         && ApiAddress == other.ApiAddress && RaftAddress == other.RaftAddress && ClusterAddress == other.ClusterAddress
         && Role == other.Role && Term == other.Term && Slots.SequenceEqual(other.Slots) && Succeeds.SequenceEqual(other.Succeeds)
         && Revisions == other.Revisions && FeatureLevel == other.FeatureLevel && Traits == other.Traits
-        && Zone == other.Zone && Members.SequenceEqual(other.Members) && Size == other.Size && FailuresTolerated == other.FailuresTolerated;
+        && Zone == other.Zone && Members.SequenceEqual(other.Members) && Size == other.Size && FailuresTolerated == other.FailuresTolerated
+        && Options == other.Options;
 
     private static bool AreSlotsValid(IReadOnlyList<SlotRange> slots)
     {

@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Cluster.Gossip.Records;
 using Gache.Primitives;
+using Gache.Replication.Transport;
 
 namespace Gache.Cluster.Gossip.Wire;
 
@@ -37,6 +38,7 @@ internal static class RecordCodec
         writer.WriteByte(record.FailuresTolerated ?? NotTold);
         writer.WriteByte((byte)record.Members.Count);
         foreach (NodeId member in record.Members) writer.WriteUInt128(member.Value);
+        writer.WriteText(record.Options.Text);
         return writer.Written.ToArray();
     }
 
@@ -65,6 +67,7 @@ internal static class RecordCodec
             FeatureLevel = reader.Remaining > 0 ? (uint)reader.ReadVarUInt64() : 0, // nor this
         };
         if (reader.Remaining > 0) record = ReadMembership(record, ref reader); // nor this
+        if (reader.Remaining > 0) record = record with { Options = new SharedOptions(reader.ReadText()) }; // nor this
         return reader.IsValid && record.IsValid ? record : null;
     }
 

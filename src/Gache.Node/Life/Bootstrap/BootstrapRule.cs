@@ -29,7 +29,8 @@ internal sealed record BootstrapDecision(BootstrapAction Action, IReadOnlyList<s
 /// <param name="ownAddress">This node's advertised API address.</param>
 /// <param name="self">This node's id.</param>
 /// <param name="shard">The id that the shard will have.</param>
-internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shard)
+/// <param name="plan">The <see cref="ClusterPlan.Text"/> of this node; null if it has no plan.</param>
+internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shard, string? plan = null)
 {
     /// <summary>Decides the next step.</summary>
     /// <param name="listed">The entries of <c>--raft-join</c>, in order.</param>
@@ -109,6 +110,7 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
                     : "it does not report an empty data folder";
         }
 
+        if (ClusterPlan.Disagreement(plan, report.Plan) is { } disagreement) return disagreement;
         if (!isFirst) return $"its data folder is empty{Misnamed(report, entry)}";
         // An outdated DNS answer may lead two names to one node. The other node was then never asked.
         if (met is not null && !met.TryAdd(report.Node, entry) && met[report.Node] != entry)

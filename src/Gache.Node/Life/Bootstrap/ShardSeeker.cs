@@ -38,6 +38,9 @@ internal sealed class ShardSeeker
         consent = hasHeardOfShard ? null : folder.ReadConsent(); // a consent means nothing to a node that is, or was, in a shard
     }
 
+    /// <summary>Keeps the options of the cluster; null for a node that no other one can call.</summary>
+    public OptionsFile? OptionsFile { get; init; }
+
     /// <summary>Returns how this node itself heard of a shard; null if it did not.</summary>
     public string? SignOfShard =>
         hasHeardOfShard ? "this node belonged to a shard before"
@@ -89,6 +92,12 @@ internal sealed class ShardSeeker
         if (options.RaftAddress is not null) await AwakeDelay.WaitAsync(Listen, options.Time, stop).ConfigureAwait(false);
         if (met is not null) return null;
         FoundingPermit permit = await asked.ConfigureAwait(false);
+        while (met is null && options.FoundingVeto() is { } why)
+        {
+            waiting.Report(why);
+            await Task.Delay(Listen, options.Time, stop).ConfigureAwait(false);
+        }
+
         return met is null ? Found(self, shard, permit) : null;
     }
 
@@ -125,10 +134,12 @@ internal sealed class ShardSeeker
 
         // A former member creates no shard. Its file may be years old, and damage to it must not prevent the join.
         ShardId shard = (hasHeardOfShard ? null : folder.ReadFounding()) ?? ShardId.New(options.Random);
-        var rule = new BootstrapRule(self.ApiAddress, self.Node, shard);
+        var rule = new BootstrapRule(self.ApiAddress, self.Node, shard, options.Plan?.Text);
         FoundingPermit? permit = null;
         while (true)
         {
+            if (was.IsNone && options.Plan is { IsUnlisted: true } plan) known = await AwaitVacancyAsync(plan, stop).ConfigureAwait(false);
+
             // Members of an existing shard had their time to dial this address. Everybody is asked again after that.
             bool hasListened = listening.IsCompleted;
             DateTimeOffset asked = options.Time.GetUtcNow();
@@ -196,6 +207,27 @@ internal sealed class ShardSeeker
         }
     }
 
+    /// <summary>Waits until a shard of the list lacks a member, and returns the API addresses of its other members.</summary>
+    private async Task<string[]> AwaitVacancyAsync(ClusterPlan plan, CancellationToken stop)
+    {
+        for (bool wasVacant = false; ;)
+        {
+            IReadOnlyList<ListedEntry> heard = await listed.AskAsync(plan.List, stop).ConfigureAwait(false);
+            heard = [.. heard, .. await listed.AskAsync(PlannedCluster.MembersOf(heard).Except(plan.List), stop).ConfigureAwait(false)];
+            string[] members = PlannedCluster.FindVacancy(plan, heard, options.ApiAddress, options.Random);
+            if (members.Length > 0 && wasVacant) return members;
+            wasVacant = members.Length > 0;
+            waiting.Report(wasVacant
+                ? $"the shard of {members[0]} lacks a member"
+                : $"this node's address ({options.ApiAddress}) is not in --raft-join, so it waits until a shard lacks a member. "
+                    + "If the cluster is new, the list must have exactly this address (--advertise). "
+                    + "To join a certain shard now, leave out --shards and give --raft-join the addresses of that shard's members");
+
+            // New nodes that started together pause differently, so that the later one sees the choice of the earlier one.
+            await Task.Delay(Listen * (0.25 + options.Random.NextDouble()), options.Time, stop).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>
     /// Returns false if this node heard of another shard at the last moment. Otherwise it agrees to no other founding from here on.
     /// </summary>
@@ -216,6 +248,7 @@ internal sealed class ShardSeeker
         var member = new Member(who.Node, self.RaftAddress, self.ApiAddress);
         var alone = new Configuration([member], [member.Id]);
         ReplicaStart.Found(options.Files, folder, who, alone, permit.FirstCommand, options.Log, options.Random, options.BootstrapLevel);
+        if (permit.CreatesCluster) OptionsFile?.Publish(options.Time.GetUtcNow());
         folder.WriteIdentity(who);
         return who;
     }
@@ -233,6 +266,7 @@ internal sealed class ShardSeeker
         recoveries.WriteSucceeded(who.Shard, known.Succeeds);
         recoveries.WriteLeaderTimes(who.Shard, known.Leader);
         folder.WriteIdentity(who);
+        options.LearnFrom(member);
         return who;
     }
 
@@ -242,7 +276,9 @@ internal sealed class ShardSeeker
     /// </summary>
     private Task<FoundingPermit> PermitAsync(ShardId shard, CancellationToken stop)
     {
-        if (options.Founding is not { } cluster) return Task.FromResult(new FoundingPermit(ClusterId.New(options.Random), null));
+        if (options.Founding is not { } cluster)
+            return Task.FromResult(new FoundingPermit(ClusterId.New(options.Random), null) { CreatesCluster = true });
+
         folder.WriteFounding(shard);
         waiting.Text = "waiting until the cluster lets this node found a shard";
         return cluster(shard, stop);
@@ -250,7 +286,7 @@ internal sealed class ShardSeeker
 
     /// <summary>Returns why this node must not found a shard, whatever the others say about their folders; null if it may.</summary>
     private string? Veto() =>
-        SignOfShard
+        SignOfShard ?? options.FoundingVeto()
             ?? (options.IsSpare ? "it is a --spare; put a voter first in --raft-join" : null)
             ?? (consent is { } given
                 ? $"this node agreed that node {given.Founder} at {given.ApiAddress} founds shard {given.Shard}"

@@ -62,6 +62,7 @@ internal sealed class SuccessorWatch(
         (string Address, FolderReport Report)[] reports = await AskAsync(AddressesOf(status.Members), within, cancel).ConfigureAwait(false);
         await original.CheckFirstAsync(status, reports, addresses => AskAsync(addresses, FirstCheckTimeout, cancel), cancel)
             .ConfigureAwait(false);
+        foreach ((_, FolderReport report) in reports.Where(one => one.Report.Shard == who.Shard)) options.LearnFrom(report);
         return Judge(reports);
     }
 

@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Replication.Node.Recovery;
 using Gache.Replication.Transport;
+using Gache.Store.Settings;
 
 namespace Gache.Replication.Node.Founding;
 
@@ -23,6 +24,18 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
 
     /// <summary>Why the node agrees to no founding at the moment, without a full stop; null if nothing prevents it.</summary>
     public string? Objection { get; init; }
+
+    /// <summary>Describes the node's <c>--shards</c> or <c>--add-to</c> with its list; null if it has neither.</summary>
+    public string? Plan { get; init; }
+
+    /// <summary>Where the node takes the calls of other shards: its cluster port, or else its raft port. Null if it has neither.</summary>
+    public string? CallAddress { get; init; }
+
+    /// <summary>True if the node gossips at <see cref="CallAddress"/>. Its shard may then lack slots.</summary>
+    public bool IsGossiping { get; init; }
+
+    /// <summary>The settings of the node's cluster, for a node that joins it.</summary>
+    public ClusterSettings Settings { get; init; } = ClusterSettings.None;
 
     /// <summary>The only founding that the node agreed to; null if there is none.</summary>
     public FoundingConsent? Consent { get; init; }

@@ -49,11 +49,10 @@ internal sealed class NodeParts
             Top = Top,
         };
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log);
-        Live = new LiveSettings(settings.Defaults);
+        Live = settings.Live ?? new LiveSettings(settings.Defaults);
         Live.Follow(Use);
         SettingsExchange = new SettingsExchange(Live, Router, AllNodes, () => Shard);
-        Alarms = new NodeAlarms(
-            Router, () => Shard, () => Access?.Alarm is { } alarm ? [.. settings.Alarms(), alarm] : settings.Alarms(), log);
+        Alarms = new NodeAlarms(Router, () => Shard, () => OtherAlarms(settings), log);
         ClusterAlarms = new ClusterAlarms(Alarms, AllNodes, Router);
         if (!settings.HasLogins) return;
         if (settings.Access is { } options) Access = new AccessKeeper(options, options.Time, log);
@@ -126,6 +125,9 @@ internal sealed class NodeParts
 
     /// <summary>Counts and logs refusals and changes of rights; null if everybody may do everything.</summary>
     public AccessLog? AccessLog { get; }
+
+    private IEnumerable<Alarm> OtherAlarms(ApiSettings settings) =>
+        SettingsExchange.Options.Alarms().Concat(settings.Alarms()).Concat(Access?.Alarm is { } alarm ? [alarm] : []);
 
     private void Use(SettingValues values)
     {

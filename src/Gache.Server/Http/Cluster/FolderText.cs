@@ -5,6 +5,7 @@ using Gache.Node.Json;
 using Gache.Primitives;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
+using Gache.Store.Settings;
 
 namespace Gache.Server.Http.Cluster;
 
@@ -39,6 +40,10 @@ internal static class FolderText
             }
 
             if (report.First is { } first) json.WriteString("first", first);
+            if (report.Plan is { } plan) json.WriteString("plan", plan);
+            if (report.CallAddress is { } calls) json.WriteString("calls", calls);
+            if (report.IsGossiping) json.WriteBoolean("gossips", true);
+            if (EncodeSettings(report.Settings) is { } settings) json.WriteString("settings", settings);
             if (report.Objection is { } objection) json.WriteString("objection", objection);
             if (report.Consent is { } consent)
             {
@@ -79,6 +84,8 @@ internal static class FolderText
         return new FolderReport(node, Text(root, "api") ?? "", empty.GetBoolean(), shard, Text(root, "first"))
         {
             Objection = Text(root, "objection"), Consent = consent,
+            Plan = Text(root, "plan"), IsGossiping = IsTrue(root, "gossips"), Settings = ClusterSettings.FromBase64(Text(root, "settings")),
+            CallAddress = Text(root, "calls") is { } calls && Addresses.TryParse(calls, out _) ? calls : null,
             Process = ulong.TryParse(Text(root, "process"), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong process) ? process : 0,
             Up = TimeSpan.FromMilliseconds(Math.Min(Number(root, "up"), long.MaxValue / TimeSpan.TicksPerMillisecond)),
             IsLeaderHeard = IsTrue(root, "leader"), IsSilent = IsTrue(root, "silent"),
@@ -93,6 +100,10 @@ internal static class FolderText
             Members = root.TryGetProperty("members", out JsonElement members) ? ReadMembers(members) : [],
         };
     });
+
+    /// <summary>Leaves out settings that would make the report too long. The asking node then gets them by its log or by a call.</summary>
+    private static string? EncodeSettings(ClusterSettings settings) =>
+        !ClusterSettings.None.Includes(settings) && settings.ToBase64() is { Length: <= JoinText.MaxBytes / 4 } text ? text : null;
 
     private static void Write(Utf8JsonWriter json, IReadOnlyList<SucceededShard> succeeded)
     {

@@ -369,7 +369,7 @@ internal static class Operations
         {
             Body = OperatorForms.ToMove,
             Answers = [new(202, "the moves have begun", new Content(Json, "how many", OperatorForms.Moving)), Elsewhere],
-            Problems = [.. OfOperators, ShardUnknown, SlotsUnassigned, SlotsThere, SlotsBusy, SlotMoving, MemberTooOld],
+            Problems = [.. OfOperators, ShardUnknown, SlotsUnassigned, OptionsDiffer, SlotsThere, SlotsBusy, SlotMoving, MemberTooOld],
         },
         new("DELETE", "/cluster/move", Rights.Operate, Cluster, "Stop moving slots that have not changed their owner yet")
         {
@@ -608,6 +608,9 @@ internal static class Operations
         new("clock", "string", "its time"), new("silent", "boolean", "true if it lost data, and takes no part until it is replaced"),
         new("conflict", "string", "acknowledged data that it has and its shard continues without"), new("stopped", "string", "why its shard accepts no more writes"),
         new("stoppedFor", "string", "the shard for which it accepts no more writes"), new("outlived", "array", "the shards that were recovered from its own while that one served"),
+        new("plan", "string", "its --shards or --add-to, with a checksum of its list"),
+        new("calls", "string", "where it takes the calls of other shards"), new("gossips", "boolean", "whether it gossips there"),
+        new("settings", "string", "the settings of its cluster, in base64"),
         new("members", "object", "the API address of each member of its shard, by id"));
 
     /// <summary>Describes a page that is only read: GET, and HEAD without the body.</summary>

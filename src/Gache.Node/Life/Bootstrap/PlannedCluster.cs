@@ -1,0 +1,82 @@
+using Gache.Replication.Node.Founding;
+
+namespace Gache.Node.Life.Bootstrap;
+
+/// <summary>Judges the answers of the nodes that a <see cref="ClusterPlan"/> names. Has no side effects.</summary>
+internal static class PlannedCluster
+{
+    /// <summary>Returns why the first node must not create the cluster yet. It is empty if all nodes are new and agree (P8).</summary>
+    public static string ObjectionsToCreating(ClusterPlan plan, IReadOnlyList<ListedEntry> heard) =>
+        Describe(heard, (entry, report) =>
+            !report.IsEmpty ? NotEmpty(report)
+            : ClusterPlan.Disagreement(plan.Text, report.Plan) ?? (BootstrapRule.Same(report.ApiAddress, entry) ? null
+                : $"the node there calls itself {report.ApiAddress} (--advertise), and the list must have exactly that address"));
+
+    /// <summary>Finds the cluster that a further shard belongs to.</summary>
+    /// <param name="plan">The plan.</param>
+    /// <param name="heard">The answers from <see cref="ClusterPlan.OtherShards"/>.</param>
+    /// <returns>The reports of its members that take calls. If there are none, the text says why.</returns>
+    public static (FolderReport[] Members, string Text) FindCluster(ClusterPlan plan, IReadOnlyList<ListedEntry> heard)
+    {
+        FolderReport[] members = [.. ReportsOf(heard).Where(report => WhyNot(report) is null)];
+        return (members, Describe(heard, (_, report) => WhyNot(report)));
+
+        string? WhyNot(FolderReport report) =>
+            report.Node.IsNone ? report.Objection ?? "it is starting, or is no node of gache"
+            : plan.AddTo.Count == 0 && ClusterPlan.Disagreement(plan.Text, report.Plan) is { } why
+                ? why + (report.Shard.IsNone ? "" : ". To add a shard to its cluster, use --add-to in place of --shards")
+            : report.Shard.IsNone ? "it belongs to no shard yet"
+            : report.CallAddress is null ? "it has no --raft-addr, or runs an earlier version: start this version there, with --raft-addr"
+            : null;
+    }
+
+    /// <summary>Returns the API addresses of the members that the reports name.</summary>
+    public static IEnumerable<string> MembersOf(IEnumerable<ListedEntry> heard) =>
+        ReportsOf(heard).SelectMany(static report => report.Members).Select(static member => member.ApiAddress);
+
+    /// <summary>Chooses the shard for a node that the list does not have.</summary>
+    /// <param name="plan">The plan.</param>
+    /// <param name="heard">The answers from the list, and from all members that those name.</param>
+    /// <param name="ownAddress">This node's API address. A shard that has a member there wants this node back.</param>
+    /// <param name="random">Chooses between shards that lack as many members, so that two new nodes may choose differently.</param>
+    /// <returns>The API addresses of the shard's living members; empty if no shard lacks a member.</returns>
+    public static string[] FindVacancy(ClusterPlan plan, IReadOnlyList<ListedEntry> heard, string ownAddress, Random random)
+    {
+        FolderReport[][] shards =
+        [
+            .. ReportsOf(heard).Where(static report => !report.Shard.IsNone).DistinctBy(static report => report.Node)
+                .GroupBy(static report => report.Shard).Select(static group => group.ToArray()),
+        ];
+        random.Shuffle(shards);
+        FolderReport[]? chosen = Array.Find(shards, KnowsOwnAddress)
+            ?? shards.Where(shard => CountPresent(shard) < plan.ShardSize && shard.Any(one => one.IsLeaderHeard)).MinBy(CountPresent);
+        return [.. chosen?.Select(static report => report.ApiAddress) ?? []];
+
+        bool KnowsOwnAddress(FolderReport[] shard) =>
+            shard.SelectMany(static report => report.Members).Any(member => BootstrapRule.Same(member.ApiAddress, ownAddress));
+
+        // A listed node that answers without a shard is about to join its own.
+        int CountPresent(FolderReport[] shard) => shard.Length + plan.List.Chunk(plan.ShardSize)
+            .Where(part => shard.Any(report => Has(part, report)))
+            .Sum(part => ReportsOf(heard).DistinctBy(static one => one.Node).Count(one => one.Shard.IsNone && Has(part, one)));
+
+        static bool Has(string[] part, FolderReport report) => part.Any(entry => BootstrapRule.Same(entry, report.ApiAddress));
+    }
+
+    private static IEnumerable<FolderReport> ReportsOf(IEnumerable<ListedEntry> heard) =>
+        heard.SelectMany(static entry => entry.Answers).Where(static answer => answer.Silence is null).Select(static one => one.Report!);
+
+    private static string NotEmpty(FolderReport report) => !report.Shard.IsNone
+        ? $"it belongs to shard {report.Shard}, and --shards needs empty data folders. To add a shard to its cluster, use --add-to"
+        : $"it does not report an empty data folder{(report.Objection is { } why ? $": {why}" : "")}";
+
+    /// <summary>Returns what is wrong at each entry. A name with several addresses needs an answer from one of them.</summary>
+    private static string Describe(IReadOnlyList<ListedEntry> heard, Func<string, FolderReport, string?> whyNot) => string.Concat(
+        from entry in heard
+        let reports = ReportsOf([entry]).ToArray()
+        let why = entry.Answers.Count == 0 ? "the name is not known"
+            : reports.Length == 0 ? entry.Answers[0].Silence
+            : reports.Select(report => whyNot(entry.Address, report)).FirstOrDefault(static one => one is not null)
+        where why is not null
+        select $"{entry.Address}: {why}; ");
+}

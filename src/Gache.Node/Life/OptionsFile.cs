@@ -1,0 +1,80 @@
+using Gache.Log.Files;
+using Gache.Replication;
+using Gache.Store.Settings;
+
+namespace Gache.Node.Life;
+
+/// <summary>
+/// Keeps the cluster's options in the data folder, so that a node has them before it has read its log. The file also names the options
+/// that the node shared with the cluster by its own command line. See the DESIGN.md of Gache.Node, "Options of the cluster".
+/// </summary>
+internal sealed class OptionsFile
+{
+    private const string Name = "options";
+
+    private readonly DataFolder folder;
+    private readonly LiveSettings live;
+    private readonly Lock disk = new();
+    private string[] written;
+
+    private OptionsFile(DataFolder folder, LiveSettings live)
+    {
+        (this.folder, this.live) = (folder, live);
+        written = folder.ReadLinesIfWhole(Name) is { Length: >= 2 } lines ? lines : [DataFolder.Format, ClusterSettings.None.ToBase64()];
+    }
+
+    /// <summary>Reads the file into the settings, and keeps it up to date from then on.</summary>
+    public static OptionsFile Open(DataFolder folder, LiveSettings live, INodeThreads threads)
+    {
+        var file = new OptionsFile(folder, live);
+        if (!folder.IsEmpty) file.Restore(); // an empty folder may have looked for another cluster before
+        live.Follow(_ =>
+        {
+            if (!file.Describe().SequenceEqual(Volatile.Read(ref file.written))) threads.Run(file.Write);
+        });
+        return file;
+    }
+
+    /// <summary>Makes this node's options those of the cluster, durably. Call this only while it is the cluster's only node.</summary>
+    public void Publish(DateTimeOffset now)
+    {
+        live.Publish(ClusterOption.All, now);
+        Write();
+    }
+
+    private void Restore()
+    {
+        var known = ClusterSettings.FromBase64(written[1]);
+        ClusterOption[] revoked = [.. ClusterOption.All.Where(one => written.Contains(one.Name) && !IsGiven(one, known))];
+        live.Revoked = [.. revoked.Select(option => (option, option.ValueIn(known)))];
+        live.Taken = [.. live.Taken.Except(revoked)]; // the operator has removed them, and means their defaults
+        live.Merge(known);
+    }
+
+    private bool IsGiven(ClusterOption option, ClusterSettings cluster) => option.Write(live.Given) == option.ValueIn(cluster);
+
+    private string[] Describe()
+    {
+        ClusterSettings known = live.Known.Cluster.Only(static id => ClusterOption.All.Any(option => option.Id == id));
+        IEnumerable<ClusterOption> own = ClusterOption.All.Where(option => IsGiven(option, known) || live.IsRevoked(option));
+        return [DataFolder.Format, known.ToBase64(), .. own.Where(one => one.ValueIn(known) != one.Default).Select(one => one.Name)];
+    }
+
+    private void Write()
+    {
+        lock (disk)
+        {
+            string[] lines = Describe();
+            if (lines.SequenceEqual(written)) return;
+            try
+            {
+                folder.WriteLines(Name, lines);
+                Volatile.Write(ref written, lines);
+            }
+            catch (FileFailedException)
+            {
+                // The log has the options, too. The next start gets them a moment later.
+            }
+        }
+    }
+}

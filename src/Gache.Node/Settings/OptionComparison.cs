@@ -1,0 +1,88 @@
+using Gache.Cluster;
+using Gache.Cluster.Gossip;
+using Gache.Cluster.Gossip.Records;
+using Gache.Node.Requests;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Store.Commands;
+using Gache.Store.Settings;
+
+namespace Gache.Node.Settings;
+
+/// <summary>Compares this node's options with those of all other nodes. See DESIGN.md, "Options of the cluster".</summary>
+/// <param name="live">This node's settings.</param>
+/// <param name="router">Has the clock, and knows the nodes of other shards.</param>
+/// <param name="shard">Returns this node's shard, or null while the node starts.</param>
+internal sealed class OptionComparison(LiveSettings live, Router router, Func<IShard?> shard)
+{
+    /// <summary>Returns an alarm for each member with other options, and one for each other shard that has such a node.</summary>
+    public IEnumerable<Alarm> Alarms()
+    {
+        if (shard()?.Status is not { } status) return [];
+        return OfMembers(status).Concat(router.Cluster is { } cluster ? OfOthers(cluster, status) : []);
+    }
+
+    /// <summary>Makes a value the cluster's if the members of its first shard agree on it.</summary>
+    public void PublishAgreed()
+    {
+        if (shard()?.Status is not { IsLeaderHeard: true, HasCaughtUp: true, FeatureLevel: >= FeatureLevels.Fifth } status) return;
+        if (router.Cluster?.View.Founders.Contains(status.Shard) is false) return;
+        ClusterSettings known = live.Known.Cluster;
+        IEnumerable<ClusterOption> changed = ClusterOption.All.Where(option => option.Write(live.Options) != option.ValueIn(known));
+        live.Publish(changed.Where(IsAgreed), router.Time.GetUtcNow());
+
+        // A member that only took the old value does not hold on to it.
+        bool IsAgreed(ClusterOption option) => status.Members.All(member => member.Node == status.Node
+            || (live.IsRevoked(option) && OptionTexts.IsTaken(option, member.Options))
+            || OptionTexts.AgreeOn(option, OptionTexts.Of(live.Options), OptionTexts.Resolve(member.Options, known)));
+    }
+
+    /// <summary>Returns why clients would notice if slots moved from this node's shard to another one; null if they would not.</summary>
+    public static string? WhyNoSlotsTo(ShardId target, IReadOnlyList<NodeView> nodes, NodeId self)
+    {
+        if (nodes.FirstOrDefault(one => one.Record.Node == self)?.Record is not { } own) return null;
+        foreach (NodeRecord node in nodes.Where(one => one.IsAlive && one.Record.Shard == target).Select(one => one.Record))
+        {
+            if (own.Traits.HasFlag(NodeTraits.DemandsPassword) && node.Traits.HasFlag(NodeTraits.IsOpen))
+                return $"its node at {node.ApiAddress} has no password. Restart it with --requirepass or --requirepass-file";
+            if (OptionTexts.Differences(own.Options, node.Options, ClusterOption.Mode, ClusterOption.Evict) is { Length: > 0 } text)
+                return $"its node at {node.ApiAddress} has other options than {own.ApiAddress}: {text}. Give all nodes the same values";
+        }
+
+        return null;
+    }
+
+    private static Alarm Differ(string who, string address, string differences) =>
+        new(AlarmCode.OptionsDiffer, $"the {who} at {address} has other options: {differences}. Give all nodes the same values")
+        {
+            Subject = address,
+        };
+
+    /// <summary>Members tell their options when they connect, also if they do not gossip or run a released version.</summary>
+    private IEnumerable<Alarm> OfMembers(ReplicaStatus status)
+    {
+        if (status.Members.FirstOrDefault(member => member.Node == status.Node) is not { } own) yield break;
+        foreach (MemberStatus member in status.Members)
+        {
+            if (member.Options.Text.Length == 0 || member.Options == own.Options) continue;
+            ClusterSettings known = live.Known.Cluster;
+            string text = OptionTexts.Differences(OptionTexts.Resolve(own.Options, known), OptionTexts.Resolve(member.Options, known));
+            if (text.Length > 0) yield return Differ("member", member.ApiAddress, text);
+        }
+    }
+
+    /// <summary>A node that is about to join has not taken the cluster's options yet, so it does not count.</summary>
+    private static IEnumerable<Alarm> OfOthers(ClusterNode cluster, ReplicaStatus status)
+    {
+        GossipView view = cluster.View;
+        if (view.Find(status.Node)?.Record is not { } own || (status.Shard.IsNone && !cluster.RoutesOnly)) return [];
+        return view.Nodes
+            .Where(node => node.IsAlive && !node.Record.Shard.IsNone && node.Record.Shard != status.Shard)
+            .Where(node => node.Record.Options != own.Options)
+            .Select(node => (node.Record, Text: OptionTexts.Differences(own.Options, node.Record.Options)))
+            .Where(static one => one.Text.Length > 0)
+            .DistinctBy(static one => one.Record.Shard)
+            .Select(static one => Differ("node of another shard", one.Record.ApiAddress, one.Text));
+    }
+}

@@ -1,0 +1,63 @@
+using System.Globalization;
+using Gache.Store.Eviction;
+
+namespace Gache.Store.Settings;
+
+/// <summary>An option that belongs to the cluster: a node that was not given it takes the cluster's value.</summary>
+/// <param name="Id">The setting that holds the cluster's value.</param>
+/// <param name="Name">The option on the command line.</param>
+/// <param name="Write">Returns the option's value as the setting's text. That text is a format.</param>
+/// <param name="Read">Returns values with the option taken from such a text. A text that it does not know gives the default.</param>
+public sealed record ClusterOption(
+    SettingId Id, string Name, Func<SettingValues, string> Write, Func<SettingValues, string, SettingValues> Read)
+{
+    /// <summary>The option <c>--redis-mode</c>.</summary>
+    public static ClusterOption Mode { get; } = new(
+        SettingId.ModeOption, "--redis-mode",
+        static values => values.IsStandalone ? "standalone" : "cluster",
+        static (values, text) => values with { IsStandalone = text == "standalone" });
+
+    /// <summary>The option <c>--routing</c>.</summary>
+    public static ClusterOption Routing { get; } = new(
+        SettingId.RoutingOption, "--routing",
+        static values => values.Redirects switch { true => "redirect", false => "proxy", null => "auto" },
+        static (values, text) => values with { Redirects = text switch { "redirect" => true, "proxy" => false, _ => null } });
+
+    /// <summary>The option <c>--evict</c>.</summary>
+    public static ClusterOption Evict { get; } = new(
+        SettingId.EvictOption, "--evict",
+        static values => values.Evict?.ToString() ?? "none",
+        static (values, text) => values with { Evict = CacheKeys.Parse(text.Split(','), out _) });
+
+    /// <summary>The option <c>--redis-flush</c>.</summary>
+    public static ClusterOption Flush { get; } = new(
+        SettingId.FlushOption, "--redis-flush",
+        static values => values.AllowsFlush ? "on" : "off",
+        static (values, text) => values with { AllowsFlush = text == "on" });
+
+    /// <summary>The option <c>--redis-notify</c>.</summary>
+    public static ClusterOption Notify { get; } = new(
+        SettingId.NotifyOption, "--redis-notify",
+        static values => ((long)values.Events).ToString(CultureInfo.InvariantCulture),
+        static (values, text) => values with
+        {
+            Events = ushort.TryParse(text, CultureInfo.InvariantCulture, out ushort events) ? (KeyEvents)events : KeyEvents.None,
+        });
+
+    /// <summary>All such options.</summary>
+    public static IReadOnlyList<ClusterOption> All { get; } = [Mode, Routing, Evict, Flush, Notify];
+
+    /// <summary>The text of the option's default.</summary>
+    public string Default => Write(new SettingValues());
+
+    /// <summary>Returns the values with some options taken from the cluster.</summary>
+    public static SettingValues Take(SettingValues own, IEnumerable<ClusterOption> options, ClusterSettings cluster) =>
+        options.Aggregate(own, (values, option) => option.Read(values, option.ValueIn(cluster)));
+
+    /// <summary>Returns the cluster's value.</summary>
+    public string ValueIn(ClusterSettings cluster)
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+        return cluster.TextOf(Id) ?? Default;
+    }
+}

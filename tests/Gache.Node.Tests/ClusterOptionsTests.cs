@@ -1,0 +1,79 @@
+using Gache.Cluster.Gossip;
+using Gache.Cluster.Gossip.Records;
+using Gache.Node.Settings;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Transport;
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Eviction;
+using Gache.Store.Settings;
+using Xunit;
+
+namespace Gache.Node.Tests;
+
+/// <summary>Checks the format of the cluster's options, and how nodes compare them.</summary>
+public sealed class ClusterOptionsTests
+{
+    private static readonly SettingValues Given = new()
+    {
+        IsStandalone = true, Redirects = true, AllowsFlush = true, Events = KeyEvents.Misses - 1,
+        Evict = CacheKeys.Parse(["volatile-lru", "db2", "é:", "db3/a/b"], out _),
+    };
+
+    [Fact]
+    public void Another_node_takes_each_option_that_it_was_not_given_and_keeps_settings_that_it_does_not_know()
+    {
+        var first = new LiveSettings(Given);
+        first.Publish(ClusterOption.All, DateTimeOffset.UnixEpoch);
+        ClusterSettings sent = ClusterSettings.FromBase64(first.Known.Cluster.WithText((SettingId)200, "later", 1).ToBase64());
+        var joiner = new LiveSettings(new SettingValues()) { Taken = [.. ClusterOption.All.Except([ClusterOption.Flush])] };
+
+        joiner.Merge(sent);
+
+        Assert.Equal(OptionTexts.Of(Given with { AllowsFlush = false }), OptionTexts.Of(joiner.Values));
+        Assert.Equal((Given.Events, "later"), (joiner.Known.OptionEvents, joiner.Known.Cluster.TextOf((SettingId)200)));
+    }
+
+    [Fact]
+    public void Only_a_log_of_level_5_gets_the_options()
+    {
+        var live = new LiveSettings(Given);
+        live.Merge(ClusterSettings.None.With(SettingId.SlowLogLength, 9, date: 1));
+        byte[] released = live.Known.EncodeCommand();
+
+        live.Publish(ClusterOption.All, DateTimeOffset.UnixEpoch);
+
+        Assert.Equal(released, live.Known.ForLevel(FeatureLevels.Fourth).EncodeCommand());
+        Assert.Equal(FeatureLevels.Fourth, FeatureLevels.Of(released));
+        Assert.Equal(FeatureLevels.Fifth, FeatureLevels.Of(live.Known.EncodeCommand()));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("--of-a-later-version=1\n--max-value=1MiB")]
+    [InlineData("--max-value\n\n--max-value=2\rready")]
+    public void Options_that_are_missing_unknown_or_unreadable_do_not_differ(string peer) =>
+        Assert.Empty(OptionTexts.Differences(SharedOptions.Of(("--max-value", "1MiB")), new SharedOptions(peer)));
+
+    [Fact]
+    public void Long_lists_differ_also_if_only_their_ends_do() =>
+        Assert.NotEmpty(OptionTexts.Differences(Evicting(new string('a', 200)), Evicting(new string('a', 201)), ClusterOption.Evict));
+
+    [Theory]
+    [InlineData(NodeTraits.DemandsPassword, NodeTraits.IsOpen, true)]
+    [InlineData(NodeTraits.DemandsPassword, NodeTraits.None, false)]
+    [InlineData(NodeTraits.IsOpen, NodeTraits.DemandsPassword, false)]
+    public void Slots_do_not_leave_a_password_behind(NodeTraits source, NodeTraits target, bool isRefused)
+    {
+        NodeView[] nodes = [Node(1, source), Node(2, target)];
+
+        Assert.Equal(isRefused, OptionComparison.WhyNoSlotsTo(new ShardId(2), nodes, new NodeId(1)) is not null);
+
+        static NodeView Node(ulong id, NodeTraits traits) => new(
+            new NodeRecord { Node = new NodeId(id), Shard = new ShardId(id), ApiAddress = "a:1", ClusterAddress = "a:2", Traits = traits },
+            null, true, default);
+    }
+
+    private static SharedOptions Evicting(string prefix) => OptionTexts.Of(new SettingValues { Evict = CacheKeys.Parse([prefix], out _) });
+}

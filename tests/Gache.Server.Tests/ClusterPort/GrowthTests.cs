@@ -1,0 +1,142 @@
+using System.Text.Json;
+using Gache.EndToEnd.Harness;
+using Xunit;
+
+namespace Gache.Server.Tests.ClusterPort;
+
+/// <summary>P8 and P9 for <c>--shards</c> and <c>--add-to</c>, with whole servers that have no cluster port.</summary>
+public sealed class GrowthTests
+{
+    private const string SlotOfA = "15495";
+
+    [Fact]
+    public async Task A_running_shard_takes_a_second_one_which_takes_its_options_and_no_client_notices()
+    {
+        await using var group = new ServerGroup();
+        string[] first = ["--raft-join", List(group, 0, 1), "--redis-mode", "standalone", "--evict", "volatile-lru", "--redis-flush"];
+        await AllReadyAsync(Start(group, 0, [.. first, "--redis-notify", "Ex", "--max-memory", "64MiB"]), Start(group, 1, first[..2]));
+        using RespClient atFirst = await group.ConnectAsync(0), atSecond = await group.ConnectAsync(1);
+        using RespClient writer = await group.ConnectAsync(0);
+        foreach (RespClient subscriber in (RespClient[])[atFirst, atSecond]) await subscriber.AskAsync("SUBSCRIBE", "a");
+        Assert.Equal("OK", await writer.AskLineAsync("SET a 1"));
+
+        ProcessTests.Run added = Start(group, 2, "--add-to", group.Api(1));
+        await added.IsReadyAsync();
+        await UntilShardsAsync(group, [0, 1, 2], 2);
+        await group.MoveAsync(SlotOfA, to: 2);
+
+        await writer.AskAsync("PUBLISH", "a", "moved");
+        foreach (RespClient subscriber in (RespClient[])[atFirst, atSecond])
+            Assert.Contains("moved", await subscriber.ReadAsync(), StringComparison.Ordinal);
+        Assert.Equal(":2", await writer.AskLineAsync("INCR a"));
+        await HasTakenOptionsAsync();
+        Assert.Equal("ready\n", await TextAsync(added, "/readyz"));
+
+        await added.StopAsync();
+        await Start(group, 2, "--add-to", group.Api(3)).IsReadyAsync(); // the folder knows the cluster
+        await HasTakenOptionsAsync();
+
+        async Task HasTakenOptionsAsync()
+        {
+            using RespClient client = await group.ConnectAsync(2);
+            string settings = await client.AskLineAsync("CONFIG GET cluster-enabled maxmemory* notify-keyspace-events");
+            foreach (string value in (string[])["no", "volatile-lru", "xE"]) Assert.Matches($@"\b{value}\b", settings);
+            Assert.DoesNotContain("67108864", settings, StringComparison.Ordinal);
+            Assert.Equal("OK", await client.AskLineAsync("FLUSHDB"));
+        }
+    }
+
+    [Theory]
+    [InlineData("--evict cache:", "--evict other:", "--evict is db0/other:* there and db0/cache:* here")]
+    [InlineData("--routing proxy", "--redis-mode standalone", "--redis-mode is standalone there and cluster here")]
+    public async Task A_shard_with_other_options_raises_an_alarm_and_gets_no_slots_until_it_drops_them(string old, string odd, string text)
+    {
+        await using var group = new ServerGroup();
+        ProcessTests.Run first = Start(group, 0, old.Split(' ')), added = Start(group, 1, ["--add-to", group.Api(0), .. odd.Split(' ')]);
+        await AllReadyAsync(first, added);
+        await UntilSaysAsync(first, $"the node of another shard at {group.Api(1)} has other options: {text}");
+        await UntilSaysAsync(added, $"the node of another shard at {group.Api(0)} has other options");
+
+        using var output = new StringWriter();
+        string[] move = ["cluster", "move", SlotOfA, "--to", group.Api(1), "--yes", "--at", group.Api(0)];
+        Assert.NotEqual(0, await TypedCommand.RunAsync(move, output, output));
+        Assert.Contains(text, output.ToString(), StringComparison.Ordinal);
+
+        await added.StopAsync();
+        await Start(group, 1, "--add-to", group.Api(0)).IsReadyAsync();
+        await Polling.UntilAsync(async () => await TextAsync(first, "/readyz") == "ready\n");
+        await UntilShardsAsync(group, [0], 2);
+        await group.MoveAsync(SlotOfA, to: 1);
+    }
+
+    [Fact]
+    public async Task An_option_that_is_removed_from_its_only_line_ends_at_the_nodes_that_took_it()
+    {
+        await using var group = new ServerGroup();
+        ProcessTests.Run first = Start(group, 0, "--redis-flush");
+        await AllReadyAsync(first, Start(group, 1, "--raft-join", group.Api(0)), Start(group, 2, "--add-to", group.Api(0)));
+        using RespClient client = await group.ConnectAsync(2);
+        Assert.Equal("OK", await client.AskLineAsync("FLUSHDB"));
+
+        await first.StopAsync();
+        await Start(group, 0).IsReadyAsync();
+
+        await Polling.UntilAsync(async () => (await client.AskLineAsync("FLUSHDB")).Contains("--redis-flush", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Founders_found_nothing_until_all_agree_and_then_each_shard_has_its_share()
+    {
+        await using var group = new ServerGroup();
+        string[] line = ["--raft-join", List(group, 0, 1, 2, 3), "--shards", "2"];
+        ProcessTests.Run[] nodes = [.. Enumerable.Range(0, 3).Select(node => Start(group, node, line))];
+        ProcessTests.Run odd = Start(group, 3, [.. line[..^1], "4"]);
+        await UntilSaysAsync(nodes[0], $"{group.Api(3)}: it was started with --shards 4");
+        await UntilSaysAsync(odd, $"{group.Api(0)}: it was started with --shards 2");
+        foreach (ProcessTests.Run node in nodes) Assert.Equal("[]\n", await TextAsync(node, "/cluster"));
+
+        await odd.StopAsync();
+        await AllReadyAsync([.. nodes, Start(group, 3, line)]);
+
+        await UntilShardsAsync(group, [0, 1, 2, 3], 2);
+        using JsonDocument shards = JsonDocument.Parse(await TextAsync(nodes[1], "/cluster"));
+        Assert.Equal(["[[0,8191]]", "[[8192,16383]]"], shards.RootElement.EnumerateArray().Select(one => $"{one.GetProperty("slots")}"));
+    }
+
+    private static string List(ServerGroup group, params int[] nodes) => string.Join(',', nodes.Select(group.Api));
+
+    private static ProcessTests.Run Start(ServerGroup group, int node, params string[] options) =>
+        group.StartWithoutClusterPort(node, ["--raft-addr", group.Raft(node), .. options]);
+
+    private static Task AllReadyAsync(params ProcessTests.Run[] runs) => Task.WhenAll(runs.Select(run => run.IsReadyAsync()));
+
+    private static Task UntilSaysAsync(ProcessTests.Run run, string text) =>
+        Polling.UntilAsync(async () => (await TextAsync(run, "/readyz")).Contains(text, StringComparison.Ordinal));
+
+    private static async Task UntilShardsAsync(ServerGroup group, int[] nodes, int count)
+    {
+        using var client = new HttpClient();
+        foreach (int node in nodes)
+        {
+            await Polling.UntilAsync(async () =>
+            {
+                var page = new Uri($"http://{group.Api(node)}/cluster");
+                using JsonDocument shards = JsonDocument.Parse(await client.GetStringAsync(page, TestContext.Current.CancellationToken));
+                return shards.RootElement.EnumerateArray().Count(shard => shard.GetProperty("leader").GetString() != "") == count;
+            });
+        }
+    }
+
+    private static async Task<string> TextAsync(ProcessTests.Run run, string path)
+    {
+        try
+        {
+            using HttpResponseMessage answer = await run.Client.GetAsync(path, TestContext.Current.CancellationToken);
+            return await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
+        }
+        catch (HttpRequestException)
+        {
+            return ""; // it does not listen yet
+        }
+    }
+}

@@ -1,0 +1,114 @@
+using Gache.Cluster;
+using Gache.Cluster.Calls;
+using Gache.Node.Requests;
+using Gache.Node.Settings;
+using Gache.Simulation.Nodes;
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Settings;
+
+namespace Gache.Simulation.Shards;
+
+/// <summary>
+/// Runs the exchange of settings at every node, and an operator who changes one at any node. In the end all nodes and logs must have the
+/// last confirmed value, or one that was never confirmed. All nodes must run with the options that only the first machine was given.
+/// </summary>
+internal sealed class SettingsWorld(World world, SeededRandom random) : IServerPart
+{
+    private const SettingId Changed = SettingId.SlowLogMicroseconds;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan MostPause = TimeSpan.FromSeconds(3);
+
+    private readonly Dictionary<Machine, (Router Router, SettingsExchange Exchange)> parts = [];
+    private readonly HashSet<long?> unconfirmed = [];
+    private long? confirmed;
+    private long last;
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> Keys => [];
+
+    /// <inheritdoc/>
+    public int Judged { get; private set; }
+
+    /// <inheritdoc/>
+    public bool IsIdle => world.Machines.TrueForAll(HasFinalSettings);
+
+    /// <inheritdoc/>
+    public ICallHandler Enter(SimulatedNode node)
+    {
+        var router = new Router(node.Time, node.Run, Timeout);
+        var nodes = new AllNodes(router, node.Machine.ApiAddress);
+        parts[node.Machine] = (router, new SettingsExchange(node.Settings!, router, nodes, () => node.Shard));
+        return new Questions(nodes);
+    }
+
+    /// <inheritdoc/>
+    public void Start(SimulatedNode node)
+    {
+        (Router router, SettingsExchange exchange) = parts[node.Machine];
+        exchange.Start();
+        Attach();
+
+        void Attach()
+        {
+            router.Attach(node.Cluster, node.Calls, () => node.Shard!.Status);
+            if (node.Cluster is null) node.Process.After(ClusterTimes.Tick, Attach);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Open(SimulatedNode node, KeyValueStore store)
+    {
+        // The last look reads the stores of the running members.
+    }
+
+    /// <inheritdoc/>
+    public void Begin() => world.Scheduler.After(Timeout + random.Between(TimeSpan.Zero, MostPause), () =>
+    {
+        if (world.IsHealed) return;
+        Machine machine = random.Pick(world.Machines);
+
+        // A shard of an earlier level keeps settings only in memory.
+        bool mayChange = world.Shards.TrueForAll(shard => shard.Leader?.Run?.Store is { FeatureLevel: >= FeatureLevels.Fourth });
+        if (mayChange && machine is { Process.IsRunning: true, Run: { Replica: not null, Cluster: not null } node })
+            node.Run(() => _ = ChangeAsync(node, parts[machine].Exchange, ++last));
+        Begin();
+    });
+
+    /// <inheritdoc/>
+    public void Stop()
+    {
+        // The operator ends with the faults.
+    }
+
+    private async Task ChangeAsync(SimulatedNode node, SettingsExchange exchange, long value)
+    {
+        unconfirmed.Add(value);
+        long began = node.Time.GetTimestamp();
+        bool isConfirmed = await exchange
+            .ChangeAsync(new Dictionary<SettingId, long?> { [Changed] = value }, () => Timeout - node.Time.GetElapsedTime(began))
+            .ConfigureAwait(false);
+        if (!isConfirmed || value != last) return; // a paused node may overlap with a later change
+        unconfirmed.Remove(value);
+        (confirmed, Judged) = (value, Judged + 1);
+    }
+
+    private bool HasFinalSettings(Machine machine)
+    {
+        if (machine.Run is not { Settings: { } live, Store: { } store } || world.Machines[0].Run?.Settings is not { } other) return false;
+        long? value = live.Known.Cluster.ValueOf(Changed);
+        bool isStored = store.FeatureLevel < FeatureLevels.Fourth || store.Settings.Includes(live.Known.ForLevel(store.FeatureLevel));
+        return isStored && value == other.Known.Cluster.ValueOf(Changed) && (value == confirmed || unconfirmed.Contains(value))
+            && OptionTexts.Of(live.Options) == OptionTexts.Of(StartLines.Given) && !parts[machine].Exchange.Options.Alarms().Any();
+    }
+
+    private sealed class Questions(AllNodes nodes) : ICallHandler
+    {
+        public void Handle(
+            Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
+        {
+            if (kind == CallKind.Question) nodes.Handle(from, kind, body, answer, abandoned);
+        }
+    }
+}
