@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.Primitives;
 using Gache.Store.Commands;
+using Gache.Store.Links;
 using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Tests.Items;
@@ -76,6 +77,7 @@ public sealed class RestartTests
             shard.Apply(dice.Next(100) == 0 ? OfOperators(dice) : commands.Next(shard.Running, shard.TimeMilliseconds));
             if (i > EntriesOfASeed / 2 && dice.Next(20) == 0) ApplyGroup(shard, commands);
             if (i > EntriesOfASeed / 2 && i % 50 == 0) ApplySettings(shard, i);
+            if (i > EntriesOfASeed / 2 && dice.Next(30) == 0) ApplyLinks(shard, commands, dice);
             if (commands.NextSlot() is var slot && shard.Running.IsServed(slot)) shard.Running.AssertWhole(slot);
         }
 
@@ -95,6 +97,14 @@ public sealed class RestartTests
         ClusterSettings set = ClusterSettings.None.With(SettingId.Events, step % 150 == 0 ? 0 : null, date: (ulong)step);
         shard.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
         shard.Apply(new ShardSettings(set, KeyEvents.Misses - 1).EncodeCommand());
+    }
+
+    private static void ApplyLinks(TwinReplicas shard, RandomCommands commands, Random dice)
+    {
+        LinkKind kind = dice.GetItems(Enum.GetValues<LinkKind>(), 1)[0];
+        LinkExample? example = dice.Next(2) == 0 ? new LinkExample("EVAL", $"job{dice.Next(3)}:", "queue:") : null;
+        shard.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
+        shard.Apply(SlotLink.EncodeCommand([new SlotLink(kind, commands.NextSlot(), dice.Next(Slot.Count), example)]));
     }
 
     /// <summary>Lets more keys expire at once than one entry deletes.</summary>
