@@ -34,6 +34,7 @@ internal sealed class Announcement(
 
     private readonly long began = options.Time.GetTimestamp();
     private bool isHinted = options.JoinAddresses.Count > 0; // true until a listed node confirms that the list is of this shard
+    private bool isReceived; // true if a node has accepted the present round's announcement
     private string strangers = "";
     private volatile Alarm? alarm;
 
@@ -108,6 +109,7 @@ internal sealed class Announcement(
             return true;
         }
 
+        isReceived = false;
         foreach (ListedAnswer answer in others)
             said.Add($"{answer.Address}: {await AnnounceToAsync(answer, foreign, cancel).ConfigureAwait(false)}");
 
@@ -134,8 +136,8 @@ internal sealed class Announcement(
             said.Add($"{member.Address}: {Understand(answer)}");
         }
 
-        bool hasMoved = !isKnown && status.Members.Any(m => m.Node == who.Node); // one that is not listed is catching up
-        Say(!hasMoved || IsAlone(status) ? null // as the only member, it commits its own address
+        bool isCatchingUp = isReceived && status.Members.All(m => m.Node != who.Node); // its log does not list it yet
+        Say(isKnown || isCatchingUp || IsAlone(status) ? null // as the only member, it commits its own address
             : said.Count == 0 ? "this node knows no address of another member: give one with --raft-join" : string.Join("; ", said));
         return isKnown && isLost;
     }
@@ -210,7 +212,7 @@ internal sealed class Announcement(
     private string Understand(JoinAnswer? answer)
     {
         if (answer is not { Refusal: null, Verdict: JoinRefusal.None }) return answer?.Detail ?? "nobody answers";
-        isHinted = false;
+        (isHinted, isReceived) = (false, true);
         return "it received the address";
     }
 

@@ -150,7 +150,7 @@ public sealed class AnnouncementTests
 
         world.Start(1, "n1:8000", "n2:8000");
         world.JoinAnswers = _ => null;
-        world.Until("it was told", () => world.Words(2).Contains("n1:8000: it received the address", StringComparison.Ordinal));
+        world.Until("it was told, and only waits for its log", () => !world.Has(2, AlarmCode.AddressNotAnnounced));
     }
 
     /// <summary>Machines were made from one image that holds a node's folder, and told to join the first.</summary>
