@@ -115,7 +115,7 @@ public sealed class OptionsTests
     [Fact]
     public void Every_option_is_also_a_variable_and_the_flag_wins()
     {
-        string[] switches = ["insecure-cluster", "insecure-api", "access-log", "redis-flush", "sentinel-open"];
+        string[] switches = ["insecure-cluster", "insecure-api", "access-log", "redis-flush", "sentinel-open", "spare"];
         var good = new Dictionary<string, string>
         {
             ["port"] = "8007", ["listen"] = "0.0.0.0", ["advertise"] = "node7.test", ["raft-addr"] = "0.0.0.0:7007", ["raft-dir"] = "/data",
@@ -128,7 +128,7 @@ public sealed class OptionsTests
             ["cluster-key"] = "/keys/cluster.key", ["api-certificate"] = "/keys/api.pem", ["insecure-api"] = "true", ["requirepass"] = "a",
             ["sentinel-port"] = "26379", ["sentinel-name"] = "Jobs", ["sentinel-advertise"] = "out.test:36379", ["sentinel-open"] = "true",
             ["evict"] = "cache:*,DB2",
-            ["close-clients-after"] = "3s",
+            ["close-clients-after"] = "3s", ["spare"] = "true", ["zone"] = "EU-1a", ["replace-after"] = "45s",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
         string[] names = [.. good.Keys, "requirepass-file", "shards", "add-to"]; // they do not go with the others
@@ -145,6 +145,7 @@ public sealed class OptionsTests
             Assert.Equal(new SentinelOptions(26379, "Jobs", new HostPort("out.test", 36379), IsOpen: true), options.Sentinel);
             Assert.Equal("db0/cache:*,db2/*", options.Evict?.ToString());
             Assert.Equal(TimeSpan.FromSeconds(3), options.CloseClientsAfter);
+            Assert.Equal((true, "eu-1a", TimeSpan.FromSeconds(45)), (options.IsSpare, options.Zone, options.ReplaceAfter));
             Assert.Equal((RedisMode.Standalone, true), (options.RedisMode, options.AllowsRedisFlush));
             Assert.Equal((new HostPort("node7.test", 8007), new HostPort("node7.test", 7007)), (options.AdvertisedApi, options.AdvertisedRaft));
             Assert.Equal((new HostPort("0.0.0.0", 7007), new HostPort("node8.test", 8008)), (options.RaftListen, Assert.Single(options.RaftJoin)));

@@ -45,7 +45,7 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
     private static readonly ClusterId Cluster = new(3);
 
     private readonly HandClock clock = new();
-    private readonly List<(Gossiper Gossip, RequestHandler Handler)> leaders = [];
+    private readonly List<(Gossiper Gossip, RequestHandler Handler, AllNodes Questions)> leaders = [];
     private readonly RealShard[] real;
     private ClusterNode? cluster;
 
@@ -110,7 +110,7 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
         {
             Assert.True(ticks < 1_000, "the node has not heard of the slots");
             clock.Pass(ClusterTimes.Tick);
-            foreach ((Gossiper gossip, _) in leaders) gossip.Tick();
+            foreach ((Gossiper gossip, _, _) in leaders) gossip.Tick();
             cluster!.Tick();
         }
 
@@ -121,8 +121,9 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
         string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done)
     {
         var from = new Caller(MemoryShard.Node, Cluster, 1);
-        (Gossiper gossip, RequestHandler handler) = leaders[address == AddressOf(0) ? 0 : 1];
+        (Gossiper gossip, RequestHandler handler, AllNodes questions) = leaders[address == AddressOf(0) ? 0 : 1];
         if (kind is CallKind.Commands or CallKind.LongCommands) handler.Handle(from, kind, body, Answer, CancellationToken.None);
+        else if (kind is CallKind.Question) questions.Handle(from, kind, body, Answer, CancellationToken.None);
         else if (kind is CallKind.GossipDigest or CallKind.GossipDelta) Answer(gossip.Handle(from, kind, body.Span));
         else TestNode.HandlerOf(Shards[address == AddressOf(0) ? 0 : 1]).Handle(from, kind, body, Answer, CancellationToken.None);
 
@@ -187,7 +188,9 @@ internal sealed class RedisNode : IAsyncDisposable, ICalls
         var router = new Router(TimeProvider.System, Router.ToThreadPool, TimeSpan.FromMinutes(1));
         var memory = new ByteBudget(long.MaxValue / 2);
         var handler = new RequestHandler(() => shard, router, memory, new CommandParts(memory, NullLogger.Instance));
-        leaders.Add((GossipOf(record, new Nobody(), static () => { }), handler));
+        var questions = new AllNodes(router, record.ApiAddress);
+        router.OtherShards = new OtherShardWrites(router, questions, () => shard);
+        leaders.Add((GossipOf(record, new Nobody(), static () => { }), handler, questions));
     }
 
     private Gossiper GossipOf(NodeRecord first, ICalls calls, Action wake, params string[] seeds) => new(
