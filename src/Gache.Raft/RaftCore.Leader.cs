@@ -48,7 +48,7 @@ public sealed partial class RaftCore
     /// <summary>Returns what this leader knows about a follower. Null on other nodes, or if the follower is unknown.</summary>
     public FollowerStatus? FindFollower(NodeId node) => followers.TryGetValue(node, out Progress? progress) ? Describe(progress) : null;
 
-    /// <summary>Returns true if this node leads, and the member is this node or has answered it within the longest election timeout.</summary>
+    /// <summary>Returns true if this node leads, and the member is this node or has answered within the longest election timeout.</summary>
     public bool Hears(NodeId member) => role == Role.Leader
         && (member == id || (followers.TryGetValue(member, out Progress? f) && f.HasAnswered && f.SilentTicks < MaxElectionTicks));
 

@@ -126,7 +126,9 @@ public class RedisSeedsTests
     {
         WorldOptions options = OfShards with
         {
-            Faults = [], MovesSlots = false, Replica = OfShards.Replica with { MaxReceiptBytes = new ReplicaOptions().MaxReceiptBytes },
+            Faults = [],
+            MovesSlots = false,
+            Replica = OfShards.Replica with { MaxReceiptBytes = new ReplicaOptions().MaxReceiptBytes },
         };
         MetFailovers(Play(options, RedisPlot.LostLeaders, count: 2));
     }

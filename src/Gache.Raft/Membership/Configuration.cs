@@ -139,7 +139,7 @@ public sealed class Configuration : IEquatable<Configuration>
         Voters,
         Learners.Where(l => !voters.Contains(l)));
 
-    /// <summary>Returns the configuration that follows a joint one: only the new voters. An old voter leaves, unless it is a spare.</summary>
+    /// <summary>Returns the configuration that follows a joint one: only the new voters. An old one leaves, unless it is a spare.</summary>
     public Configuration LeaveJoint()
     {
         Member[] staying = [.. Members.Where(m => Voters.Contains(m.Id) || Learners.Contains(m.Id) || m.IsSpare)];

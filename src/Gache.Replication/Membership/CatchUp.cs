@@ -17,7 +17,7 @@ internal sealed class CatchUp(RaftCore core)
     public void Restart() => rounds.Clear();
 
     /// <summary>Ends the rounds that are complete, and begins the next ones.</summary>
-    /// <remarks>A round may take a round trip and an election timeout: missing entries then delay the shard no more than an election.</remarks>
+    /// <remarks>A round may take a round trip and an election timeout. Missing entries then cost no more than an election.</remarks>
     public void Tick(long tick)
     {
         foreach (Raft.Membership.Member member in core.Configuration.Members)

@@ -12,7 +12,8 @@ namespace Gache.Replication.Membership;
 public sealed record JoinRequest(string RaftAddress, NodeId Node, string? ApiAddress, ClusterId Cluster, ShardId Shard)
 {
     /// <summary>The reason why a spare cannot join a shard below feature level 5.</summary>
-    public const string NoSpares = "a shard takes a --spare only from feature level 5 on. Upgrade all nodes, then type gache cluster upgrade";
+    public const string NoSpares =
+        "a shard takes a --spare only from feature level 5 on. Upgrade all nodes, then type gache cluster upgrade";
 
     /// <summary>The slots that the joiner expects the shard to have; null for any. This is checked only for a node with an empty folder.</summary>
     public SlotSet? Slots { get; init; }

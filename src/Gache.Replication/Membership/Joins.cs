@@ -115,7 +115,8 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
             bool isSpare = join.Met.IsSpare || (present.Dropped.Contains(join.Met.Node) && !Repairs.LacksVoters(present));
             Member member = (present.Find(join.Met.Node) ?? new Member(join.Met.Node, "", "") { IsSpare = isSpare }) with
             {
-                RaftAddress = join.Request.RaftAddress, ApiAddress = join.Request.ApiAddress ?? join.Met.ApiAddress,
+                RaftAddress = join.Request.RaftAddress,
+                ApiAddress = join.Request.ApiAddress ?? join.Met.ApiAddress,
             };
             foreach (NodeId old in present.Learners.Where(l => l != member.Id && present.Find(l)!.RaftAddress == member.RaftAddress))
                 present = present.WithoutLearner(old);

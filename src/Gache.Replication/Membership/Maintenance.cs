@@ -4,7 +4,7 @@ using Gache.Store.Commands;
 namespace Gache.Replication.Membership;
 
 /// <summary>Holds repairs for a time, because an operator wants it. The configuration has the date of the end. Owned by the step.</summary>
-/// <remarks>The store's time would not do: after a restart of all members it continues from the last write, which may be days ago.</remarks>
+/// <remarks>The store's time would not do: after a restart of all members it continues from the last write, maybe days ago.</remarks>
 internal sealed class Maintenance(StepState state)
 {
     /// <summary>The longest time for which repairs are held.</summary>
@@ -59,5 +59,6 @@ internal sealed class Maintenance(StepState state)
         change = null;
     }
 
-    private ulong EndOf(TimeSpan time) => time <= TimeSpan.Zero ? 0 : Date + (ulong)Math.Min(time.TotalMilliseconds, Longest.TotalMilliseconds);
+    private ulong EndOf(TimeSpan time) =>
+        time <= TimeSpan.Zero ? 0 : Date + (ulong)Math.Min(time.TotalMilliseconds, Longest.TotalMilliseconds);
 }

@@ -33,7 +33,9 @@ internal sealed class MemberRemoval(RaftCore core, PeerIdentity identity, KnownP
         else
         {
             Configuration next = present.IsVoter(node) ? present.ChangeVoters(present.Voters.Remove(node)) : present.WithoutLearner(node);
-            if (member is not null && next.Members.Length < next.Size) next = next.WithSize(next.Members.Length); // spares may fill the place
+
+            // Spares may fill the place, so they count.
+            if (member is not null && next.Members.Length < next.Size) next = next.WithSize(next.Members.Length);
             if (core.ProposeConfiguration(next.WithRemoved(node)) == 0)
             {
                 answer.SetResult(MemberAnswer.ChangeUnderWay);

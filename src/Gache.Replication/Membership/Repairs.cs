@@ -5,7 +5,8 @@ using Gache.Raft.Membership;
 namespace Gache.Replication.Membership;
 
 /// <summary>
-/// Replaces silent members, from feature level 5 on. It swaps, and never shrinks the shard below its size (P15). Owned by the leader's step.
+/// Replaces silent members, from feature level 5 on. It swaps, and never shrinks the shard below its size (P15).
+/// The leader's step owns it.
 /// See DESIGN.md, "Repairs".
 /// </summary>
 internal sealed class Repairs(StepState state, Silences silences, CatchUp catchUp)
@@ -43,7 +44,8 @@ internal sealed class Repairs(StepState state, Silences silences, CatchUp catchU
     private bool IsDead(Member member) => silences.TicksOf(member.Id) >= replaceTicks
         && core.FindFollower(member.Id)?.SilentTicks >= core.MaxElectionTicks;
 
-    private string Silence(Member member) => $"has been silent for {(long)(silences.TicksOf(member.Id) * ReplicaOptions.Tick).TotalSeconds} s";
+    private string Silence(Member member) =>
+        $"has been silent for {(long)(silences.TicksOf(member.Id) * ReplicaOptions.Tick).TotalSeconds} s";
 
     private (Configuration, string)? Replace(Member dead)
     {
@@ -70,7 +72,7 @@ internal sealed class Repairs(StepState state, Silences silences, CatchUp catchU
             $"{(learner.IsSpare ? "spare" : "learner")} {Name(learner)} {Silence(learner)} and is dropped");
     }
 
-    /// <summary>Gives a spare the vote of a member that was removed or lost its data. It waits, because such a member often rejoins.</summary>
+    /// <summary>Gives a spare the vote of a member that was removed or lost its data. It waits first: such a member often rejoins.</summary>
     private (Configuration, string)? FillVacancy()
     {
         Configuration present = core.Configuration;
@@ -80,7 +82,7 @@ internal sealed class Repairs(StepState state, Silences silences, CatchUp catchU
             $"the shard has only {present.Voters.Length} of its {present.Size} voters, so spare {Name(spare)} gets a vote");
     }
 
-    /// <summary>Swaps a living voter and a spare if the shard then outlives the loss of any zone, as when a lost zone has returned.</summary>
+    /// <summary>Swaps a living voter and a spare if the shard then outlives the loss of any zone, as when a zone has returned.</summary>
     private (Configuration, string)? SpreadOverZones()
     {
         Configuration present = core.Configuration;
@@ -94,7 +96,8 @@ internal sealed class Repairs(StepState state, Silences silences, CatchUp catchU
                 if (!Placement.OutlivesAnyZone(next)) continue;
                 return (
                     present.WithLearnerOrAddresses(voter with { IsSpare = true }).ChangeVoters([.. next.Select(member => member.Id)]),
-                    $"the loss of zone {Placement.ZoneOf(voter)} would stop the shard, so voter {Name(voter)} swaps with spare {Name(spare)}");
+                    $"the loss of zone {Placement.ZoneOf(voter)} would stop the shard, "
+                    + $"so voter {Name(voter)} swaps with spare {Name(spare)}");
             }
         }
 

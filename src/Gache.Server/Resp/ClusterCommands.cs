@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
-using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Operate;
 using Gache.Node.Problems;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using Gache.Primitives;
 using Gache.Store.Commands;
@@ -85,6 +86,8 @@ public sealed record LinkExample(string Command, string FirstPrefix, string Othe
     private const int MaxPrefixBytes = 24;
     private const int MaxLength = 256;
 
+    private static readonly SearchValues<byte> PrefixEnds = SearchValues.Create(":/0123456789"u8);
+
     /// <summary>True if no node makes such long texts (P10).</summary>
     internal bool IsTooLong => Command.Length + FirstPrefix.Length + OtherPrefix.Length > MaxLength;
 
@@ -93,7 +96,7 @@ public sealed record LinkExample(string Command, string FirstPrefix, string Othe
     {
         ReadOnlySpan<byte> name = Databases.NameOf(key);
         name = name[..Math.Min(name.Length, MaxPrefixBytes)];
-        int end = name.IsEmpty ? 0 : name[1..].IndexOfAny(":/0123456789"u8) + 1;
+        int end = name.IsEmpty ? 0 : name[1..].IndexOfAny(PrefixEnds) + 1;
         return Encoding.UTF8.GetString(end == 0 ? name : name[..(char.IsAsciiDigit((char)name[end]) ? end : end + 1)]);
     }
 }

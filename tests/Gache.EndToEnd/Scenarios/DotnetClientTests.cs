@@ -195,7 +195,7 @@ public sealed class DotnetClientTests
     {
         private volatile string last = "";
 
-        public HttpMessageHandler Over(SocketsHttpHandler inner)
+        public NodeListSpy Over(SocketsHttpHandler inner)
         {
             InnerHandler = inner;
             return this;

@@ -47,7 +47,8 @@ internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
     {
         if (!HasSpared(asked, began)) return null;
         if (began <= lostAt) redis.Count(RedisCounts.ThroughFailover);
-        return !Array.TrueForAll(replies, static reply => reply.IsExecuted || reply.IsCrossSlot) ? "a client at a living member saw a failover"
+        return !Array.TrueForAll(replies, static reply => reply.IsExecuted || reply.IsCrossSlot)
+            ? "a client at a living member saw a failover"
             : !mayWait && redis.Now - began > MostWait ? "a client at a living member waited too long"
             : null;
     }
