@@ -244,11 +244,13 @@ public sealed class DocumentedRequestsTests
         node.Login = "Authorization: Bearer root\r\n";
         Assert.True(ShardId.TryParse(QueryParameters.ExampleShard, out ShardId shard));
         DateTimeOffset then = DateTimeOffset.UnixEpoch.AddDays(1);
-        ReplicaStatus status = MemoryShard.Leading() with { Alarms = [new Alarm(AlarmCode.ImportUnfinished, "why")] };
-        node.Shard.Status = status with { Shard = shard, Members = [.. status.Members, new MemberStatus(new NodeId(8), "127.0.0.1:7002", "127.0.0.1:8002", "voter", 0, false) { IsMissing = true }] };
+        ReplicaStatus status = MemoryShard.Leading() with { Alarms = [new Alarm(AlarmCode.ImportUnfinished, "why")], Size = 1 };
+        MemberStatus missing = new(new NodeId(8), "127.0.0.1:7002", "127.0.0.1:8002", "voter", 0, false) { IsMissing = true };
+        MemberStatus spare = new(new NodeId(9), "127.0.0.1:7003", "127.0.0.1:8003", "learner", 0, true) { IsSpare = true };
+        node.Shard.Status = status with { Shard = shard, Members = [.. status.Members, missing, spare] };
         node.Shard.Folder = new FolderReport(MemoryShard.Node, "127.0.0.1:8001", false, shard, "127.0.0.1:8001")
         {
-            Plan = "--add-to", CallAddress = "127.0.0.1:7001", IsGossiping = true,
+            Plan = "--add-to", CallAddress = "127.0.0.1:7001", IsGossiping = true, FeatureLevel = 5,
             Settings = ClusterSettings.None.With(SettingId.SlowLogLength, 9, date: 1),
             Objection = "why", Consent = new FoundingConsent(shard, MemoryShard.Node, "127.0.0.1:8001"), Process = 1, IsLeaderHeard = true, IsSilent = true, Conflict = "why", LastTerm = 1, LastIndex = 1,
             Succeeds = [new SucceededShard(shard, then, ["127.0.0.1:8001"])], Stopped = "why", StoppedFor = shard, Outlived = [shard], Members = [(new NodeId(4), "127.0.0.1:8001")], Up = TimeSpan.FromSeconds(5), SucceededBy = new Successor(shard, then, "127.0.0.1:8001"),
