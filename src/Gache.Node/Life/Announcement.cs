@@ -126,8 +126,9 @@ internal sealed class Announcement(
 
         LogForeignNodes(foreign);
 
-        // Its own shard is alive, so the list is out of date; remember that for times without a leader.
-        if (isAnothers && status.IsLeaderHeard) isHinted = false;
+        // Its own shard is alive, so the list is out of date; remember that for times without a leader. The listed may all be replaced.
+        bool isSilentForLong = !IsAlone(status) && options.Time.GetElapsedTime(began) >= LongestWaitForOwnShard;
+        if ((isAnothers || isSilentForLong) && status.IsLeaderHeard) isHinted = false;
 
         foreach (ListedEntry member in ofMembers)
         {

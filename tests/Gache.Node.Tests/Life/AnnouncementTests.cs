@@ -105,22 +105,7 @@ public sealed class AnnouncementTests
     public async Task A_list_of_foreign_nodes_ends_a_member_only_if_its_own_shard_never_answered(bool wasHeard)
     {
         var time = new SteppedTime();
-        var who = new FolderIdentity(new NodeId(2), new ShardId(1), new ClusterId(1));
-        var strangers = new Strangers();
-        var options = new ShardNodeOptions
-        {
-            Folder = "/data", RaftAddress = "n2:7000", ApiAddress = "n2:8000", JoinAddresses = ["n1:8000"], Time = time,
-            JoinClient = strangers,
-            Transport = (_, _) => throw new InvalidOperationException("nothing is sent here"), Loggers = new SaidLog(),
-        };
-        var telling = new Announcement(
-            options, new ListedNodes(strangers), who, 1, new JoinRequest("n2:7000", who.Node, "n2:8000", who.Cluster, who.Shard),
-            NullLogger.Instance);
-        ReplicaStatus leaderless = ReplicaStatus.Outside(who.Node, "", 0) with
-        {
-            Members = [new MemberStatus(who.Node, "n2:7000", "n2:8000", "voter", null, true),
-                new MemberStatus(new NodeId(3), "n3:7000", "n3:8000", "voter", null, null)],
-        };
+        (Announcement telling, ReplicaStatus leaderless) = OneOfTwo(time, new Strangers());
 
         await telling.AnnounceAsync(leaderless with { IsLeaderHeard = wasHeard }, CancellationToken.None);
         time.Advance(Announcement.LongestWaitForOwnShard);
@@ -128,6 +113,20 @@ public sealed class AnnouncementTests
 
         if (wasHeard) Assert.True(await tells); // and there is nothing left to announce
         else await Assert.ThrowsAsync<ForeignFolderException>(() => tells);
+    }
+
+    [Fact]
+    public async Task A_member_that_hears_its_leader_stops_asking_a_list_of_dead_machines()
+    {
+        var time = new SteppedTime();
+        (Announcement telling, ReplicaStatus leaderless) = OneOfTwo(time, new Strangers { AreDead = true });
+        ReplicaStatus led = leaderless with { IsLeaderHeard = true };
+
+        Assert.False(await telling.AnnounceAsync(led, CancellationToken.None));
+        time.Advance(Announcement.LongestWaitForOwnShard);
+        await telling.AnnounceAsync(led, CancellationToken.None);
+
+        Assert.True(await telling.AnnounceAsync(led, CancellationToken.None));
     }
 
     /// <summary>The member never got a log, so it is not in the configuration that it knows.</summary>
@@ -254,14 +253,36 @@ public sealed class AnnouncementTests
         return world;
     }
 
+    private static (Announcement Telling, ReplicaStatus Leaderless) OneOfTwo(SteppedTime time, Strangers strangers)
+    {
+        var who = new FolderIdentity(new NodeId(2), new ShardId(1), new ClusterId(1));
+        var options = new ShardNodeOptions
+        {
+            Folder = "/data", RaftAddress = "n2:7000", ApiAddress = "n2:8000", JoinAddresses = ["n1:8000"], Time = time,
+            JoinClient = strangers,
+            Transport = (_, _) => throw new InvalidOperationException("nothing is sent here"), Loggers = new SaidLog(),
+        };
+        var telling = new Announcement(
+            options, new ListedNodes(strangers), who, 1, new JoinRequest("n2:7000", who.Node, "n2:8000", who.Cluster, who.Shard),
+            NullLogger.Instance);
+        ReplicaStatus leaderless = ReplicaStatus.Outside(who.Node, "", 0) with
+        {
+            Members = [new MemberStatus(who.Node, "n2:7000", "n2:8000", "voter", null, true),
+                new MemberStatus(new NodeId(3), "n3:7000", "n3:8000", "voter", null, null)],
+        };
+        return (telling, leaderless);
+    }
+
     /// <summary>Every node that is asked belongs to another shard.</summary>
     private sealed class Strangers : IJoinClient
     {
+        public bool AreDead { get; init; }
+
         public Task<JoinAnswer?> AskAsync(string apiAddress, JoinRequest request, CancellationToken cancel) =>
             Task.FromResult<JoinAnswer?>(null);
 
         public Task<FolderReport?> ReportAsync(string apiAddress, CancellationToken cancel) =>
-            Task.FromResult<FolderReport?>(new FolderReport(new NodeId(1), apiAddress, false, new ShardId(2), null));
+            Task.FromResult(AreDead ? null : new FolderReport(new NodeId(1), apiAddress, false, new ShardId(2), null));
 
         public Task<FolderReport?> AskConsentAsync(string apiAddress, FoundingConsent wanted, CancellationToken cancel) =>
             ReportAsync(apiAddress, cancel);
