@@ -149,9 +149,12 @@ public sealed class SeveralShardsTests
         await using RedisNode node = await RedisNode.StartAsync(Way.TwoShards);
         using var server = new PipedServer(node.Node);
         await using PipedClient client = server.Connect();
+        await client.SendAsync(RespClient.Encode(["SET", "a", "0"])); // from now on a write to the second shard needs no question first
+        await client.ReadAsync();
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.First.Gate = node.Second.Gate = gate.Task;
         await client.SendAsync((byte[])[.. RespClient.Encode(first.Split(' ')), .. RespClient.Encode(second.Split(' '))]);
+        await Polling.UntilAsync(() => node.First.Waiting > 0);
         (int, int) begun = (node.First.Waiting, node.Second.Waiting);
         gate.SetResult();
         await client.ReadAsync();
