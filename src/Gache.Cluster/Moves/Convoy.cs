@@ -35,9 +35,14 @@ internal sealed class Convoy(Replica replica, int moves, int bundleBytes)
     public Action? BeforeWrites { get; init; }
 
     /// <summary>Proposes a command in this shard. Returns null if it was applied, else why not.</summary>
-    public Task<Refusal?> WriteAsync(byte[] command)
+    /// <param name="command">The command.</param>
+    /// <param name="whyNot">
+    /// Checks a condition that apply cannot check. It is asked right before the proposal, because the wait for the other moves may take
+    /// seconds. A reason refuses the whole entry.
+    /// </param>
+    public Task<Refusal?> WriteAsync(byte[] command, Func<string?>? whyNot = null)
     {
-        var write = new Write(command);
+        var write = new Write(command, whyNot);
         Change(() => writes.Add(write));
         return write.Done.Task;
     }
@@ -107,7 +112,9 @@ internal sealed class Convoy(Replica replica, int moves, int bundleBytes)
         try
         {
             byte[] command = bundle is [var only] ? only.Command : BundleCommand.Encode([.. bundle.Select(static one => one.Command)]);
-            WriteAnswer answer = await replica.WriteAsync(command).ConfigureAwait(false);
+            WriteAnswer answer = bundle.Select(static one => one.WhyNot?.Invoke()).OfType<string>().FirstOrDefault() is { } why
+                ? new WriteAnswer(new Refusal(RefusalCode.NotServing, why))
+                : await replica.WriteAsync(command).ConfigureAwait(false);
             for (int i = 0; i < bundle.Count; i++)
                 bundle[i].Done.SetResult(answer.Refusal ?? (answer.Body?[i] == (byte)ApplyStatus.Outdated ? Outdated : null));
         }
@@ -134,7 +141,7 @@ internal sealed class Convoy(Replica replica, int moves, int bundleBytes)
         }
     }
 
-    private sealed record Write(byte[] Command)
+    private sealed record Write(byte[] Command, Func<string?>? WhyNot)
     {
         public TaskCompletionSource<Refusal?> Done { get; } = new();
     }

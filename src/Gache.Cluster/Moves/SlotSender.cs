@@ -105,9 +105,9 @@ internal sealed class SlotSender(
 
             if (!isHanded)
             {
-                if (IsHeld) return "a backup is being taken; the move continues after it";
                 var hand = new SlotCommand(CommandKind.Hand, slot, state.Epoch, target);
-                if (await WriteAsync(convoy, hand).ConfigureAwait(false) is { } why) return why; // the applied state shows the outcome
+                if (await convoy.WriteAsync(hand.Encode(), WhyHeld).ConfigureAwait(false) is { } refusal)
+                    return refusal.Detail; // the applied state shows the outcome
             }
 
             while (!Planted.Is(PlantedFault.TakenWithoutChecksum))
@@ -130,6 +130,8 @@ internal sealed class SlotSender(
 
         return await ConfirmAsync(convoy, slot, target, epoch, begun).ConfigureAwait(false);
     }
+
+    private string? WhyHeld() => IsHeld ? "a backup is being taken; the move continues after it" : null;
 
     private static string CopyWords(Replica own) =>
         $"another shard owns the slot, but may lack its last writes, because the shard that got them was lost. This shard keeps its copy and does not serve it, until you type gache cluster move 0-16383 --drop-copy {own.Status.Shard}";
@@ -171,20 +173,22 @@ internal sealed class SlotSender(
 
     private async Task<string?> ConfirmAsync(Convoy convoy, int slot, ShardId target, ulong epoch, int begun)
     {
-        if (begun != Volatile.Read(ref era)) return "a shard is being recovered, so the new owner is asked again";
+        if (WhyForgotten() is { } why) return why;
         confirmed(slot, target, epoch);
         logger.SlotMoved(slot, target, epoch);
         Interlocked.Increment(ref moved);
-        return await CleanAsync(convoy, slot, epoch).ConfigureAwait(false);
+        return await CleanAsync(convoy, slot, epoch, WhyForgotten).ConfigureAwait(false);
+
+        string? WhyForgotten() => begun == Volatile.Read(ref era) ? null : "a shard is being recovered, so the new owner is asked again";
     }
 
     /// <summary>Deletes the records of a slot that this shard no longer owns. Each entry deletes only some, so that other writes can go between them.</summary>
-    public async Task<string?> CleanAsync(Convoy convoy, int slot, ulong epoch)
+    public async Task<string?> CleanAsync(Convoy convoy, int slot, ulong epoch, Func<string?>? whyNot = null)
     {
         while (true)
         {
             var release = new SlotCommand(CommandKind.Release, slot, epoch, Number: (ulong)options.RecordsASlice);
-            if (await convoy.WriteAsync(release.Encode()).ConfigureAwait(false) is { } refusal)
+            if (await convoy.WriteAsync(release.Encode(), whyNot).ConfigureAwait(false) is { } refusal)
                 return refusal.Code == RefusalCode.Outdated ? null : refusal.Detail;
             if (convoy.Replica.SlotPhaseOf(slot) != SlotPhase.Cleaning) return null;
         }

@@ -42,9 +42,7 @@ internal sealed class SlotTarget(Func<Replica?> replica, Func<IReadOnlyList<Shar
                 ? MoveWire.TryParseLinks(call.Body.Span, out ShardId target)
                 : MoveWire.TryParse(call.Kind, call.Body.Span, out target, out command);
             if (!isValid) return MoveAnswer.BeginAnew;
-
-            // A lost source's last leader may call late.
-            if (command.Kind is CommandKind.BeginImport or CommandKind.TakeOver && isLost(command.Peer)) return MoveAnswer.Later;
+            if (WhyLate(command) is not null) return MoveAnswer.Later;
             if (convoy is null || (convoy.Replica.Status.Shard != target && !recoveredFrom().Contains(target))) return MoveAnswer.Later;
             if (!hasLinks) return await CarryOutAsync(convoy, command, call.Body).ConfigureAwait(false);
             Refusal? refusal = await convoy.WriteAsync(call.Body[ShardId.Size..].ToArray()).ConfigureAwait(false);
@@ -64,6 +62,10 @@ internal sealed class SlotTarget(Func<Replica?> replica, Func<IReadOnlyList<Shar
             convoy?.Leave();
         }
     }
+
+    /// <summary>Returns a reason for a command of a lost source, whose last leader may call late; otherwise null.</summary>
+    private string? WhyLate(SlotCommand command) =>
+        command.Kind is CommandKind.BeginImport or CommandKind.TakeOver && isLost(command.Peer) ? "the source is lost" : null;
 
     private Task<MoveAnswer> CarryOutAsync(Convoy convoy, SlotCommand command, ReadOnlyMemory<byte> body) => command.Kind switch
     {
@@ -111,9 +113,9 @@ internal sealed class SlotTarget(Func<Replica?> replica, Func<IReadOnlyList<Shar
     /// <summary>Returns true if a slot was handed over by a shard that was recovered since, and the import here is still that of the lost shard.</summary>
     private static bool IsOfLostSource(in SlotState now, in SlotCommand asked) => asked.Checksum == SlotCommand.Handed && now.Phase == SlotPhase.Importing && now.Epoch == asked.Epoch && now.Transfer.Peer != asked.Peer;
 
-    private static async Task<MoveAnswer> ProposeAsync(Convoy convoy, SlotCommand command, byte[] encoded, MoveAnswer otherwise)
+    private async Task<MoveAnswer> ProposeAsync(Convoy convoy, SlotCommand command, byte[] encoded, MoveAnswer otherwise)
     {
-        Refusal? refusal = await convoy.WriteAsync(encoded).ConfigureAwait(false);
+        Refusal? refusal = await convoy.WriteAsync(encoded, () => WhyLate(command)).ConfigureAwait(false);
         if (refusal is null) return command.Kind == CommandKind.TakeOver ? MoveAnswer.Owned : MoveAnswer.Done;
         if (refusal.Code != RefusalCode.Outdated) return MoveAnswer.Later;
         SlotState now = await convoy.Replica.InspectAsync(store => store.SlotAt(command.Slot)).ConfigureAwait(false);

@@ -10,10 +10,11 @@ internal static class CallLinks
     private const int MaxNamedCommands = 3;
 
     /// <summary>Begins to note the slots of a call that may have several.</summary>
-    public static void Begin(CommandCall call, AppliedKeys keys)
+    public static void Begin(CommandCall call, AppliedKeys keys, CommandParts parts)
     {
-        keys.Linking = KindOf(call);
-        if (keys.Linking != LinkKind.Required || call.NamesOneSlot) return;
+        LinkKind? kind = KindOf(call, parts);
+        keys.BeginLinks(kind);
+        if (kind != LinkKind.Required || call.NamesOneSlot) return;
 
         // A script or a pop may leave a named key alone today, and need it tomorrow.
         for (int i = 0; i < call.Commands.Count; i++)
@@ -21,6 +22,8 @@ internal static class CallLinks
             Invocation command = call.Commands[i];
             foreach (int at in command.Row.Keys.In(command.Args)) keys.Link(command.KeyAt(at).Span);
         }
+
+        for (int i = 0; i < call.Watched.Count; i++) keys.Link(call.Watched[i].Key.Span);
     }
 
     /// <summary>Records the links that the call has made for the first time.</summary>
@@ -30,12 +33,13 @@ internal static class CallLinks
     }
 
     /// <summary>Returns null for a call that loses nothing across shards. An import sends each shard its own keys.</summary>
-    private static LinkKind? KindOf(CommandCall call) =>
+    /// <remarks>Below feature level 5 a forwarded <c>MSET</c> does not tell its client's mode, so this node's mode counts, too.</remarks>
+    private static LinkKind? KindOf(CommandCall call, CommandParts parts) =>
         call.IsTransaction ? LinkKind.Required
         : call.Commands[0].Row.Name == Imports.Row.Name ? null
-        : !call.CanBeSplit ? LinkKind.Required
-        : call.Commands[0].Row.Name == "MSET" ? LinkKind.Atomic
-        : null;
+        : call.Commands[0].Row.Merge == ReplyMerge.Ok && (call.Options.SplitsMset || parts.IsStandalone()) ? LinkKind.Atomic
+        : call.CanBeSplit ? null
+        : LinkKind.Required;
 
     private static string NameOf(CommandCall call) => !call.IsTransaction ? call.Commands[0].Row.Name
         : $"MULTI with {string.Join(' ', call.Commands.Select(static one => one.Row.Name).Distinct().Take(MaxNamedCommands))}".TrimEnd();

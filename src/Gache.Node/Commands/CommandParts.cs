@@ -29,6 +29,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <inheritdoc cref="CommandContext.AllowsLongStrings"/>
     public bool AllowsLongStrings { get; init; }
 
+    /// <summary>Returns true if this node is in standalone mode.</summary>
+    public Func<bool> IsStandalone { get; init; } = static () => false;
+
     /// <summary>Chooses members for commands such as <c>SPOP</c>.</summary>
     public Random Random { get; init; } = Random.Shared;
 

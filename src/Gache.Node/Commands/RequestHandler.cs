@@ -58,7 +58,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
                 router.CallAsync(peer, calls[0].Slot, kind, body, isRead || ticket is { IsForeign: true }, until, timeout);
 
             bool tellsSplit = calls.Exists(static call => call is { IsOnOneSlot: false, Commands: [{ Row.Merge: ReplyMerge.Ok }] })
-                && router.Cluster?.View.Find(peer.Node)?.Record.FeatureLevel >= FeatureLevels.Fifth;
+                && LevelOf(router, own.Status, peer) >= FeatureLevels.Fifth;
             var request = new ForwardedCalls(calls, ticket?.Term ?? 0, ticket?.Id) { IsLong = isLong, TellsSplit = tellsSplit };
             ReadOnlyMemory<byte> body = RequestWire.Encode(request, texts, isLong ? calls[0].Client : null);
             CallResult result = await CallAsAsync(isLong ? CallKind.LongCommands : CallKind.Commands, body).ConfigureAwait(false);
@@ -89,6 +89,10 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     public void Handle(
         Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
         _ = AnswerAsync(kind, body, tellsKinds: !from.ReadsErrorsAsText, answer, abandoned);
+
+    /// <summary>Returns the feature level of a leader's shard, or null if it is not known. A single shard may have no gossip.</summary>
+    private static uint? LevelOf(Router router, ReplicaStatus own, ClusterPeer leader) =>
+        Router.IsOfOwnShard(leader, own) ? own.FeatureLevel : router.Cluster?.View.Find(leader.Node)?.Record.FeatureLevel;
 
     /// <summary>Returns the first calls that fit into a request together with their scripts, and adds these scripts.</summary>
     private static List<CommandCall> TakeWithTexts(List<CommandCall> calls, HashSet<Script> texts, long maxBytes)

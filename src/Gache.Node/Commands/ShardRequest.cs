@@ -165,7 +165,7 @@ internal sealed class ShardRequest : StoreRequest
         context.Refusal = null;
         replies.BeginReply(from, maxBytes);
         keys.BeginCommand(call.Slot, Outdated);
-        if (!call.IsOnOneSlot) CallLinks.Begin(call, keys);
+        if (!call.IsOnOneSlot) CallLinks.Begin(call, keys, Parts);
         if (IsLong && !keys.IsLarge && IsOnStringsOfOneSlot(call)) keys.AllowWork(MaxWorkOnStrings);
         if (IsLong && call.Commands.Any(static one => one.Script is not null)) context.Kill = Parts.LongScript.Begin();
         try

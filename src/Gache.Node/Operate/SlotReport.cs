@@ -1,6 +1,5 @@
 using Gache.Store;
 using Gache.Store.Links;
-using Gache.Store.Slots;
 
 namespace Gache.Node.Operate;
 
@@ -16,6 +15,9 @@ internal sealed record SlotReport(uint FeatureLevel, long StoreBytes, long MaxSt
     /// <summary>A group is growing if different commands have brought so many of its slots.</summary>
     private const int GrowingSlots = 32;
 
+    /// <summary>It is also growing with so many slots in undeclared links: that of a script, and two of names that it has made.</summary>
+    private const int UndeclaredSlots = 3;
+
     /// <summary>Reads the facts from a store, at a store time.</summary>
     public static SlotReport Of(KeyValueStore store, ulong time, long maxStoreBytes) => new(
         store.FeatureLevel, store.Bytes - store.PreimageBytes, maxStoreBytes, store.Reads is not null, store.EstimateSlotBytes(),
@@ -24,20 +26,20 @@ internal sealed record SlotReport(uint FeatureLevel, long StoreBytes, long MaxSt
     /// <summary>Lists the groups of linked slots.</summary>
     public IEnumerable<LinkedGroup> Groups()
     {
-        var grown = new SlotSet();
-        foreach (int slot in Links.GroupsOf(LinkKind.Growth).SelectMany(static slots => slots)) grown.Add(slot);
+        HashSet<int> grown = SlotsOf(LinkKind.Growth), undeclared = SlotsOf(LinkKind.Undeclared);
         foreach (LinkKind kind in (LinkKind[])[LinkKind.Required, LinkKind.Atomic])
         {
             foreach (int[] slots in Links.GroupsOf(kind))
             {
                 bool isRequired = kind == LinkKind.Required;
                 IEnumerable<SlotLink> examples = Links.Examples.Where(link => link.Kind == kind && Links.Has(kind, link.Other, slots[0]));
-                yield return new LinkedGroup(
-                    slots, isRequired, isRequired && slots.Count(grown.Contains) >= GrowingSlots,
-                    [.. examples.Select(one => one.Example!)]);
+                bool isGrowing = slots.Count(grown.Contains) >= GrowingSlots || slots.Count(undeclared.Contains) >= UndeclaredSlots;
+                yield return new LinkedGroup(slots, isRequired, isRequired && isGrowing, [.. examples.Select(one => one.Example!)]);
             }
         }
     }
+
+    private HashSet<int> SlotsOf(LinkKind kind) => [.. Links.GroupsOf(kind).SelectMany(static slots => slots)];
 }
 
 /// <summary>Slots that clients have used together.</summary>

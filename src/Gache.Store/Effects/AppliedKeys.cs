@@ -1,3 +1,4 @@
+using System.Collections;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Items;
@@ -39,6 +40,8 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
 
     private readonly CommandMeter meter = new();
     private List<(int Slot, string Prefix)>? newLinks;
+    private LinkKind? linking; // of the present command; null if its links are not noted
+    private BitArray? namedSlots; // of the present command, if its links are required
     private long nextCheck;
     private SlotSet? without;
     private long work;
@@ -75,9 +78,6 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>True if the present command has reached keys of several slots.</summary>
     public bool SpansSlots { get; private set; }
 
-    /// <summary>The kind of the links between the present command's slots; null if they are not noted.</summary>
-    public LinkKind? Linking { get; set; }
-
     /// <summary>True if the present command has linked slots for the first time. Call <see cref="NoteLinks"/> after it then.</summary>
     public bool HasNewLinks => newLinks is not null;
 
@@ -111,22 +111,34 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public virtual void BeginCommand(int slot, SlotSet? outdated)
     {
         (FirstSlot, without, workBefore, SpansSlots, ShowsHeldDate) = (slot, outdated, work, false, false);
-        Linking = null;
+        linking = null;
         maxWork = !IsLong ? MaxCommandWork
             : !TakesLargeCommands ? LongFactor * MaxCommandWork
             : Limits is null ? MaxUnmeasuredWork : EndlessWork;
         Verdict = IsServed(slot) ? CommandEnd.Done : CommandEnd.NotServed;
     }
 
-    /// <summary>Links the slot of a key that the present command names to its first slot.</summary>
-    public void Link(ReadOnlySpan<byte> key) => Link(Slot.Of(key), key);
+    /// <summary>Begins to note the links between the present command's slots, unless the kind is null.</summary>
+    public void BeginLinks(LinkKind? kind)
+    {
+        linking = kind;
+        if (kind == LinkKind.Required) (namedSlots ??= new BitArray(Slot.Count)).SetAll(false);
+    }
+
+    /// <summary>Links the slot of a key that the present command names to its first slot. Only for required links.</summary>
+    public void Link(ReadOnlySpan<byte> key)
+    {
+        int slot = Slot.Of(key);
+        namedSlots![slot] = true;
+        Link(slot, key);
+    }
 
     /// <summary>Records the new links of the present command.</summary>
     /// <param name="command">The name of the command.</param>
     /// <param name="firstKey">Its first key; empty if it names none.</param>
     public void NoteLinks(string command, ReadOnlySpan<byte> firstKey)
     {
-        store.Links.NoteNew(Linking!.Value, command, (FirstSlot, LinkExample.PrefixOf(firstKey)), newLinks!, Now.StoreTime);
+        store.Links.NoteNew(linking!.Value, command, (FirstSlot, LinkExample.PrefixOf(firstKey)), newLinks!, Now.StoreTime);
         newLinks = null;
     }
 
@@ -286,8 +298,10 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
 
     private void Link(int slot, ReadOnlySpan<byte> key)
     {
-        if (Linking is not { } kind || IsRefused || !IsServed(slot) || Databases.Of(key) == Databases.None) return;
+        if (linking is not { } kind || IsRefused || !IsServed(slot) || Databases.Of(key) == Databases.None) return;
         if (store.Links.TryUnite(kind, FirstSlot, slot, Now.StoreTime)) (newLinks ??= []).Add((slot, LinkExample.PrefixOf(key)));
+        if (kind == LinkKind.Required && !namedSlots![slot])
+            store.Links.Note(new SlotLink(LinkKind.Undeclared, FirstSlot, slot), Now.StoreTime);
     }
 
     private void Measure(CommandLimits limits, long comingBytes) =>

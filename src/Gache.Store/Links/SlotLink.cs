@@ -17,6 +17,9 @@ public enum LinkKind : byte
 
     /// <summary>Repeats the first new required link of a command. Many in one group show that its key names keep changing.</summary>
     Growth = 2,
+
+    /// <summary>Repeats a required link to a key that its command did not name. A script that makes names may make more.</summary>
+    Undeclared = 3,
 }
 
 /// <summary>Says that one command has used keys of two slots.</summary>
@@ -27,7 +30,7 @@ public enum LinkKind : byte
 public readonly record struct SlotLink(LinkKind Kind, int First, int Other, LinkExample? Example = null)
 {
     /// <summary>The number of kinds.</summary>
-    internal const int Kinds = 3;
+    internal const int Kinds = 4;
 
     /// <summary>Encodes a command that adds links to those of a shard.</summary>
     public static byte[] EncodeCommand(IEnumerable<SlotLink> links)

@@ -12,6 +12,9 @@ public sealed class SlotLinks
 
     private const int WeightOfExample = 32;
 
+    /// <summary>So many waiting examples go along with a slot that moves.</summary>
+    private const int MaxMovedExamples = 4;
+
     private readonly Queue<SlotLink> waiting = new();
     private LinkSet seen = new(); // has at least the waiting links
 
@@ -25,8 +28,7 @@ public sealed class SlotLinks
     public void Note(IEnumerable<SlotLink> links, ulong time)
     {
         ArgumentNullException.ThrowIfNull(links);
-        foreach (SlotLink link in links)
-            if (TryUnite(link.Kind, link.First, link.Other, time)) Enqueue(link);
+        foreach (SlotLink link in links) Note(link, time);
     }
 
     /// <summary>Returns a command with the oldest links that the log lacks, or null if it has all.</summary>
@@ -50,11 +52,19 @@ public sealed class SlotLinks
         return all;
     }
 
-    /// <summary>Returns the command that tells another shard the logged links of a slot, or null if the slot has none.</summary>
+    /// <summary>Returns the command that tells another shard the links of a slot, or null if the slot has none.</summary>
     public byte[]? CommandFor(int slot, ulong time)
     {
-        SlotLink[] links = [.. Logged.SetsAt(time).SelectMany(set => set.LinksOf(slot)).Distinct()];
+        IEnumerable<SlotLink> examples = waiting.Take(MaxWaitingExamples).Where(link => link.Other == slot && link.Example is not null);
+        IEnumerable<SlotLink> ofGroups = Logged.SetsAt(time).Append(seen).SelectMany(set => set.LinksOf(slot));
+        SlotLink[] links = [.. examples.Take(MaxMovedExamples).Concat(ofGroups).Distinct()];
         return links.Length == 0 ? null : SlotLink.EncodeCommand(links);
+    }
+
+    /// <summary>Records a link, unless it is known.</summary>
+    internal void Note(in SlotLink link, ulong time)
+    {
+        if (TryUnite(link.Kind, link.First, link.Other, time)) Enqueue(link);
     }
 
     /// <summary>Returns true if a link is new. The caller must then pass it to <see cref="NoteNew"/>.</summary>
@@ -71,7 +81,7 @@ public sealed class SlotLinks
         LinkKind kind, string command, (int Slot, string Prefix) first, List<(int Slot, string Prefix)> others, ulong time)
     {
         foreach ((int slot, string prefix) in others) Enqueue(new SlotLink(kind, first.Slot, slot, new(command, first.Prefix, prefix)));
-        if (kind == LinkKind.Required) Note([new SlotLink(LinkKind.Growth, first.Slot, others[0].Slot)], time);
+        if (kind == LinkKind.Required) Note(new SlotLink(LinkKind.Growth, first.Slot, others[0].Slot), time);
     }
 
     private void Enqueue(in SlotLink link) => waiting.Enqueue(waiting.Count < MaxWaitingExamples ? link : link with { Example = null });

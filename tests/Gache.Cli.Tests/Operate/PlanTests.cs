@@ -159,13 +159,70 @@ public sealed class PlanTests : IDisposable
         Assert.Equal(1, (await TypeAsync("rebalance", "--yes")).ExitCode);
     }
 
-    [Fact]
-    public async Task A_rebalance_does_not_go_on_without_the_links_of_a_shard()
+    [Theory]
+    [InlineData(B, 503, "rebalance", "--weight", A + "=3")]
+    [InlineData(B, 500, "rebalance", "--weight", A + "=3")]
+    [InlineData(B, 502, "rebalance", "--by", "memory")]
+    [InlineData(B, 400, "rebalance", "--drain", B)]
+    [InlineData(B, 200, "rebalance", "--drain", B)] // an answer that cannot be read
+    [InlineData(B, 503, "move", "9000", "--to", A)]
+    [InlineData(A, 503, "move", "9000", "--to", A)]
+    [InlineData(B, 503, "retire", B)]
+    [InlineData(A, 500, "retire", B)]
+    public async Task No_plan_goes_on_without_the_report_of_a_giver_or_taker(string shard, int status, params string[] line)
     {
-        Cluster(new(A, All), new(B, "[]"));
-        node.Answers($"GET /cluster/moves?shard={A}&report=true&prefixes=true", 503, "{}");
+        Cluster(new(A, Lower), new(B, Upper));
+        node.Answers(ReportOf(shard), status, "{}");
+        if (status == 400) node.Answers($"GET /cluster/moves?shard={shard}", status, "{}");
 
-        Assert.Equal((1, 0), ((await TypeAsync("rebalance", "--yes")).ExitCode, node.Changes.Count));
+        Said said = await TypeAsync([.. line, "--yes"]);
+
+        Assert.Equal((1, 0), (said.ExitCode, node.Changes.Count));
+        AssertHas(said.Errors, $"shard {shard[..8]} does not report", $"HTTP {status}");
+    }
+
+    [Theory]
+    [InlineData(false, "move", "9000", "--to", A)]
+    [InlineData(true, "move", "9000", "--to", A)]
+    [InlineData(false, "retire", B)]
+    [InlineData(true, "retire", B)]
+    public async Task A_plan_waits_for_the_links_of_a_giver_that_changes_its_leader(bool showsNoLeader, params string[] line)
+    {
+        ShardJson[] shards = Cluster(new(A, Lower), new(B, Upper) { Groups = [Group("9000,9900")], Refusals = showsNoLeader ? 0 : 2 });
+        if (showsNoLeader) node.Answers("GET /cluster", 200, Page([shards[0], shards[1] with { Leader = "" }]), Page(shards));
+
+        Said said = await PlanAsync(line);
+
+        Assert.Contains(9_900, MovedTo(said, A));
+        AssertHas(said.Output, "WARNING: this moves 2 slots");
+    }
+
+    [Theory]
+    [InlineData(false, "move", "9000", "--to", A)]
+    [InlineData(true, "move", "9000", "--to", A)]
+    [InlineData(true, "retire", B)]
+    public async Task A_shard_that_neither_gives_nor_takes_may_be_silent_or_dead(bool losesLeader, params string[] line)
+    {
+        ShardJson[] shards = Cluster(new(A, Lower), new(B, Upper), new(C, "[]") { Refusals = int.MaxValue });
+        if (losesLeader) node.Answers("GET /cluster", 200, Page(shards), Page([.. shards[..2], shards[2] with { Leader = "" }]));
+
+        Said said = await PlanAsync(line);
+
+        Assert.Contains(9_000, MovedTo(said, A));
+        Assert.Empty(MovedTo(said, C));
+    }
+
+    [Fact]
+    public async Task A_rebalance_leaves_a_released_shard_alone_whose_clients_use_several_slots()
+    {
+        Cluster(new(A, All) { ReleasedCount = 12 }, new(B, "[]"));
+        Said said = await TypeAsync("rebalance", "--yes");
+        Assert.Equal((1, 0), (said.ExitCode, node.Changes.Count));
+        AssertHas(said.Output, "shard aaaa0000 keeps all its slots", "12 so far", "--split");
+        Assert.Equal(8_192, MovedTo(await PlanAsync("rebalance", "--split"), B).Length);
+
+        Cluster(new(A, Lower) { ReleasedCount = 12 }, new(B, Upper) { ReleasedCount = 0 }, new(C, "[]"));
+        Assert.Equal(Enumerable.Range(12_288, 4_096), MovedTo(await PlanAsync("rebalance"), C));
     }
 
     [Theory]
@@ -190,21 +247,30 @@ public sealed class PlanTests : IDisposable
             .Where(move => move.To == shard).SelectMany(static move => SlotRanges.Slots(move.Slots)).Order(),
     ];
 
-    private void Cluster(params Shard[] shards)
+    private static string ReportOf(string shard) => $"GET /cluster/moves?shard={shard}&report=true&prefixes=true";
+
+    private static string Page(ShardJson[] shards) => JsonSerializer.Serialize(shards, Wire.Default.ShardJsonArray);
+
+    private ShardJson[] Cluster(params Shard[] shards)
     {
         string page = ClusterPage([.. shards.Select(static shard => (shard.Id, shard.Slots))]);
         ShardJson[] listed = JsonSerializer.Deserialize(page, Wire.Default.ShardJsonArray)!;
         listed = [.. listed.Select(static (one, i) => one with { Founding = i == 0 })];
-        node.Answers("GET /cluster", 200, JsonSerializer.Serialize(listed, Wire.Default.ShardJsonArray));
+        node.Answers("GET /cluster", 200, Page(listed));
         foreach ((Shard shard, ShardJson json) in shards.Zip(listed))
         {
             long[] bytes = new long[SlotRanges.Count];
             foreach (int slot in ClusterView.SlotsOf(json)) bytes[slot] = shard.BytesOf(slot);
             var report = new SlotReportJson(shard.Level, bytes.Sum(), shard.LimitBytes, shard.Evicts, bytes, shard.Groups);
             string answer = JsonSerializer.Serialize(new MovesJson([], 0, 0) { Report = report }, Wire.Default.MovesJson);
-            node.Answers($"GET /cluster/moves?shard={shard.Id}&report=true&prefixes=true", 200, answer)
-                .Answers($"GET /cluster/moves?shard={shard.Id}", 200, NoMoves);
+            string plain = JsonSerializer.Serialize(new MovesJson([], 0, shard.ReleasedCount), Wire.Default.MovesJson);
+            int asked = 0;
+            node.Answers($"GET /cluster/moves?shard={shard.Id}", 200, plain).Answers(
+                ReportOf(shard.Id),
+                () => shard.ReleasedCount is not null ? (400, "{}") : asked++ < shard.Refusals ? (503, "{}") : (200, answer));
         }
+
+        return listed;
     }
 
     private async Task<Said> PlanAsync(params string[] line)
@@ -227,5 +293,11 @@ public sealed class PlanTests : IDisposable
         public uint Level { get; init; } = 5;
 
         public bool Evicts { get; init; }
+
+        /// <summary>How often its leader says "not now" before it reports.</summary>
+        public int Refusals { get; init; }
+
+        /// <summary>For a leader of a released version: its count of commands on several slots.</summary>
+        public long? ReleasedCount { get; init; }
     }
 }

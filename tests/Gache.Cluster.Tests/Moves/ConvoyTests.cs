@@ -23,6 +23,8 @@ public sealed class ConvoyTests : IShardFinder, ICalls, IDisposable
     private readonly List<CallKind> calls = [];
     private LoneReplica source = null!, target = null!;
     private SlotTarget receiver = null!;
+    private SlotSource moves = null!;
+    private Action? confirmed, beforeWrites;
     private uint targetLevel;
     private Func<bool> losesAnswer = static () => false;
 
@@ -88,6 +90,76 @@ public sealed class ConvoyTests : IShardFinder, ICalls, IDisposable
         Assert.Single(links.Examples);
     }
 
+    [Fact]
+    public void Links_that_a_shard_of_level_4_has_only_in_memory_move_too()
+    {
+        Start(FeatureLevels.Fourth);
+        SlotLink[] seen = [new(LinkKind.Required, 3, 150, new("EVAL", "a:", "b:")), new(LinkKind.Required, 150, 9)];
+        Look(source, store =>
+        {
+            store.Links.Note(seen, 0);
+            return true;
+        });
+
+        MoveAll();
+
+        LinkSet links = Look(target, static store => store.Links.All(0));
+        Assert.Equal([[3, 9, 150]], links.GroupsOf(LinkKind.Required));
+        Assert.Single(links.Examples);
+    }
+
+    [Fact]
+    public void A_recovery_stops_a_deletion_that_waits_for_the_rest_of_its_convoy()
+    {
+        Start();
+        int confirmations = 0;
+        confirmed = () =>
+        {
+            if (++confirmations != 2) return;
+            moves.ForgetAnswers();
+            losesAnswer = static () => true;
+        };
+
+        Move(ticks: 50);
+
+        Assert.True(confirmations >= 2);
+        Assert.Equal(100, Look(source, static store => store.KeyCount));
+        Assert.All(Moving.Slots, slot => Assert.True(source.Replica.SlotPhaseOf(slot) is SlotPhase.Leaving or SlotPhase.Handed));
+
+        losesAnswer = static () => false;
+        Pass(2_000);
+        Assert.Equal(0, Look(source, static store => store.KeyCount));
+    }
+
+    [Fact]
+    public void A_backup_stops_a_handover_that_waits_for_the_rest_of_its_convoy()
+    {
+        Start();
+        beforeWrites = () => moves.Hold(TimeSpan.FromHours(1));
+
+        Move(ticks: 50);
+
+        Assert.NotEmpty(calls);
+        Assert.Equal(Moving, Look(source, static store => store.ServedSlots()));
+    }
+
+    [Fact]
+    public void A_target_proposes_nothing_for_a_source_that_is_lost_while_its_call_waits()
+    {
+        Start();
+        int questions = 0;
+        receiver = new SlotTarget(() => target.Replica, static () => [], _ => ++questions > 2, NullLogger.Instance);
+        MoveCall[] both = [.. Enumerable.Range(0, 2).Select(static slot => new MoveCall(
+            CallKind.ImportBegin, MoveWire.Encode(Target, new SlotCommand(CommandKind.BeginImport, slot, 2, new(60), 1).Encode())))];
+        byte[] said = [];
+
+        receiver.Handle(CallKind.ImportBundle, MoveWire.EncodeBundle(both), answer => said = answer.ToArray());
+        target.Work();
+
+        Assert.Equal([(byte)MoveAnswer.Later, (byte)MoveAnswer.Later], said);
+        Assert.Equal(SlotPhase.None, target.Replica.SlotPhaseOf(0));
+    }
+
     public ClusterPeer? LeaderOf(ShardId shard) => shard == Target ? Peers.At("b:9000", targetLevel) : null;
 
     public bool Knows(ShardId shard) => true;
@@ -131,11 +203,19 @@ public sealed class ConvoyTests : IShardFinder, ICalls, IDisposable
         Assert.Equal(before, Checksums(target));
     }
 
-    private void Move()
+    private void Move(int ticks = 2_000)
     {
         source.Apply(new SlotsCommand(CommandKind.Leave, Target, false, Moving).Encode());
-        var moves = new SlotSource(() => source.Replica, this, this, new MoveOptions(), static (_, _, _) => { }, NullLogger.Instance);
-        for (int tick = 0; tick < 2_000 && Look(source, static store => store.MovingSlots.Any()); tick++)
+        moves = new SlotSource(() => source.Replica, this, this, new MoveOptions(), (_, _, _) => confirmed?.Invoke(), NullLogger.Instance)
+        {
+            ShowConfirmed = beforeWrites,
+        };
+        Pass(ticks);
+    }
+
+    private void Pass(int ticks)
+    {
+        for (int tick = 0; tick < ticks && Look(source, static store => store.MovingSlots.Any()); tick++)
         {
             moves.Tick(1);
             foreach (LoneReplica shard in (LoneReplica[])[source, target])

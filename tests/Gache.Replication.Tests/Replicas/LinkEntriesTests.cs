@@ -63,7 +63,8 @@ public sealed class LinkEntriesTests
         room.Until("all have the link", () => room.Seats.TrueForAll(IsLogged));
     }
 
-    private static bool IsLogged(Seat seat) => seat.Store.Links.CommandFor(Other, seat.StoreTimeMilliseconds) is not null;
+    private static bool IsLogged(Seat seat) => seat.Store.Links.All(seat.StoreTimeMilliseconds).Has(LinkKind.Required, First, Other)
+        && seat.Store.Links.NextCommand(seat.StoreTimeMilliseconds) is null;
 
     private static void ReadBoth(Room room, Seat seat)
     {
@@ -85,7 +86,8 @@ public sealed class LinkEntriesTests
         public override bool Run(AppliedKeys keys, Refusal? noSpace)
         {
             keys.BeginCommand(First, null);
-            keys.Linking = LinkKind.Required;
+            keys.BeginLinks(LinkKind.Required);
+            keys.Link("a"u8);
             keys.Find("a"u8.ToArray());
             keys.EndCommand(out _);
             if (keys.HasNewLinks) keys.NoteLinks("SINTER", "b"u8);

@@ -38,7 +38,7 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
     public CommandParts? Parts { get; private init; }
 
     /// <summary>Makes a node the follower of a leader.</summary>
-    public static LeaderCalls Follow(TestNode node, IShard leader, int answered = int.MaxValue)
+    public static LeaderCalls Follow(TestNode node, IShard leader, int answered = int.MaxValue, CommandParts? leaderParts = null)
     {
         node.Shard.Status = MemoryShard.Leading() with
         {
@@ -51,7 +51,7 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
         };
         ManyHandler handler = TestNode.HandlerOf(leader, BodyLimits.MaxBytesOfAll);
         var budget = new ByteBudget(BodyLimits.MaxBytesOfAll);
-        var parts = new CommandParts(budget, NullLogger.Instance) { Clock = node.Host.Parts.Timer.ExactClock };
+        CommandParts parts = leaderParts ?? new CommandParts(budget, NullLogger.Instance) { Clock = node.Host.Parts.Timer.ExactClock };
         var commands = new RequestHandler(() => leader, node.Host.Parts.Router, budget, parts);
         var changes = new ChangedKeysHandler(node.Host.Parts.Router, () => leader);
         var calls = new LeaderCalls(handler, commands, changes, answered) { Parts = parts };

@@ -1,7 +1,9 @@
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
+using Gache.Node.Clients;
 using Gache.Server.Tests.Access;
+using Gache.Store.Commands;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -11,6 +13,7 @@ namespace Gache.Server.Tests.Redis;
 public sealed class LinkedSlotsTests
 {
     private const string Report = "/cluster/moves?report=true";
+    private const string Script = "EVAL return(redis.call('GET',ARGV[1]))"; // a GET of its last argument
 
     [Theory]
     [InlineData("[[3300,3300],[7365,7365]] MULTI with INCR b c", "MULTI", "INCR b", "INCR c", "EXEC")]
@@ -47,6 +50,44 @@ public sealed class LinkedSlotsTests
         await client.AskLinesAsync(oneByOne ? [.. jobs.Select(static job => $"SUNION b {job}")] : [$"SUNION b {string.Join(' ', jobs)}"]);
 
         Assert.Equal(oneByOne, Assert.Single(await GroupsAsync(node.Node)).TryGetProperty("growing", out _));
+    }
+
+    [Theory]
+    [InlineData(true, $"{Script} 1 b job:1", $"{Script} 1 b job:2")]
+    [InlineData(true, "SUNION b c f", $"{Script} 1 b c", $"{Script} 2 b a f")]
+    [InlineData(false, $"{Script} 1 b c", $"{Script} 1 b c")]
+    [InlineData(false, $"{Script} 2 b c c", $"{Script} 2 b f {{f}}1", $"{Script} 2 b a a")]
+    [InlineData(false, "WATCH c f a", "MULTI", $"{Script} 1 b b", "EXEC")]
+    public async Task A_group_is_growing_as_soon_as_scripts_have_made_names_in_two_other_slots(bool isGrowing, params string[] lines)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        foreach (string line in lines) Assert.DoesNotMatch("^-", await client.AskLineAsync(line));
+
+        Assert.Equal(isGrowing, Assert.Single(await GroupsAsync(node.Node)).TryGetProperty("growing", out _));
+    }
+
+    [Theory]
+    [InlineData(FeatureLevels.Fifth, false, true, false)]
+    [InlineData(FeatureLevels.Fourth, true, true, false)]
+    [InlineData(FeatureLevels.Fifth, false, false, true)]
+    [InlineData(FeatureLevels.Fourth, false, false, true)]
+    public async Task An_MSET_through_a_follower_needs_one_shard_only_outside_standalone_mode(
+        uint level, bool isLeaderStandalone, bool isFollowerStandalone, bool isRequired)
+    {
+        await using RealShard shard = await RealShard.StartAsync(level);
+        await using TestNode leader = await StartAsync(isLeaderStandalone), follower = await StartAsync(isFollowerStandalone);
+        leader.Host.Serve(shard.Node);
+        LeaderCalls.Follow(follower, shard.Node, leaderParts: leader.Host.Parts.Commands);
+        follower.Shard.Status = follower.Shard.Status with { FeatureLevel = level };
+        using RespClient client = await RespClient.OpenAsync(follower.EndPoint);
+
+        Assert.Equal("OK", await client.AskLineAsync("MSET b 1 c 2"));
+
+        Assert.Equal(isRequired, Assert.Single(await GroupsAsync(leader)).GetProperty("required").GetBoolean());
+
+        static Task<TestNode> StartAsync(bool isStandalone) => TestNode.StartAsync(
+            RealShard.WithLongTimeout(settings => settings with { RedisMode = isStandalone ? RedisMode.Standalone : RedisMode.Auto }));
     }
 
     [Fact]

@@ -13,9 +13,16 @@ internal static class LinkText
     /// <summary>Returns the lines about the linked slots that a rebalance leaves where they are.</summary>
     public static IEnumerable<string> OfLeft(SlotSpread spread, SlotSurvey survey)
     {
+        foreach (string shard in spread.Stuck.Where(survey.HasUnknownLinks))
+        {
+            yield return $"WARNING: shard {ClusterView.Short(shard)} keeps all its slots, because its clients use keys of several slots in "
+                + $"one command ({survey.CommandsAcrossSlotsOf(shard)} so far). Its leader runs an earlier version, and cannot say which: "
+                + "upgrade its nodes. --split moves its slots all the same, and such commands then FAIL unless their keys share a {tag}";
+        }
+
         if (spread.Left.Count == 0) yield break;
         yield return $"leaves {Describe(spread.Left, survey)}";
-        foreach (string shard in spread.Stuck)
+        foreach (string shard in spread.Stuck.Where(shard => !survey.HasUnknownLinks(shard)))
             yield return $"WARNING: too little is left to move, so shard {ClusterView.Short(shard)} keeps all its slots";
 
         yield return $"{Cure(spread.Left)}. --split moves these slots all the same, and such commands then FAIL";

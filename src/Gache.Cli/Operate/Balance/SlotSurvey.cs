@@ -14,6 +14,9 @@ internal sealed record SlotGroup(int[] Slots, bool IsGrowing, string[] Commands,
 /// <summary>The memory and the links of the slots, as the leaders of all shards report them.</summary>
 internal sealed class SlotSurvey
 {
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
     private readonly long[] slotBytes = new long[SlotRanges.Count];
     private readonly Dictionary<string, (Reply Reply, MovesJson? Moves)> answers;
 
@@ -40,11 +43,42 @@ internal sealed class SlotSurvey
     /// <summary>True if the user may not see the prefixes of keys.</summary>
     public bool HidesPrefixes { get; private init; }
 
-    /// <summary>The reply of a leader that cannot answer at the moment; null if there is none.</summary>
-    public Reply? Failure => answers.Values.Select(answer => answer.Reply).FirstOrDefault(reply => reply.IsForNow);
+    /// <summary>Takes a survey. Repeats it for up to ten seconds while the cluster is not ready, or a leader says "not now".</summary>
+    /// <param name="client">Reaches the cluster.</param>
+    /// <param name="view">The cluster as it was seen last.</param>
+    /// <param name="clock">The clock for the wait.</param>
+    /// <param name="isReady">Returns true if a view has the owners and leaders that the plan needs.</param>
+    /// <param name="isNeeded">Returns true for a shard that may give or get slots.</param>
+    /// <returns>The latest view, and its survey. Ask <see cref="WhyFailed"/> before you rely on it.</returns>
+    public static async Task<(ClusterView View, SlotSurvey Survey)> AwaitAsync(
+        ClusterClient client, ClusterView view, TimeProvider clock, Func<ClusterView, bool> isReady, Func<ShardJson, bool> isNeeded)
+    {
+        long began = clock.GetTimestamp();
+        while (true)
+        {
+            bool isLate = clock.GetElapsedTime(began) >= MaxWait;
+            if (isLate || isReady(view))
+            {
+                SlotSurvey survey = await TakeAsync(client, view).ConfigureAwait(false);
+                bool mayImprove = view.Shards.Where(isNeeded)
+                    .Any(shard => survey.answers.GetValueOrDefault(shard.Shard).Reply is { IsForNow: true });
+                if (isLate || !mayImprove) return (view, survey);
+            }
+
+            await Task.Delay(PollInterval, clock).ConfigureAwait(false);
+            Reply reply = await client.GetAsync("/cluster", CancellationToken.None).ConfigureAwait(false);
+            if (reply.IsSuccess && reply.Read(Wire.Default.ShardJsonArray) is { } shards) view = new ClusterView(shards);
+        }
+    }
+
+    /// <summary>Says why the leader of a shard has not answered. Returns null if it has, or if the shard has no leader.</summary>
+    /// <remarks>A 404 without an error code means that the node has no such page, and so nothing to report.</remarks>
+    public string? WhyFailed(string shard) => answers.GetValueOrDefault(shard) is ({ } reply and not { Status: 404, Code: null }, null)
+        ? $"shard {ClusterView.Short(shard)} does not report its memory and its linked slots, so nothing was moved: {reply.Words}"
+        : null;
 
     /// <summary>Asks the shards that have a leader.</summary>
-    public static async Task<SlotSurvey> TakeAsync(ClusterClient client, ClusterView view)
+    private static async Task<SlotSurvey> TakeAsync(ClusterClient client, ClusterView view)
     {
         string[] shards = [.. view.Shards.Where(shard => shard.Leader.Length > 0).Select(shard => shard.Shard)];
         Dictionary<string, (Reply, MovesJson?)> answers = [];
@@ -68,6 +102,9 @@ internal sealed class SlotSurvey
 
     /// <summary>Returns how many commands on several slots a shard's leader has counted. Earlier versions tell no more.</summary>
     public long CommandsAcrossSlotsOf(string shard) => answers.GetValueOrDefault(shard).Moves?.CommandsAcrossSlots ?? 0;
+
+    /// <summary>Returns true if a shard's clients use several slots in one command, and its leader cannot say which.</summary>
+    public bool HasUnknownLinks(string shard) => ReportOf(shard) is null && CommandsAcrossSlotsOf(shard) > 0;
 
     /// <summary>Returns the memory of a slot in bytes; 0 if its owner has no report.</summary>
     public long BytesOf(int slot) => slotBytes[slot];

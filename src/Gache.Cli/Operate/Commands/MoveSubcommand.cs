@@ -24,7 +24,7 @@ internal static class MoveSubcommand
             "move", "Moves slots to another shard. Clients can use the slots meanwhile",
             async (parse, client, view) => parse.GetValue(abort) ? Abort(parse.GetRequiredValue(slots))
                 : parse.GetValue(dropCopy) is { } keeper ? DropCopies(view, parse.GetRequiredValue(slots), keeper)
-                : await MoveAsync(client, view, parse.GetRequiredValue(slots), parse.GetValue(to)!, parse.GetValue(split))
+                : await MoveAsync(client, view, common.Clock, parse.GetRequiredValue(slots), parse.GetValue(to)!, parse.GetValue(split))
                     .ConfigureAwait(false),
             slots, to, split, abort, dropCopy);
         word.Validators.Add(result =>
@@ -75,11 +75,13 @@ internal static class MoveSubcommand
         Goal = transfers.SelectMany(transfer => transfer.Slots.Select(slot => (slot, transfer.To))).ToDictionary(pair => pair.slot, pair => pair.To),
     };
 
-    /// <summary>Adds what the moves do to the shards' memory and to linked slots. Refuses moves that do not fit.</summary>
+    /// <summary>Adds what the moves do to the shards' memory and to linked slots.</summary>
+    /// <remarks>Refuses moves that do not fit, and those of a giver or taker whose leader has not answered the survey.</remarks>
     public static Plan Review(ClusterView view, SlotSurvey survey, Plan plan)
     {
         if (plan.Intention is not { } intention) return plan;
         ShardMemory[] memory = ShardMemory.Of(view, intention.Goal, survey);
+        if (memory.Select(shard => survey.WhyFailed(shard.Shard)).OfType<string>().FirstOrDefault() is { } why) return Plan.Refused(why);
         string[] lines = [.. memory.SelectMany(shard => shard.Lines()), .. LinkText.OfMoved(view, intention.Goal, survey)];
         return Array.Find(memory, shard => shard.Overflows) is { } full
             ? Plan.Refused(full.WhyNot()) with { Findings = lines }
@@ -90,11 +92,18 @@ internal static class MoveSubcommand
     public static Option<bool> SplitOption() =>
         new("--split") { Description = "Also parts slots that clients have used in one command. Such commands then fail" };
 
-    private static async Task<Plan> MoveAsync(ClusterClient client, ClusterView view, IReadOnlyList<int> named, string to, bool splits)
+    private static async Task<Plan> MoveAsync(
+        ClusterClient client, ClusterView view, TimeProvider clock, IReadOnlyList<int> named, string to, bool splits)
     {
         Plan asNamed = Move(view, named, to);
+        if (asNamed.Intention is not { Goal: var first }) return asNamed;
+
+        // A giver that elects a leader would not report its links. A move to a shard without a leader waits by itself.
+        (view, SlotSurvey survey) = await SlotSurvey.AwaitAsync(
+            client, view, clock, now => now.Shards.Where(Gives).All(giver => giver.Leader.Length > 0),
+            shard => Gives(shard) || shard.Shard == first.Values.First()).ConfigureAwait(false);
+        asNamed = Move(view, named, to);
         if (asNamed.Intention is not { Goal: var goal }) return asNamed;
-        SlotSurvey survey = await SlotSurvey.TakeAsync(client, view).ConfigureAwait(false);
 
         // A growing group would take the whole shard along.
         ShardJson?[] owners = view.Owners();
@@ -107,6 +116,8 @@ internal static class MoveSubcommand
         Intention all = Move(view, [.. named.Concat(linked).Order()], to).Intention!;
         string note = $"also moves slots {SlotRanges.Text(linked, 8)}, which clients use together with yours; --split moves only yours";
         return Review(view, survey, all with { Does = [note, .. all.Does] });
+
+        bool Gives(ShardJson shard) => ClusterView.SlotsOf(shard).Any(first.ContainsKey);
     }
 
     private static Plan Abort(IReadOnlyList<int> slots) => new Intention

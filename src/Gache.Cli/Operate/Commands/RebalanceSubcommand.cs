@@ -15,9 +15,6 @@ internal static class RebalanceSubcommand
     private const int RangesOfScattered = 8; // ranges per shard, on average
     private const int UnevenPercent = 30; // between the fullest and the emptiest shard
 
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
-
     public static Command Create(ClusterCommand common)
     {
         var drain = new Option<string[]>("--drain") { HelpName = "SHARD", Description = "Moves all slots away from this shard. To remove it, see gache cluster retire. You can repeat this option" };
@@ -45,8 +42,8 @@ internal static class RebalanceSubcommand
             + "The cluster does not remember weights",
             async (parse, client, view) =>
             {
-                (view, SlotSurvey survey) = await AwaitWholeAsync(client, view, common.Clock).ConfigureAwait(false);
-                if (survey.Failure is { } failure) return Plan.Refused($"a shard does not say which slots may move: {failure.Words}");
+                (view, SlotSurvey survey) =
+                    await SlotSurvey.AwaitAsync(client, view, common.Clock, IsWhole, static _ => true).ConfigureAwait(false);
                 int moving = (await ClusterCommand.MovesAsync(client).ConfigureAwait(false))?.Left ?? 0;
                 SpreadGoal goal = parse.GetValue(tidy) ? SpreadGoal.Ranges : GoalOf(parse.GetValue(by))!.Value;
                 string[] drained = parse.GetValue(drain) ?? [], weighted = parse.GetValue(weight) ?? [];
@@ -72,25 +69,7 @@ internal static class RebalanceSubcommand
         _ => null,
     };
 
-    /// <summary>Waits until all slots have an owner and all shards report. A node that has just started knows only a part.</summary>
-    private static async Task<(ClusterView, SlotSurvey)> AwaitWholeAsync(ClusterClient client, ClusterView view, TimeProvider clock)
-    {
-        long began = clock.GetTimestamp();
-        while (true)
-        {
-            bool isLate = clock.GetElapsedTime(began) >= MaxWait;
-            if (isLate || IsWhole(view))
-            {
-                SlotSurvey survey = await SlotSurvey.TakeAsync(client, view).ConfigureAwait(false);
-                if (isLate || survey.Failure is null) return (view, survey);
-            }
-
-            await Task.Delay(PollInterval, clock).ConfigureAwait(false);
-            Reply reply = await client.GetAsync("/cluster", CancellationToken.None).ConfigureAwait(false);
-            if (reply.IsSuccess && reply.Read(Wire.Default.ShardJsonArray) is { } shards) view = new ClusterView(shards);
-        }
-    }
-
+    /// <summary>Returns true if all slots have an owner and all shards a leader. A node that has just started knows only a part.</summary>
     private static bool IsWhole(ClusterView view) => !view.Owners().Contains(null) && view.Shards.All(shard => shard.Leader.Length > 0);
 
     /// <summary>Returns the plan that gives each shard its share.</summary>
@@ -120,12 +99,16 @@ internal static class RebalanceSubcommand
             .. view.Shards.Except(leaderless).Select(shard => new ShardLoad(shard.Shard, weights[shard.Shard], ClusterView.SlotsOf(shard))
             {
                 LimitBytes = survey.ReportOf(shard.Shard)?.MaxStoreBytes ?? 0,
+                HasUnknownLinks = !splits && survey.HasUnknownLinks(shard.Shard),
             }),
         ];
         if (loads.All(load => load.Weight == 0)) return Plan.Refused($"no shard would be left to own the slots{(leaderless.Length > 0 ? $"; {WordsOfLeaderless(leaderless)}" : "")}");
 
         if (goal == SpreadGoal.Memory && Array.Find(loads, load => load.LimitBytes == 0) is { } silent)
-            return Plan.Refused($"shard {ClusterView.Short(silent.Id)} does not report the memory of its slots: upgrade all nodes first");
+        {
+            return Plan.Refused(survey.WhyFailed(silent.Id)
+                ?? $"shard {ClusterView.Short(silent.Id)} does not report the memory of its slots: upgrade all nodes first");
+        }
 
         SlotSpread spread = SlotSpread.Plan(loads, splits ? [] : survey.Required, goal, survey.BytesOf);
         IReadOnlyList<PlannedMove> transfers = spread.Moves;

@@ -20,12 +20,20 @@ internal static class RetireSubcommand
         return common.Acting(
             "retire",
             "Takes a shard out of the cluster.\nIt moves all slots to the other shards. Then stop the shard's nodes, and type it again.",
-            (parse, client, view) => PlanAsync(client, view, parse.GetRequiredValue(shard), parse.GetValue(split)),
+            (parse, client, view) => PlanAsync(client, view, common.Clock, parse.GetRequiredValue(shard), parse.GetValue(split)),
             shard, split);
     }
 
-    private static async Task<Plan> PlanAsync(ClusterClient client, ClusterView view, string name, bool splits)
+    private static async Task<Plan> PlanAsync(ClusterClient client, ClusterView view, TimeProvider clock, string name, bool splits)
     {
+        SlotSurvey? survey = null; // only while the shard has slots
+        if (view.Find(name, out ShardJson giver) is null && giver.Slots.Length > 0)
+        {
+            (view, survey) = await SlotSurvey.AwaitAsync(
+                client, view, clock, now => now.Shards.Any(one => one.Shard == giver.Shard && one.Leader.Length > 0), static _ => true)
+                .ConfigureAwait(false);
+        }
+
         if (view.Find(name, out ShardJson shard) is { } unknown)
         {
             if (!ClusterView.IsId(name)) return Plan.Refused(unknown);
@@ -45,7 +53,7 @@ internal static class RetireSubcommand
         }
 
         var retirement = new Retirement(shard.Shard, NextSteps(shard, takers[0]));
-        if (shard.Leader.Length > 0) return await EmptyAsync(client, view, shard, takers, retirement, splits).ConfigureAwait(false);
+        if (shard.Leader.Length > 0) return await EmptyAsync(client, view, survey, shard, takers, retirement, splits).ConfigureAwait(false);
         if (shard.Slots.Length > 0)
         {
             return Plan.Refused($"shard {ClusterView.Name(shard)} has no leader now, so its slots cannot leave it: start its nodes. "
@@ -70,7 +78,7 @@ internal static class RetireSubcommand
 
     /// <summary>Returns the plan for a shard that has a leader: its slots leave, or it waits for those that are leaving.</summary>
     private static async Task<Plan> EmptyAsync(
-        ClusterClient client, ClusterView view, ShardJson shard, ShardJson[] takers, Retirement retirement, bool splits)
+        ClusterClient client, ClusterView view, SlotSurvey? survey, ShardJson shard, ShardJson[] takers, Retirement retirement, bool splits)
     {
         string name = ClusterView.Short(shard.Shard);
         (MovesJson? moves, Reply reply) = await RetireProgress.MovesOfAsync(client, shard.Shard, default).ConfigureAwait(false);
@@ -87,8 +95,7 @@ internal static class RetireSubcommand
             };
         }
 
-        if (shard.Slots.Length == 0) return StillRunning(retirement);
-        SlotSurvey survey = await SlotSurvey.TakeAsync(client, view).ConfigureAwait(false);
+        if (survey is null || shard.Slots.Length == 0) return StillRunning(retirement);
         ShardLoad[] loads =
         [
             new(shard.Shard, 0, ClusterView.SlotsOf(shard)),

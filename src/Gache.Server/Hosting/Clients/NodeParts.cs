@@ -45,6 +45,7 @@ internal sealed class NodeParts
                 HasFreeMemory = new FreeHeap(settings.LargeCommandMemory.HeapBytes).Has,
             },
             AllowsLongStrings = settings.AllowsLongStrings,
+            IsStandalone = () => settings.RedisMode == RedisMode.Standalone,
             Clock = timer.ExactClock,
             Top = Top,
         };
