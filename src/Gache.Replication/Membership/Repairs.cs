@@ -72,7 +72,7 @@ internal sealed class Repairs(StepState state, Silences silences, CatchUp catchU
             $"{(learner.IsSpare ? "spare" : "learner")} {Name(learner)} {Silence(learner)} and is dropped");
     }
 
-    /// <summary>Gives a spare the vote of a member that was removed or lost its data. It waits first: such a member often rejoins.</summary>
+    /// <summary>Gives a spare the vote of a member that was removed or lost its data. It waits: such a member often rejoins.</summary>
     private (Configuration, string)? FillVacancy()
     {
         Configuration present = core.Configuration;
