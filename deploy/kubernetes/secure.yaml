@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 3b93cb610aca648f
+# Written by ./render from ../helm. Checksum: 29ab611e2db84222
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

@@ -75,5 +75,34 @@ public sealed class ClusterOptionsTests
             null, true, default);
     }
 
+    [Fact]
+    public void Another_mode_or_another_eviction_alone_keeps_slots_away()
+    {
+        foreach (SharedOptions odd in (SharedOptions[])[Evicting("a"), OptionTexts.Of(new SettingValues { IsStandalone = true })])
+        {
+            NodeView[] nodes = [NodeWith(1, OptionTexts.Of(new SettingValues())), NodeWith(2, odd)];
+            Assert.NotNull(OptionComparison.WhyNoSlotsTo(new ShardId(2), nodes, new NodeId(1)));
+        }
+    }
+
+    [Fact]
+    public void The_first_shard_sets_no_option_against_another_shard_that_has_its_own_value()
+    {
+        SharedOptions plain = OptionTexts.Of(new SettingValues()), taking = OptionTexts.WithTaken(plain, [ClusterOption.Evict]);
+
+        Assert.True(IsOpposedBy(plain));
+        Assert.True(IsOpposedBy(SharedOptions.None));
+        Assert.False(IsOpposedBy(Evicting("a")));
+        Assert.False(IsOpposedBy(taking));
+        Assert.Empty(OptionTexts.Differences(taking, OptionTexts.WithTaken(plain, ClusterOption.All)));
+
+        static bool IsOpposedBy(SharedOptions other) =>
+            OptionComparison.IsOpposed(ClusterOption.Evict, Evicting("a"), new ShardId(1), [NodeWith(2, other)]);
+    }
+
+    private static NodeView NodeWith(ulong id, SharedOptions options) => new(
+        new NodeRecord { Node = new NodeId(id), Shard = new ShardId(id), ApiAddress = "a:1", ClusterAddress = "a:2", Options = options },
+        null, true, default);
+
     private static SharedOptions Evicting(string prefix) => OptionTexts.Of(new SettingValues { Evict = CacheKeys.Parse([prefix], out _) });
 }

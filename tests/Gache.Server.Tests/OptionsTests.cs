@@ -23,6 +23,15 @@ public sealed class OptionsTests
         Assert.Equal(address, LocalNode.Address(new Hashtable { ["GACHE_PORT"] = port, ["GACHE_LISTEN"] = listen }).ToString());
 
     [Fact]
+    public void A_node_that_is_given_none_takes_neither_eviction_nor_notifications_from_its_cluster()
+    {
+        ServerOptions options = Read("--raft-addr", "127.0.0.1:7000", "--evict", "None", "--redis-notify", "none");
+
+        Assert.Null(options.Evict);
+        Assert.Equal(["--redis-mode", "--routing", "--redis-flush"], options.Taken.Select(option => option.Name));
+    }
+
+    [Fact]
     public void Without_options_one_durable_node_serves_loopback()
     {
         ServerOptions options = Read();

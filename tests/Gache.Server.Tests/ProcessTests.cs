@@ -135,6 +135,7 @@ public sealed class ProcessTests : IDisposable
     {
         private readonly TaskCompletionSource<PosixSignal> stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private readonly StringWriter errors = new();
+        private readonly Redis.RefusalTests.Warnings ends = new(505); // "this node must end"
         private readonly ServiceNotices notices = new(null, TimeProvider.System, NullLogger.Instance);
 
         public Run(int port, string folder, params string[] more)
@@ -144,7 +145,7 @@ public sealed class ProcessTests : IDisposable
             Assert.NotNull(line.Options);
             Client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
             var memory = MemoryPlan.Of(MemoryBound.OfProcess(), line.Options);
-            Ended = new ServerProcess(line.Options, memory, errors, NullLoggerFactory.Instance, notices).RunAsync(stop.Task);
+            Ended = new ServerProcess(line.Options, memory, errors, ends, notices).RunAsync(stop.Task);
         }
 
         public HttpClient Client { get; }
@@ -152,6 +153,8 @@ public sealed class ProcessTests : IDisposable
         public Task<int> Ended { get; }
 
         public string Errors => errors.ToString();
+
+        public string EndLine => ends.Lines.LastOrDefault() ?? "";
 
         public async Task IsReadyAsync()
         {
@@ -181,6 +184,7 @@ public sealed class ProcessTests : IDisposable
         public async ValueTask DisposeAsync()
         {
             await StopAsync();
+            ends.Dispose();
             Client.Dispose();
             errors.Dispose();
             notices.Dispose();

@@ -19,6 +19,8 @@ internal sealed class ServerGroup : IAsyncDisposable
 
     public string Raft(int node) => AddressOf(ports[(2 * MaxNodes) + node]);
 
+    public string FolderOf(int node) => Path.Combine(folder, node.ToString(CultureInfo.InvariantCulture));
+
     /// <summary>Starts a node. Node 0 founds the cluster, and the others look for it there.</summary>
     public ProcessTests.Run Start(int node, params string[] options)
     {
@@ -30,8 +32,7 @@ internal sealed class ServerGroup : IAsyncDisposable
     /// <summary>Starts a node that has only these options to find others.</summary>
     public ProcessTests.Run StartWithoutClusterPort(int node, params string[] options)
     {
-        string own = Path.Combine(folder, node.ToString(CultureInfo.InvariantCulture));
-        runs.Add(new(ports[node], own, ["--request-timeout", "30s", .. options])); // for a busy machine
+        runs.Add(new(ports[node], FolderOf(node), ["--request-timeout", "30s", .. options])); // for a busy machine
         return runs[^1];
     }
 

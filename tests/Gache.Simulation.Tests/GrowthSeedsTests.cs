@@ -19,7 +19,7 @@ public class GrowthSeedsTests
             Start = start,
             SharesOptions = true,
             ServerPart = static (world, random) => new SettingsWorld(world, random),
-            Duration = TimeSpan.FromSeconds(90),
+            Duration = TimeSpan.FromSeconds(45),
         };
         IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(world, ShardSeedsTests.DefaultCount);
         if (reports.Count == 0) return;

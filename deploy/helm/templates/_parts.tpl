@@ -8,6 +8,11 @@
 {{ .Release.Name }}{{ if .Values.qualifiedNames }}.{{ .Release.Namespace }}.svc{{ end }}
 {{- end }}
 
+{{/* The number of shards. With --reuse-values, a release of chart 0.2.0 lacks this value, and every other new one. */}}
+{{- define "gache.shards" -}}
+{{ .Values.shards | default 1 }}
+{{- end }}
+
 {{/* The name of a shard's StatefulSet. Takes a list: the context and the shard's number, from 1. */}}
 {{- define "gache.shard" -}}
 {{ (first .).Release.Name }}{{ if gt (int (last .)) 1 }}-shard{{ last . }}{{ end }}
@@ -27,13 +32,14 @@
 
 {{/* Refuses to lower the number of shards while a shard that would go still runs. Its pods may have the only copies of keys. */}}
 {{- define "gache.checkShards" -}}
-{{- range untilStep (int (add1 .Values.shards)) 101 1 }}
+{{- $shards := int (include "gache.shards" .) }}
+{{- range untilStep (int (add1 $shards)) 101 1 }}
 {{- $name := include "gache.shard" (list $ .) }}
 {{- $set := lookup "apps/v1" "StatefulSet" $.Release.Namespace $name }}
 {{- if not $set }}{{ break }}{{ end }}
 {{- if $set.spec.replicas }}
 {{- $what := printf "Retire it with gache cluster retire, and then type: kubectl scale statefulset/%s --replicas 0" $name }}
-{{- fail (printf "shards=%d would delete the shard %s, which still runs. Nothing was changed. %s" (int $.Values.shards) $name $what) }}
+{{- fail (printf "shards=%d would delete the shard %s, which still runs. Nothing was changed. %s" $shards $name $what) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -10,7 +10,7 @@ spec:
     matchLabels: {{ include "gache.labels" . }}
 {{- include "gache.checkShards" . }}
 {{- /* No shard's pods depend on the number of shards, so a higher number restarts none. */}}
-{{- range $shard := untilStep 1 (int (add1 .Values.shards)) 1 }}
+{{- range $shard := untilStep 1 (int (add1 (include "gache.shards" .))) 1 }}
 {{- with $ }}
 ---
 apiVersion: apps/v1

@@ -120,7 +120,7 @@ public sealed class ClusterFounding(
             }
 
             if (answer.Verdict == GrantVerdict.Taken)
-                throw new FoundingRefusedException($"{(IsPlanned ? "--shards" : $"--cluster-slot {slots}")}: {answer.Words}");
+                throw new FoundingRefusedException(Refusal(answer.Words));
 
             if (answer.Verdict == GrantVerdict.Granted)
             {
@@ -137,6 +137,11 @@ public sealed class ClusterFounding(
             : $"the data folder belongs to cluster {Found}: start this node with --cluster-members and the address of one of that cluster's nodes");
         return null;
     }
+
+    private string Refusal(string why) =>
+        !IsPlanned ? $"--cluster-slot {slots}: {why}"
+        : slots.Count == 0 ? $"--add-to: {why}"
+        : $"--shards: {why}. At all nodes of this shard, put --add-to in the place of --shards, and list only them in --raft-join";
 
     private async Task<bool> AllAreEmptyAsync(string[] others)
     {

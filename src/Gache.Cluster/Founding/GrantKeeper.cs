@@ -61,8 +61,12 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
     private static string Words(GrantRequest request, ShardId holder, SlotSet? slots, GossipView known)
     {
         string where = string.Join(", ", known.Nodes.Where(n => n.Record.Shard == holder).Select(n => n.Record.ApiAddress));
-        return $"this node asked for slots {request.Slots}, but shard {holder} ({(where.Length > 0 ? where : "none of its nodes is known")}) was granted {slots?.ToString() ?? "some of them"} when it was founded. The --cluster-slot that its nodes have now does not change that. "
-            + $"To add a shard, start its nodes with --add-to or --cluster-slot none, then give it slots with gache cluster rebalance or move. If shard {holder} is lost for good, first type gache cluster adopt {holder} --to and the shard that takes its slots";
+        return $"this node asked for slots {request.Slots}, but shard {holder} "
+            + $"({(where.Length > 0 ? where : "none of its nodes is known")}) was granted {slots?.ToString() ?? "some of them"} "
+            + "when it was founded. That holds even if it has lost its folders, or its nodes have other options now. "
+            + "To add a shard, start its nodes with --add-to or --cluster-slot none, "
+            + "then give it slots with gache cluster rebalance or move. "
+            + $"If shard {holder} is lost for good, first type gache cluster adopt {holder} --to and the shard that takes its slots";
     }
 
     private static GrantAnswer Elsewhere(GossipView known)

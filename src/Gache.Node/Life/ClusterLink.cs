@@ -9,7 +9,10 @@ using Gache.Cluster.Watches;
 using Gache.Log.Files;
 using Gache.Node.Life.Bootstrap;
 using Gache.Node.Settings;
+using Gache.Primitives;
+using Gache.Replication;
 using Gache.Replication.Transport;
+using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Microsoft.Extensions.Logging;
 
@@ -35,8 +38,11 @@ internal sealed record ClusterLinkOptions(string Address, IReadOnlyList<string> 
 /// </summary>
 internal sealed partial class ClusterLink : ICallHandler
 {
-    private const string PeersFile = "peers";
+    /// <summary>The file in which a node with a cluster port keeps the nodes that it has met.</summary>
+    public const string PeersFile = "peers";
+
     private const string RaftPeersFile = "raft-peers"; // released versions refuse a folder with the other file
+    private const int MostNamedOfAShard = 3; // one may have died a moment ago
 
     private static readonly TimeSpan SeekEvery = TimeSpan.FromSeconds(2);
 
@@ -65,6 +71,7 @@ internal sealed partial class ClusterLink : ICallHandler
             FoundingVeto = () => node.Plan is null or { IsFirstShard: true } ? claim : null,
             CallAddress = options.Address,
             IsGossiping = () => cluster is not null,
+            OtherShards = NodesOfOtherShards,
             HeardOfGossip = address => BeginGossip([address]),
             Changed = () => cluster?.Rouse(),
         };
@@ -127,12 +134,23 @@ internal sealed partial class ClusterLink : ICallHandler
     {
         if (cluster is { } gossiping) gossiping.Handle(from, kind, body, answer, abandoned);
         else if (kind != CallKind.GossipDigest) attached!.Requests.Handle(from, kind, body, answer, abandoned);
-        else if (!Identity.Cluster.IsNone) BeginAndAnswer(from, body.ToArray(), answer);
-        else answer(default); // the caller may look for an earlier node at this address
+        else if (MayBeginGossip(attached!.Node.Status)) BeginAndAnswer(from, body.ToArray(), answer);
+        else answer(default);
     }
+
+    /// <summary>A caller may look for an earlier node at this address. Below level 5, a rollback would forget the other shards.</summary>
+    private bool MayBeginGossip(ReplicaStatus status) =>
+        !status.Cluster.IsNone && (status.FeatureLevel >= FeatureLevels.Fifth || NodeOptions.Plan is not null);
 
     private static bool HasGossiped(DataFolder folder, ClusterPlan? plan) =>
         !folder.IsEmpty && (plan is not null || folder.Read(RaftPeersFile) is not null);
+
+    private string[] NodesOfOtherShards(ShardId own) =>
+    [
+        .. (cluster?.View.Nodes ?? []).Where(node => node.IsAlive && !node.Record.Shard.IsNone && node.Record.Shard != own)
+            .GroupBy(static node => node.Record.Shard, static node => node.Record.ApiAddress)
+            .SelectMany(static shard => shard.Take(MostNamedOfAShard)),
+    ];
 
     private string ClaimOf(Caller who) =>
         $"this address ({options.Address}) belongs to cluster {who.Cluster}, because its node {who.Node} calls it. "
@@ -197,7 +215,8 @@ internal sealed partial class ClusterLink : ICallHandler
             NodeOptions.Threads.Run,
             failure => LogPeersNotSaved(logger, failure.Message));
         SharedOptions shared = SharedOptions.None;
-        NodeOptions.Replica.Settings?.Follow(_ => shared = OptionTexts.Of(NodeOptions.Replica.Settings.Options));
+        if (NodeOptions.Replica.Settings is { } live)
+            live.Follow(_ => shared = OptionTexts.WithTaken(OptionTexts.Of(live.Options), live.Taken));
         return new ClusterNode(new ClusterNodeOptions
         {
             Status = () => node.Status,

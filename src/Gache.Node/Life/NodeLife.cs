@@ -114,9 +114,11 @@ internal sealed class NodeLife : IAsyncDisposable
     /// <summary>Leaves <see cref="NodeState.Starting"/> for the state that the folder and the options ask for.</summary>
     public void Start()
     {
+        // An operator may have corrected --shards or the list. The addresses of the earlier start may then be those of another shard.
+        bool followsPlan = options.Plan is not null && Folder.IsEmpty;
         if (Phase.Recovery is { } recovery) Run(RecoverAsync(recovery));
         else if (Folder.ReadIdentity() is { } who) Resume(who);
-        else if (Folder.ReadJoining() is { } joining) ResumeJoin(joining, Folder.ReadFormerShard());
+        else if (!followsPlan && Folder.ReadJoining() is { } joining) ResumeJoin(joining, Folder.ReadFormerShard());
         else if (IsMeantToJoin) ResumeJoin(new FolderJoining(Identity.Node, []), default);
         else if (Folder.FindOrphan(options.Log) is { } orphan) throw Orphaned(orphan);
         else if (options.RoutesOnly) RouteOnly();
@@ -256,7 +258,8 @@ internal sealed class NodeLife : IAsyncDisposable
         }
 
         RunningMember member = Open(who);
-        if (member.Replica.Status.Members.Count == 1 && !options.IsGossiping()) optionsFile?.Publish(options.Time.GetUtcNow());
+        bool isAlone = member.Replica.Status.Members is [var only] && only.Node == who.Node; // a joiner's log may name only the founder
+        if (isAlone && !options.IsGossiping()) optionsFile?.Publish(options.Time.GetUtcNow());
         bool knowsOtherAddresses =
             member.Replica.Status.Members.Any(one => one.ApiAddress != options.ApiAddress || one.RaftAddress != Identity.RaftAddress);
         if (knowsOtherAddresses || options.FindSuccessor is not null)

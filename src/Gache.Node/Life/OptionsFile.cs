@@ -11,6 +11,7 @@ namespace Gache.Node.Life;
 internal sealed class OptionsFile
 {
     private const string Name = "options";
+    private const string TakerName = "takes-options"; // only its existence counts
 
     private readonly DataFolder folder;
     private readonly LiveSettings live;
@@ -24,9 +25,17 @@ internal sealed class OptionsFile
     }
 
     /// <summary>Reads the file into the settings, and keeps it up to date from then on.</summary>
+    /// <exception cref="FileFailedException">The folder cannot be used.</exception>
     public static OptionsFile Open(DataFolder folder, LiveSettings live, INodeThreads threads)
     {
         var file = new OptionsFile(folder, live);
+        if (live.Taken.Count > 0 && folder.Read(TakerName) is null)
+        {
+            // The command line of a node that an earlier version has set up must keep its meaning. One that only routes has just its peers.
+            if (folder.IsEmpty && folder.Read(ClusterLink.PeersFile) is null) folder.WriteLines(TakerName, [DataFolder.Format]);
+            else live.Taken = [];
+        }
+
         if (!folder.IsEmpty) file.Restore(); // an empty folder may have looked for another cluster before
         live.Follow(_ =>
         {

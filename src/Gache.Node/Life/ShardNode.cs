@@ -128,6 +128,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
             Plan = options.Plan?.Text,
             CallAddress = options.CallAddress,
             IsGossiping = options.IsGossiping(),
+            OtherShards = options.Plan is { AddTo.Count: 0 } ? options.OtherShards(now.Shard) : [],
             Settings = options.Replica.Settings?.Known.Cluster ?? ClusterSettings.None,
             Process = now.Nonce,
             Up = options.Time.GetElapsedTime(started),

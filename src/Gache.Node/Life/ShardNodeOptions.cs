@@ -87,6 +87,9 @@ public sealed record ShardNodeOptions
     /// <summary>Returns true if the node gossips.</summary>
     public Func<bool> IsGossiping { get; init; } = static () => false;
 
+    /// <summary>Returns <see cref="FolderReport.OtherShards"/> for a member of this shard.</summary>
+    public Func<ShardId, IReadOnlyList<string>> OtherShards { get; init; } = static _ => [];
+
     /// <summary>Called with the cluster address of a member of this node's shard that gossips. This node must gossip, too.</summary>
     public Action<string> HeardOfGossip { get; init; } = static _ => { };
 

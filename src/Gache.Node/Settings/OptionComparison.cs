@@ -5,6 +5,7 @@ using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Replication.Transport;
 using Gache.Store.Commands;
 using Gache.Store.Settings;
 
@@ -23,20 +24,29 @@ internal sealed class OptionComparison(LiveSettings live, Router router, Func<IS
         return OfMembers(status).Concat(router.Cluster is { } cluster ? OfOthers(cluster, status) : []);
     }
 
-    /// <summary>Makes a value the cluster's if the members of its first shard agree on it.</summary>
+    /// <summary>Makes a value the cluster's if the members of its first shard agree on it, and no other shard holds another one.</summary>
     public void PublishAgreed()
     {
         if (shard()?.Status is not { IsLeaderHeard: true, HasCaughtUp: true, FeatureLevel: >= FeatureLevels.Fifth } status) return;
         if (router.Cluster?.View.Founders.Contains(status.Shard) is false) return;
         ClusterSettings known = live.Known.Cluster;
         IEnumerable<ClusterOption> changed = ClusterOption.All.Where(option => option.Write(live.Options) != option.ValueIn(known));
-        live.Publish(changed.Where(IsAgreed), router.Time.GetUtcNow());
+        live.Publish(changed.Where(option => IsAgreed(option) && IsUnopposed(option)), router.Time.GetUtcNow());
+
+        // A shard that is not heard may run with another value. Its next new member would take this one, and might evict its keys.
+        bool IsUnopposed(ClusterOption option) => router.Cluster is not { } cluster
+            || (cluster.Unreachable().Count == 0 && !IsOpposed(option, OptionTexts.Of(live.Options), status.Shard, cluster.View.Nodes));
 
         // A member that only took the old value does not hold on to it.
         bool IsAgreed(ClusterOption option) => status.Members.All(member => member.Node == status.Node
             || (live.IsRevoked(option) && OptionTexts.IsTaken(option, member.Options))
             || OptionTexts.AgreeOn(option, OptionTexts.Of(live.Options), OptionTexts.Resolve(member.Options, known)));
     }
+
+    /// <summary>Returns true if a node of another shard has its own value of an option, and that differs or is not known.</summary>
+    public static bool IsOpposed(ClusterOption option, SharedOptions own, ShardId ownShard, IReadOnlyList<NodeView> nodes) => nodes
+        .Where(node => node.IsAlive && !node.Record.Shard.IsNone && node.Record.Shard != ownShard)
+        .Any(node => !OptionTexts.IsTaken(option, node.Record.Options) && !OptionTexts.AgreeOn(option, own, node.Record.Options));
 
     /// <summary>Returns why clients would notice if slots moved from this node's shard to another one; null if they would not.</summary>
     public static string? WhyNoSlotsTo(ShardId target, IReadOnlyList<NodeView> nodes, NodeId self)

@@ -17,7 +17,7 @@ internal static class OptionTexts
     /// <summary>Returns the options that belong to the cluster.</summary>
     public static SharedOptions Of(SettingValues values) => SharedOptions.Of(ClusterOption.All.SelectMany(one => PairsOf(one, values)));
 
-    /// <summary>Returns the options that a member tells when it connects. They stay the same, so they only name the taken ones.</summary>
+    /// <summary>Adds the names of the taken options. Members tell their options only once, so taken values may be old.</summary>
     public static SharedOptions WithTaken(SharedOptions given, IReadOnlyList<ClusterOption> taken) =>
         taken.Count == 0 ? given : SharedOptions.Of([.. given.Pairs(), (TakenName, string.Join(',', taken.Select(one => one.Name)))]);
 
@@ -47,7 +47,7 @@ internal static class OptionTexts
         "; ",
         from here in own.Pairs()
         join there in peer.Pairs() on here.Name equals there.Name
-        where here.Value != there.Value
+        where here.Value != there.Value && here.Name != TakenName
         where only.Length == 0 || only.Any(option => here.Name.StartsWith(option.Name, StringComparison.Ordinal))
         where here.Name != ClusterOption.Routing.Name || here.Value == "redirect" || there.Value == "redirect" // only it answers MOVED
         select $"{here.Name} is {there.Value} there and {here.Value} here");

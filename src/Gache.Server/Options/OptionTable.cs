@@ -78,7 +78,7 @@ internal static class OptionTable
             "cluster addresses of other nodes; without --cluster-slot and --raft-join this node only routes", OptionValues.ClusterMembers),
         new("routing", "MODE", "auto",
             "how a request gets to the owner of its key: redirect (answer 307), proxy (forward it), "
-                + "or auto (proxy in a cluster whose nodes listen beyond loopback, otherwise redirect)"
+                + "or auto (proxy with a password or key, or beyond loopback with a cluster port, --shards or --add-to; otherwise redirect)"
                 + "; only redirect answers MOVED, which Redis clients in cluster mode need",
             OptionValues.Routing),
     ];

@@ -213,6 +213,7 @@ internal static class OptionValues
 
     public static string? RedisNotify(OptionsDraft draft, string value)
     {
+        if (value.Equals("none", StringComparison.OrdinalIgnoreCase)) return null;
         if (KeyspaceEvents.Parse(value) is not { } events || !events.AreOn())
             return "use K or E together with A or some of g$lshzxetn, for example KEA; the case of the letters matters";
 
@@ -264,6 +265,7 @@ internal static class OptionValues
         // Only commas separate: a split at a blank would leave a shorter prefix, and evict more than the operator has named.
         string[] items = [.. TypedText.Clean(value).Split(',').Select(TypedText.Clean).Where(static item => item.Length > 0)];
         if (items.Any(static item => TypedText.Split(item).Count > 1)) return "separate the prefixes and databases by commas";
+        if (items is [var only] && only.Equals("none", StringComparison.OrdinalIgnoreCase)) return null;
         draft.Evict = CacheKeys.Parse(items, out string? error);
         return error;
     }

@@ -46,21 +46,21 @@ public sealed class GrowthTests
         }
     }
 
-    [Theory]
-    [InlineData("--evict cache:", "--evict other:", "--evict is db0/other:* there and db0/cache:* here")]
-    [InlineData("--routing proxy", "--redis-mode standalone", "--redis-mode is standalone there and cluster here")]
-    public async Task A_shard_with_other_options_raises_an_alarm_and_gets_no_slots_until_it_drops_them(string old, string odd, string text)
+    [Fact]
+    public async Task A_shard_with_other_options_raises_an_alarm_and_gets_no_slots_until_it_drops_them()
     {
+        const string Text = "--redis-mode is standalone there and cluster here; --evict is db0/other:* there and db0/cache:* here";
         await using var group = new ServerGroup();
-        ProcessTests.Run first = Start(group, 0, old.Split(' ')), added = Start(group, 1, ["--add-to", group.Api(0), .. odd.Split(' ')]);
+        ProcessTests.Run first = Start(group, 0, "--evict", "cache:");
+        ProcessTests.Run added = Start(group, 1, "--add-to", group.Api(0), "--evict", "other:", "--redis-mode", "standalone");
         await AllReadyAsync(first, added);
-        await UntilSaysAsync(first, $"the node of another shard at {group.Api(1)} has other options: {text}");
+        await UntilSaysAsync(first, $"the node of another shard at {group.Api(1)} has other options: {Text}");
         await UntilSaysAsync(added, $"the node of another shard at {group.Api(0)} has other options");
 
         using var output = new StringWriter();
         string[] move = ["cluster", "move", SlotOfA, "--to", group.Api(1), "--yes", "--at", group.Api(0)];
         Assert.NotEqual(0, await TypedCommand.RunAsync(move, output, output));
-        Assert.Contains(text, output.ToString(), StringComparison.Ordinal);
+        Assert.Contains(Text, output.ToString(), StringComparison.Ordinal);
 
         await added.StopAsync();
         await Start(group, 1, "--add-to", group.Api(0)).IsReadyAsync();
@@ -85,22 +85,29 @@ public sealed class GrowthTests
     }
 
     [Fact]
-    public async Task Founders_found_nothing_until_all_agree_and_then_each_shard_has_its_share()
+    public async Task Founders_found_nothing_until_all_agree_and_then_each_shard_gets_its_share_only_once()
     {
         await using var group = new ServerGroup();
-        string[] line = ["--raft-join", List(group, 0, 1, 2, 3), "--shards", "2"];
-        ProcessTests.Run[] nodes = [.. Enumerable.Range(0, 3).Select(node => Start(group, node, line))];
-        ProcessTests.Run odd = Start(group, 3, [.. line[..^1], "4"]);
-        await UntilSaysAsync(nodes[0], $"{group.Api(3)}: it was started with --shards 4");
+        string[] line = ["--raft-join", List(group, 0, 1), "--shards", "2"];
+        ProcessTests.Run first = Start(group, 0, line), odd = Start(group, 1, [.. line[..^1], "1"]);
+        await UntilSaysAsync(first, $"{group.Api(1)}: it was started with --shards 1");
         await UntilSaysAsync(odd, $"{group.Api(0)}: it was started with --shards 2");
-        foreach (ProcessTests.Run node in nodes) Assert.Equal("[]\n", await TextAsync(node, "/cluster"));
+        foreach (ProcessTests.Run node in (ProcessTests.Run[])[first, odd]) Assert.Equal("[]\n", await TextAsync(node, "/cluster"));
 
         await odd.StopAsync();
-        await AllReadyAsync([.. nodes, Start(group, 3, line)]);
+        ProcessTests.Run second = Start(group, 1, line);
+        await AllReadyAsync(first, second);
 
-        await UntilShardsAsync(group, [0, 1, 2, 3], 2);
-        using JsonDocument shards = JsonDocument.Parse(await TextAsync(nodes[1], "/cluster"));
+        await UntilShardsAsync(group, [0, 1], 2);
+        using JsonDocument shards = JsonDocument.Parse(await TextAsync(first, "/cluster"));
         Assert.Equal(["[[0,8191]]", "[[8192,16383]]"], shards.RootElement.EnumerateArray().Select(one => $"{one.GetProperty("slots")}"));
+        await UntilSaysAsync(first, group.Api(1), "/join/folder"); // a successor learns there of the other shard
+
+        await second.StopAsync();
+        Directory.Delete(group.FolderOf(1), recursive: true);
+        ProcessTests.Run emptied = Start(group, 1, line);
+        Assert.Equal(64, await emptied.Ended);
+        Assert.Matches("type gache cluster adopt .* put --add-to in the place of --shards", emptied.EndLine);
     }
 
     private static string List(ServerGroup group, params int[] nodes) => string.Join(',', nodes.Select(group.Api));
@@ -110,8 +117,8 @@ public sealed class GrowthTests
 
     private static Task AllReadyAsync(params ProcessTests.Run[] runs) => Task.WhenAll(runs.Select(run => run.IsReadyAsync()));
 
-    private static Task UntilSaysAsync(ProcessTests.Run run, string text) =>
-        Polling.UntilAsync(async () => (await TextAsync(run, "/readyz")).Contains(text, StringComparison.Ordinal));
+    private static Task UntilSaysAsync(ProcessTests.Run run, string text, string path = "/readyz") =>
+        Polling.UntilAsync(async () => (await TextAsync(run, path)).Contains(text, StringComparison.Ordinal));
 
     private static async Task UntilShardsAsync(ServerGroup group, int[] nodes, int count)
     {

@@ -250,7 +250,7 @@ public sealed class DocumentedRequestsTests
         node.Shard.Status = status with { Shard = shard, Members = [.. status.Members, missing, spare] };
         node.Shard.Folder = new FolderReport(MemoryShard.Node, "127.0.0.1:8001", false, shard, "127.0.0.1:8001")
         {
-            Plan = "--add-to", CallAddress = "127.0.0.1:7001", IsGossiping = true, FeatureLevel = 5,
+            Plan = "--add-to", CallAddress = "127.0.0.1:7001", IsGossiping = true, OtherShards = ["127.0.0.1:8004"], FeatureLevel = 5,
             Settings = ClusterSettings.None.With(SettingId.SlowLogLength, 9, date: 1),
             Objection = "why", Consent = new FoundingConsent(shard, MemoryShard.Node, "127.0.0.1:8001"), Process = 1, IsLeaderHeard = true, IsSilent = true, Conflict = "why", LastTerm = 1, LastIndex = 1,
             Succeeds = [new SucceededShard(shard, then, ["127.0.0.1:8001"])], Stopped = "why", StoppedFor = shard, Outlived = [shard], Members = [(new NodeId(4), "127.0.0.1:8001")], Up = TimeSpan.FromSeconds(5), SucceededBy = new Successor(shard, then, "127.0.0.1:8001"),

@@ -50,7 +50,7 @@ internal sealed class Machine : IEndpoint
         Speed = new DiskSpeed(random.Fork());
         Disk = new SimulatedFileSystem(random.Fork());
         leavesOutList = random.Chance(0.4);
-        KnownLevel = isOfTheBeginning && random.Chance(0.2) ? FeatureLevels.First : FeatureLevels.Latest;
+        KnownLevel = isOfTheBeginning && random.Chance(0.2) && MayBeEarlier ? FeatureLevels.First : FeatureLevels.Latest;
     }
 
     /// <summary>The name for traces, which is also the host in the machine's addresses.</summary>
@@ -127,7 +127,10 @@ internal sealed class Machine : IEndpoint
     public uint KnownLevel { get; private set; }
 
     /// <summary>The feature level of a shard that is founded here. Half of the shards are founded as by an earlier version.</summary>
-    public uint FoundsAt => random.Chance(0.5) ? FeatureLevels.First : KnownLevel;
+    public uint FoundsAt => random.Chance(0.5) && MayBeEarlier ? FeatureLevels.First : KnownLevel;
+
+    /// <summary>False in a world that begins with <c>--add-to</c>, which waits until the first shard is upgraded.</summary>
+    private bool MayBeEarlier => world.Start != ClusterStart.AddTo;
 
     /// <summary>Returns the value of <c>--raft-join</c> for a start: usually one list for all machines of the shard.</summary>
     /// <remarks>The machine that creates a shard needs no list, and neither does one whose folder knows the others.</remarks>

@@ -1,4 +1,5 @@
 using Gache.Replication.Node.Founding;
+using Gache.Store.Commands;
 
 namespace Gache.Node.Life.Bootstrap;
 
@@ -27,16 +28,21 @@ internal static class PlannedCluster
                 ? why + (report.Shard.IsNone ? "" : ". To add a shard to its cluster, use --add-to in place of --shards")
             : report.Shard.IsNone ? "it belongs to no shard yet"
             : report.CallAddress is null ? "it has no --raft-addr, or runs an earlier version: start this version there, with --raft-addr"
-            : null;
+            : plan.AddTo.Count == 0 || report.IsGossiping || report.FeatureLevel >= FeatureLevels.Fifth ? null
+            : report.FeatureLevel == 0 ? "it is starting"
+            : "its shard can still go back to a version that would not know the new shard: type gache cluster upgrade";
     }
 
-    /// <summary>Returns the API addresses of the members that the reports name.</summary>
-    public static IEnumerable<string> MembersOf(IEnumerable<ListedEntry> heard) =>
-        ReportsOf(heard).SelectMany(static report => report.Members).Select(static member => member.ApiAddress);
+    /// <summary>Returns the API addresses that the reports name, and that were not asked yet.</summary>
+    public static string[] FindUnasked(IReadOnlyList<ListedEntry> heard) =>
+    [
+        .. ReportsOf(heard).SelectMany(static report => report.Members.Select(static one => one.ApiAddress).Concat(report.OtherShards))
+            .Except(heard.Select(static entry => entry.Address)),
+    ];
 
     /// <summary>Chooses the shard for a node that the list does not have.</summary>
     /// <param name="plan">The plan.</param>
-    /// <param name="heard">The answers from the list, and from all members that those name.</param>
+    /// <param name="heard">The answers from the list, and from all nodes that the answers name.</param>
     /// <param name="ownAddress">This node's API address. A shard that has a member there wants this node back.</param>
     /// <param name="random">Chooses between shards that lack as many members, so that two new nodes may choose differently.</param>
     /// <returns>The API addresses of the shard's living members; empty if no shard lacks a member.</returns>
@@ -49,8 +55,12 @@ internal static class PlannedCluster
         ];
         random.Shuffle(shards);
         FolderReport[]? chosen = Array.Find(shards, KnowsOwnAddress)
-            ?? shards.Where(shard => CountPresent(shard) < plan.ShardSize && shard.Any(one => one.IsLeaderHeard)).MinBy(CountPresent);
+            ?? shards.Where(IsOfPlan)
+                .Where(shard => CountPresent(shard) < plan.ShardSize && shard.Any(one => one.IsLeaderHeard)).MinBy(CountPresent);
         return [.. chosen?.Select(static report => report.ApiAddress) ?? []];
+
+        // A shard that was added later may be meant to have fewer members.
+        bool IsOfPlan(FolderReport[] shard) => shard.Any(report => report.Plan == plan.Text || Has(plan.List, report));
 
         bool KnowsOwnAddress(FolderReport[] shard) =>
             shard.SelectMany(static report => report.Members).Any(member => BootstrapRule.Same(member.ApiAddress, ownAddress));
@@ -60,7 +70,7 @@ internal static class PlannedCluster
             .Where(part => shard.Any(report => Has(part, report)))
             .Sum(part => ReportsOf(heard).DistinctBy(static one => one.Node).Count(one => one.Shard.IsNone && Has(part, one)));
 
-        static bool Has(string[] part, FolderReport report) => part.Any(entry => BootstrapRule.Same(entry, report.ApiAddress));
+        static bool Has(IEnumerable<string> part, FolderReport report) => part.Any(entry => BootstrapRule.Same(entry, report.ApiAddress));
     }
 
     private static IEnumerable<FolderReport> ReportsOf(IEnumerable<ListedEntry> heard) =>

@@ -212,8 +212,9 @@ internal sealed class ShardSeeker
     {
         for (bool wasVacant = false; ;)
         {
-            IReadOnlyList<ListedEntry> heard = await listed.AskAsync(plan.List, stop).ConfigureAwait(false);
-            heard = [.. heard, .. await listed.AskAsync(PlannedCluster.MembersOf(heard).Except(plan.List), stop).ConfigureAwait(false)];
+            IReadOnlyList<ListedEntry> heard = [];
+            for (string[] next = [.. OtherAddresses(plan.List)]; next.Length > 0; next = PlannedCluster.FindUnasked(heard))
+                heard = [.. heard, .. await listed.AskAsync(next, stop).ConfigureAwait(false)];
             string[] members = PlannedCluster.FindVacancy(plan, heard, options.ApiAddress, options.Random);
             if (members.Length > 0 && wasVacant) return members;
             wasVacant = members.Length > 0;

@@ -34,6 +34,9 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
     /// <summary>True if the node gossips at <see cref="CallAddress"/>. Its shard may then lack slots.</summary>
     public bool IsGossiping { get; init; }
 
+    /// <summary>The API addresses of some living nodes of each other shard. Only a node with <c>--shards</c> tells them.</summary>
+    public IReadOnlyList<string> OtherShards { get; init; } = [];
+
     /// <summary>The settings of the node's cluster, for a node that joins it.</summary>
     public ClusterSettings Settings { get; init; } = ClusterSettings.None;
 

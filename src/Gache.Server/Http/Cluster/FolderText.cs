@@ -43,6 +43,7 @@ internal static class FolderText
             if (report.Plan is { } plan) json.WriteString("plan", plan);
             if (report.CallAddress is { } calls) json.WriteString("calls", calls);
             if (report.IsGossiping) json.WriteBoolean("gossips", true);
+            if (report.OtherShards.Count > 0) json.WriteStrings("otherShards", report.OtherShards);
             if (EncodeSettings(report.Settings) is { } settings) json.WriteString("settings", settings);
             if (report.Objection is { } objection) json.WriteString("objection", objection);
             if (report.Consent is { } consent)
@@ -86,6 +87,7 @@ internal static class FolderText
             Objection = Text(root, "objection"), Consent = consent,
             Plan = Text(root, "plan"), IsGossiping = IsTrue(root, "gossips"), Settings = ClusterSettings.FromBase64(Text(root, "settings")),
             CallAddress = Text(root, "calls") is { } calls && Addresses.TryParse(calls, out _) ? calls : null,
+            OtherShards = ReadAddresses(root, "otherShards"),
             Process = ulong.TryParse(Text(root, "process"), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong process) ? process : 0,
             Up = TimeSpan.FromMilliseconds(Math.Min(Number(root, "up"), long.MaxValue / TimeSpan.TicksPerMillisecond)),
             IsLeaderHeard = IsTrue(root, "leader"), IsSilent = IsTrue(root, "silent"),
@@ -127,10 +129,16 @@ internal static class FolderText
         .. json.EnumerateArray().Where(old => ShardId.TryParse(Text(old, "shard"), out _)).Select(old => new SucceededShard(
             ShardId.TryParse(Text(old, "shard"), out ShardId shard) ? shard : default,
             Time(old, "at"),
-            old.TryGetProperty("members", out JsonElement members) && members.ValueKind == JsonValueKind.Array
-                ? [.. members.EnumerateArray().Where(one => one.ValueKind == JsonValueKind.String).Select(one => one.GetString()!).Where(address => Addresses.TryParse(address, out _))] : [],
+            ReadAddresses(old, "members"),
             IsTrue(old, "adopted"))),
     ];
+
+    private static string[] ReadAddresses(JsonElement root, string name) =>
+        !root.TryGetProperty(name, out JsonElement list) || list.ValueKind != JsonValueKind.Array ? [] :
+        [
+            .. list.EnumerateArray().Where(one => one.ValueKind == JsonValueKind.String).Select(one => one.GetString()!)
+                .Where(address => Addresses.TryParse(address, out _)),
+        ];
 
     private static IReadOnlyList<(NodeId Node, string ApiAddress)> ReadMembers(JsonElement json) => json.ValueKind != JsonValueKind.Object ? [] :
         [.. json.EnumerateObject().Select(one => (NodeId.TryParse(one.Name, out NodeId node) ? node : default, Text(json, one.Name) ?? "")).Where(one => !one.Item1.IsNone && Addresses.TryParse(one.Item2, out _))];

@@ -610,6 +610,7 @@ internal static class Operations
         new("stoppedFor", "string", "the shard for which it accepts no more writes"), new("outlived", "array", "the shards that were recovered from its own while that one served"),
         new("plan", "string", "its --shards or --add-to, with a checksum of its list"),
         new("calls", "string", "where it takes the calls of other shards"), new("gossips", "boolean", "whether it gossips there"),
+        new("otherShards", "array", "with --shards: the API addresses of some living nodes of each other shard"),
         new("settings", "string", "the settings of its cluster, in base64"),
         new("members", "object", "the API address of each member of its shard, by id"));
 

@@ -52,6 +52,9 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     /// <summary>Returns the file system that a node uses, around its disk.</summary>
     public Func<int, IFileSystem, IFileSystem> Around { get; set; } = static (_, disk) => disk;
 
+    /// <summary>Returns the options with which a node starts.</summary>
+    public Func<int, ShardNodeOptions, ShardNodeOptions> Change { get; set; } = static (_, options) => options;
+
     /// <summary>How long a question about a folder takes to arrive, and its answer to come back.</summary>
     public TimeSpan Distance { get; init; }
 
@@ -116,7 +119,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
 
     public void Start(int node, params string[] list)
     {
-        nodes[node - 1] = new ShardNode(new ShardNodeOptions
+        nodes[node - 1] = new ShardNode(Change(node, new ShardNodeOptions
         {
             Folder = "/data", RaftAddress = WithoutRaft.Contains(node) ? null : $"n{node}:7000", ApiAddress = Api(node),
             JoinAddresses = list, Log = SmallLog, Files = Around(node, Disk(node)), Time = new WrongTime(Time, ClockError(node)),
@@ -124,7 +127,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
             JoinClient = new Line(this, node), Loggers = Said, Threads = Threads,
             Founding = Permit is { } permit ? (_, _) => Task.FromResult(permit) : null,
             FindSuccessor = FindSuccessor is { } find ? (shard, _) => Task.FromResult(find(shard)) : null,
-        });
+        }));
         Node(node).Start();
     }
 

@@ -1,6 +1,11 @@
+using Gache.Cluster.Calls;
+using Gache.Node.Life;
 using Gache.Node.Life.Bootstrap;
 using Gache.Primitives;
+using Gache.Replication;
 using Gache.Replication.Node.Founding;
+using Gache.Replication.Transport;
+using Gache.Store.Commands;
 using Xunit;
 
 namespace Gache.Node.Tests.Life.Bootstrap;
@@ -45,6 +50,64 @@ public sealed class PlannedClusterTests
         Assert.Single(PlannedCluster.FindCluster(Plan, Heard(null, Member(2, shard: 1))).Members);
     }
 
+    [Theory]
+    [InlineData(FeatureLevels.Fourth, false, true)]
+    [InlineData(FeatureLevels.Fourth, true, false)]
+    [InlineData(FeatureLevels.Fifth, false, false)]
+    public void A_shard_is_not_added_to_one_that_would_forget_it_in_a_rollback(uint level, bool hasClusterPort, bool waits)
+    {
+        FolderReport asked = Member(1, shard: 1) with { Plan = null, FeatureLevel = level, IsGossiping = hasClusterPort };
+
+        (FolderReport[] members, string text) = PlannedCluster.FindCluster(ClusterPlan.OfNewShard([], [Api(1)], Api(7)), Heard(asked));
+
+        Assert.Equal((waits, waits), (members.Length == 0, text.Contains("type gache cluster upgrade", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task A_call_at_the_raft_port_begins_no_gossip_below_level_5()
+    {
+        await using var world = new ListedWorld(1, seed: 1);
+        ClusterLink link = null!;
+        world.Change = (_, options) =>
+        {
+            link = new ClusterLink(new(options.RaftAddress!, [], null!, 1), options with { BootstrapLevel = FeatureLevels.Fourth });
+            return link.NodeOptions;
+        };
+        world.Start(1);
+        link.Attach(world.Node(1), null!, static _ => { });
+        world.Until("it serves", () => world.Node(1).Status.FeatureLevel == FeatureLevels.Fourth);
+
+        link.Handle(default, CallKind.GossipDigest, default, static _ => { }, CancellationToken.None);
+        world.Pass(TimeSpan.FromSeconds(1));
+
+        Assert.Null(link.Cluster);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_successor_finds_a_shard_of_which_the_list_has_no_address(bool isNamed)
+    {
+        await using var world = new ListedWorld(3, seed: 1);
+        world.Change = (node, options) => options with
+        {
+            // n1 is listed. The other shard has only n2 left, which is not listed. They begin as shards of their own.
+            Plan = ClusterPlan.OfNewCluster([Api(1), Api(4), Api(5), Api(6)], 2, Api(node == 3 ? 3 : 1)),
+            OtherShards = _ => node == 1 && isNamed ? [Api(2)] : [],
+        };
+        world.JoinAnswers = node => node == 1 ? new(new(RefusalCode.NotServing, "full"), default, "full") : null;
+        world.Start(1);
+        world.Start(2);
+        world.Until("both lead", () => world.All.Take(2).All(node => world.Node(node).Report().IsLeaderHeard));
+
+        world.Start(3);
+        var dialler = new PeerIdentity(world.Node(2).Report().Node, world.ShardOf(2), new ClusterId(3), 5, "n2:7000", Api(2));
+        if (!isNamed) world.Node(3).Judge(dialler, new NodeId(44));
+        if (!isNamed) world.Cut.Add((3, 1));
+
+        world.Until("n3 has joined n2", () => world.ShardOf(3) == world.ShardOf(2));
+    }
+
     [Fact]
     public void A_node_at_a_new_address_chooses_the_shard_that_lacks_a_member_or_that_knows_the_address()
     {
@@ -55,6 +118,7 @@ public sealed class PlannedClusterTests
         Assert.Empty(Vacancy([.. first, Member(4, 2), Member(5, 2), Member(6, 2)]));
         Assert.Empty(Vacancy([.. first, Member(4, 2), Empty(5), Member(6, 2)]));
         Assert.Empty(Vacancy([.. first, Member(4, 2), null, Member(6, 2), Member(8, 2)]));
+        Assert.Empty(Vacancy([.. first, Member(9, 3) with { Plan = "--add-to" }]));
         Assert.Equal(List[..3], Vacancy([remembering, .. first[1..], Member(4, 2), null, Member(6, 2)]));
 
         static string[] Vacancy(FolderReport?[] reports) => PlannedCluster.FindVacancy(Plan, Heard(reports), Api(7), new Random(1));
