@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.Balance;
 using Gache.Cli.Operate.View;
 using Xunit;
 using static Gache.Cli.Tests.Operate.CannedPages;
@@ -20,6 +21,7 @@ public sealed class PlanTests : IDisposable
     [InlineData]
     [InlineData("--tidy")]
     [InlineData("--by", "Memory")]
+    [InlineData("--by", " \"MEMORY\" ")]
     public async Task A_rebalance_leaves_linked_slots_and_says_why(params string[] more)
     {
         Cluster(new(A, All) { Groups = [Group("9000,16383")], BytesOf = static _ => 1_000 }, new(B, "[]"));
@@ -45,6 +47,14 @@ public sealed class PlanTests : IDisposable
         AssertHas(said.Output, "too little is left to move", "EVAL", "jobs:", "{tag}");
         Assert.Equal(8_192, MovedTo(split, B).Length);
         AssertHas(split.Output, "WARNING: this parts");
+    }
+
+    [Fact]
+    public void Memory_that_only_a_huge_slot_could_even_out_moves_nothing()
+    {
+        ShardLoad[] shards = [new("a", 1, [.. Enumerable.Range(0, 8_192)]), new("b", 1, [.. Enumerable.Range(8_192, 8_192)])];
+
+        Assert.Empty(MemoryPlanner.Plan(shards, static slot => slot switch { 0 => 8_000_000, 9_000 => 6_000_000, _ => slot % 2 }));
     }
 
     [Fact]

@@ -53,7 +53,9 @@ internal sealed class MemoryPlanner
         {
             bool isDrained = shards[giver].Weight == 0;
             if (!isDrained && excess[giver] <= Math.Max(LeastExcessBytes, shares[giver] / ToleratedPart)) continue;
+            long before = excess[giver];
             foreach (int taker in takers.Where(i => excess[i] < 0).OrderBy(i => excess[i]).ToArray()) Give(giver, taker);
+            if (!isDrained && before - excess[giver] < before / ToleratedPart) TakeBack(giver); // only slots that cannot move would help
             if (!isDrained) continue;
             int last = takers.MinBy(i => excess[i]);
             foreach (int slot in MovableOf(giver)) Move(slot, giver, last = bytesOf(slot) == 0 ? last : takers.MinBy(i => excess[i]));
@@ -92,6 +94,15 @@ internal sealed class MemoryPlanner
         }
 
         long Wanted() => Math.Min(excess[giver], -excess[taker]);
+    }
+
+    private void TakeBack(int giver)
+    {
+        foreach ((int slot, (_, int taker)) in moves.Where(move => move.Value.From == giver).ToArray())
+        {
+            Move(slot, taker, giver);
+            moves.Remove(slot);
+        }
     }
 
     private int[] MovableOf(int giver) =>

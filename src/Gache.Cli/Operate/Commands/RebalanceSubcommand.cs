@@ -4,6 +4,7 @@ using Gache.Cli.Operate.Act;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.Balance;
 using Gache.Cli.Operate.View;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Commands;
 
@@ -62,9 +63,9 @@ internal static class RebalanceSubcommand
         return command;
     }
 
-    private static SpreadGoal? GoalOf(string? text) => text?.Trim().ToUpperInvariant() switch
+    private static SpreadGoal? GoalOf(string? text) => TypedText.Clean(text ?? "slots").ToUpperInvariant() switch
     {
-        null or "SLOTS" => SpreadGoal.Slots,
+        "SLOTS" => SpreadGoal.Slots,
         "MEMORY" => SpreadGoal.Memory,
         _ => null,
     };
