@@ -408,10 +408,10 @@ internal sealed class NodeLife : IAsyncDisposable
     {
         (ShardId shard, string api) = (successor.Shard, successor.ApiAddress);
         string what = successor.IsAdopter
-            ? $"shard {Identity.Shard} was declared lost, and shard {shard} at {api} has taken slots of it over"
+            ? $"shard {Identity.Shard} was retired or declared lost, and shard {shard} at {api} has taken slots of it over"
             : $"shard {Identity.Shard} was recovered without this node and continues as shard {shard} at {api}";
         string advice = $"{what}. To join it, move {Folder.Location} away and start this node with --raft-join {api}. "
-            + "That folder may have data that no other node has. "
+            + "Unless gache cluster retire emptied the shard, that folder may have data that no other node has. "
             + $"To see it, stop this node and run gache cluster recover --raft-dir {Folder.Location} --apart NEW";
         states.EnterRetired(successor, advice);
     }
