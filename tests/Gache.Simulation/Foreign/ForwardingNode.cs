@@ -37,10 +37,11 @@ internal sealed class ForwardingNode(World world, SeededRandom random)
     /// <summary>Starts the node, and keeps restarting it until the world is healed.</summary>
     public void Begin()
     {
-        Start();
+        Machine named = Start();
         world.Scheduler.After(random.Between(TimeSpan.Zero, MostUp), () =>
         {
-            if (world.IsHealed) return;
+            // If its only member has died before it answered, an operator must name another one.
+            if (world.IsHealed && (IsReady || !named.IsGone)) return;
             End();
             if (random.Chance(0.5)) peers = new PeerMemory(); // like another data folder
             world.Scheduler.After(random.Between(TimeSpan.Zero, MostDown), Begin);
@@ -54,13 +55,14 @@ internal sealed class ForwardingNode(World world, SeededRandom random)
         Node = null;
     }
 
-    private void Start()
+    private Machine Start()
     {
         SimulatedProcess started =
             process = new SimulatedProcess(world.Scheduler, $"r1.{++starts}", random.NextUInt64()) { Order = (ulong)starts };
         var time = new ProcessTime(world.Scheduler, clock, started);
         var status = ReplicaStatus.Outside(NodeId.New(random), "it only routes", NodeSizes.Replica.MaxStoreBytes);
-        string[] members = [random.Pick(world.Machines).ClusterAddress];
+        Machine named = random.Pick(world.Machines);
+        string[] members = [named.ClusterAddress];
         ILogger logger = world.Trace?.LoggerFor(started.Name) ?? NullLogger.Instance;
         SimulatedCalls calls = world.Network.OpenClusterPort(ClusterAddress, "r1:7000", started, () => Node?.Identity ?? default);
         ClusterNode node = Node = new ClusterNode(new ClusterNodeOptions
@@ -83,6 +85,7 @@ internal sealed class ForwardingNode(World world, SeededRandom random)
         });
         calls.Serve(node);
         _ = new SimulatedTicker(world.Scheduler, clock, started, ClusterTimes.Tick, () => node.Tick());
+        return named;
     }
 
     private sealed class Nobody : ICallHandler
