@@ -50,9 +50,12 @@ internal sealed record QueueTrial(int Jobs, int Kills)
     }
 
     /// <summary>Runs the trial at one server.</summary>
-    public async Task<QueueResult[]> RunAsync(IEnumerable<string> addresses, Func<Task> failOver)
+    public async Task<QueueResult[]> RunAsync(IEnumerable<string> addresses, Func<Task> failOver) =>
+        await RunAsync(await RunningQueue.StartAllAsync(addresses, Variable("GACHE_QUEUE_PAUSE_MS") ?? 10), failOver);
+
+    /// <summary>Runs the trial with queues that are started already, and ends their processes.</summary>
+    public async Task<QueueResult[]> RunAsync(RunningQueue[] queues, Func<Task> failOver)
     {
-        RunningQueue[] queues = await RunningQueue.StartAllAsync(addresses, Variable("GACHE_QUEUE_PAUSE_MS") ?? 10);
         try
         {
             List<DateTimeOffset> times = [];

@@ -25,15 +25,27 @@ internal sealed class RunningQueue : IAsyncDisposable
 
     public JobJournal Journal { get; }
 
+    /// <summary>The lines in which the programs or their libraries report an error.</summary>
+    public IEnumerable<string> Errors => processes.SelectMany(process => process.Log.Lines)
+        .Where(line => line.Contains("error", StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Returns the variables that all programs read.</summary>
+    public static Dictionary<string, string> VariablesOf(IEnumerable<string> addresses, int pauseMilliseconds, string password) =>
+        new() { ["ADDRESSES"] = string.Join(',', addresses), ["PAUSE_MS"] = $"{pauseMilliseconds}", ["PASSWORD"] = password };
+
     /// <summary>Starts the workers and the producers of all queues.</summary>
     /// <param name="addresses">One server, or several Sentinels.</param>
     /// <param name="pauseMilliseconds">The pause of a producer after each job.</param>
     /// <param name="password">The password of the servers and the Sentinels; empty for none.</param>
     /// <param name="celeryOptions">Further options of Celery's worker.</param>
-    public static async Task<RunningQueue[]> StartAllAsync(
-        IEnumerable<string> addresses, int pauseMilliseconds, string password = "", params string[] celeryOptions)
+    public static Task<RunningQueue[]> StartAllAsync(
+        IEnumerable<string> addresses, int pauseMilliseconds, string password = "", params string[] celeryOptions) =>
+        StartAsync(["Sidekiq", "Celery", "BullMQ", "Hangfire"], VariablesOf(addresses, pauseMilliseconds, password), celeryOptions);
+
+    /// <summary>Starts the workers and the producers of the queues with these names.</summary>
+    public static async Task<RunningQueue[]> StartAsync(string[] names, Dictionary<string, string> variables, params string[] celeryOptions)
     {
-        var environment = new Dictionary<string, string>(VariablesOf(addresses, pauseMilliseconds, password))
+        var environment = new Dictionary<string, string>(variables)
         {
             ["NODE_PATH"] = await NpmPackages.FindOrInstallAsync(Path.Combine(Sources, "bullmq")),
             ["PYTHONPATH"] = Path.Combine(Sources, "celery"),
@@ -42,13 +54,14 @@ internal sealed class RunningQueue : IAsyncDisposable
         };
         string ruby = Path.Combine(Sources, "sidekiq/jobs.rb");
         string dotnet = ServerBinary.BuiltWithThis("tests/programs/Gache.RedisLibraries", "Gache.RedisLibraries");
-        return
-        [
-            new("Sidekiq", environment, ["/usr/bin/sidekiq", "-r", ruby], ["/usr/bin/ruby", ruby]),
-            new("Celery", environment, [Python, "-m", "celery", "-A", "jobs", "worker", .. celeryOptions], [Python, "-m", "jobs"]),
-            new("BullMQ", environment, ["node", Path.Combine(Sources, "bullmq/jobs.js")]),
-            new("Hangfire", environment, [dotnet, "hangfire"]),
-        ];
+        var commands = new Dictionary<string, string[][]>
+        {
+            ["Sidekiq"] = [["/usr/bin/sidekiq", "-r", ruby], ["/usr/bin/ruby", ruby]],
+            ["Celery"] = [[Python, "-m", "celery", "-A", "jobs", "worker", .. celeryOptions], [Python, "-m", "jobs"]],
+            ["BullMQ"] = [["node", Path.Combine(Sources, "bullmq/jobs.js")]],
+            ["Hangfire"] = [[dotnet, "hangfire"]],
+        };
+        return [.. names.Select(name => new RunningQueue(name, environment, commands[name]))];
     }
 
     /// <summary>Starts a writer for each client library. It adds numbers to the set that has its name.</summary>
@@ -95,7 +108,4 @@ internal sealed class RunningQueue : IAsyncDisposable
         Journal.Dispose();
         folder.Dispose();
     }
-
-    private static Dictionary<string, string> VariablesOf(IEnumerable<string> addresses, int pauseMilliseconds, string password) =>
-        new() { ["ADDRESSES"] = string.Join(',', addresses), ["PAUSE_MS"] = $"{pauseMilliseconds}", ["PASSWORD"] = password };
 }

@@ -11,7 +11,7 @@ const addresses = process.env.ADDRESSES.split(',').map(address => address.split(
 const password = process.env.PASSWORD
 const silence = { failoverDetector: true, sentinelCommandTimeout: 1000, connectTimeout: 1000, disconnectTimeout: 100 }
 const where = addresses.length === 1 ? addresses[0] : { sentinels: addresses, name: 'queues', sentinelPassword: password, ...silence }
-const connection = { ...where, password }
+const options = { connection: { ...where, password }, prefix: process.env.PREFIX ?? 'bull' }
 
 async function perform({ data: { number }, attemptsMade }) {
   if (number % 10 === 3 && attemptsMade === 0) {
@@ -22,7 +22,7 @@ async function perform({ data: { number }, attemptsMade }) {
 }
 
 async function produce() {
-  const queue = new Queue('trial', { connection, defaultJobOptions: { attempts: 3, backoff: 1000 } }).on('error', report)
+  const queue = new Queue('trial', { ...options, defaultJobOptions: { attempts: 3, backoff: 1000 } }).on('error', report)
   for (let number = 0; !existsSync('finish'); number++) {
     try {
       note('sent', number)
@@ -37,5 +37,5 @@ async function produce() {
   note('finished', 0)
 }
 
-new Worker('trial', perform, { connection, concurrency: 10 }).on('error', report)
+new Worker('trial', perform, { ...options, concurrency: 10 }).on('error', report)
 produce()

@@ -1,4 +1,5 @@
 """Celery's part of the trial: `celery worker` runs the workers, and `python3` the producer. ../DESIGN.md describes what the test expects."""
+import ast
 import itertools
 import os
 import socket
@@ -20,6 +21,7 @@ else:
     app.conf.broker_transport_options = {**sentinel, 'socket_timeout': 2, 'socket_keepalive': True, 'socket_keepalive_options': keepalive}
     app.conf.result_backend_transport_options = sentinel
     app.conf.redis_socket_timeout = 1
+app.conf.broker_transport_options.update(ast.literal_eval(os.environ.get('BROKER_OPTIONS', '{}')))
 
 
 def note(event, number):
