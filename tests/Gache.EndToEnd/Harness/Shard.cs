@@ -84,10 +84,13 @@ internal sealed class Shard : IAsyncDisposable
         foreach (Node node in Running)
         {
             Answer answer = await node.Client.SendAsync(HttpMethod.Get, node.Key("no-such-key"));
-            if (answer.Status is 200 or 404) return node;
+            if (answer.Status is 200 or 404 && (!node.Arguments.Contains("proxy") || await NamesItselfAsync(node))) return node;
         }
 
         return null;
+
+        // A node that forwards answers for its leader.
+        static async Task<bool> NamesItselfAsync(Node node) => (await node.ClusterAsync())?.GetProperty("leader").GetString() == node.Api;
     }, within);
 
     /// <summary>Transfers the leadership to a node, unless it leads already, and waits until it does.</summary>
