@@ -370,10 +370,17 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ShowsAsync("#sentence", "All is well");
         string[] shards = [.. (await ShardedCluster.ShardsAsync(First)).Select(shard => shard.GetProperty("shard").GetString()!)];
         await page.RunAsync("window.told = []; new MutationObserver(() => { const moves = document.querySelector('.moves')?.innerText; if (moves) told.push(moves); }).observe(document.body, { subtree: true, childList: true, characterData: true })");
-        await Cluster.MoveAsync(First, "[[0,1499]]", shards[^1]);
-        await Wait.UntilAsync("the page has shown a move", async () => (await page.RunAsync("told.length")).GetInt32() > 0, TimeSpan.FromSeconds(60));
-        Assert.Contains($"from {shards[0][..6]} to {shards[^1][..6]}", (await page.RunAsync("told[0]")).GetString(), StringComparison.Ordinal);
-        await Wait.UntilAsync("the slots have moved", async () => await Cluster.MovesLeftAsync() == 0, TimeSpan.FromMinutes(3));
+
+        // Empty slots move faster than the page polls. They go to and fro until it has seen them, and end at the last shard.
+        int moves = 0;
+        await Wait.UntilAsync("the page has shown a move", async () =>
+        {
+            await Cluster.MoveAsync(First, "[[0,1499]]", ++moves % 2 == 1 ? shards[^1] : shards[0]);
+            await Wait.UntilAsync("the slots have moved", async () => await Cluster.MovesLeftAsync() == 0, Long);
+            return moves % 2 == 1 && (await page.RunAsync("told.length")).GetInt32() > 0;
+        }, Long);
+        (string first, string last) = (shards[0][..6], shards[^1][..6]);
+        Assert.Matches($"from ({first} to {last}|{last} to {first})", (await page.RunAsync("told[0]")).GetString());
         await page.ShowsAsync("#next", "gache cluster rebalance");
     }
 
