@@ -4,6 +4,7 @@ using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Compare.Modes;
 using Gache.Compare.Network;
+using Gache.Compare.Shards;
 using Gache.Compare.Subjects;
 
 namespace Gache.Compare;
@@ -103,6 +104,8 @@ internal static class CompareCommand
             "collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));
         compare.Subcommands.Add(Word("large", "Compares single large commands with Valkey. Only prints.", 3, LargeMode.RunAsync, 1));
         compare.Subcommands.Add(Word("growth", "Measures many keys, many connections and large values.", 3, GrowthMode.RunAsync, 2));
+        compare.Subcommands.Add(Word("shards", "Compares requests at three shards and at one.", 9, ShardsMode.RunRequestsAsync, 1));
+        compare.Subcommands.Add(Word("rebalance", "Compares a rebalance with Valkey's.", 1, ShardsMode.RunRebalanceAsync));
         compare.Subcommands.Add(Word(
             "failover",
             "Measures the longest gap between acknowledged writes when the leader of three nodes is killed, and when it is paused.",

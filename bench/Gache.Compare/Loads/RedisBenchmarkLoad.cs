@@ -42,7 +42,7 @@ internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork 
         string[] arguments =
         [
             "-h", server[0], "-p", server[1], "-c", $"{work.Clients}", "-P", $"{work.Pipeline}", "-r", $"{work.Range}",
-            "-n", $"{requests}", "--csv", .. command,
+            "-n", $"{requests}", "--csv", .. work.IsForCluster ? ["--cluster"] : (string[])[], .. command,
         ];
 
         // "test","rps","avg_latency_ms",…

@@ -52,6 +52,9 @@ internal sealed record RedisWork(string Name, string Title, params string[] Comm
     /// <summary>The number of keys that a plain work chooses from.</summary>
     public int Keys { get; init; } = KeyCount;
 
+    /// <summary>True if the tool runs in cluster mode. It then replaces <c>{tag}</c> by the tag of a slot.</summary>
+    public bool IsForCluster => Command.Any(static argument => argument.Contains("{tag}", StringComparison.Ordinal));
+
     /// <summary>True for <c>SET</c> and <c>GET</c>, which every contestant knows.</summary>
     public bool IsPlain => !Command.Contains(HotKey);
 

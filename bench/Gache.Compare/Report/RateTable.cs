@@ -21,6 +21,10 @@ internal sealed record RateCell(string Name, IReadOnlyList<MeasuredServer> Proce
     public Spread RatioTo(RateCell other) =>
         Spread.Of(rounds.Zip(other.rounds, static (mine, theirs) => mine.PerSecond / theirs.PerSecond));
 
+    /// <summary>Returns the ratio of the processor times for one request, taken within each round.</summary>
+    public Spread CostRatioTo(RateCell other) =>
+        Spread.Of(rounds.Zip(other.rounds, static (mine, theirs) => mine.Microseconds / theirs.Microseconds));
+
     /// <summary>Runs the load once. The figures are kept if the run counts.</summary>
     public async Task RunAsync(TimeSpan duration, bool counts, CancellationToken stop)
     {
