@@ -141,7 +141,8 @@ public sealed class ClusterSettings
     private ClusterSettings With(SettingId id, byte[] value, ulong date) =>
         new(new(all) { [id] = new Setting(Math.Max(date, all.GetValueOrDefault(id).Version + 1), value) });
 
-    /// <summary>Of two values with one version the higher wins. Released versions compare their numbers with the sign.</summary>
+    /// <summary>Returns true if the own setting wins. If the versions are equal, the greater value wins.</summary>
+    /// <remarks>Released versions compare their settings as signed numbers, and this must agree with them.</remarks>
     private bool Has(SettingId id, Setting theirs)
     {
         if (!all.TryGetValue(id, out Setting own)) return false;
