@@ -173,7 +173,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     /// Problems with <c>--cluster-members</c>, for the operator: why this node has not found its cluster, or which member belongs to another cluster.
     /// Empty if all is well.
     /// </summary>
-    public string MemberSubcommands
+    public string MembersText
     {
         get
         {
@@ -424,7 +424,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     }
 
     /// <summary>Describes the members that belong to another cluster than this node. Empty if there are none.</summary>
-    private string WrongMembers => view.Cluster.IsNone ? "" : MemberSubcommands;
+    private string WrongMembers => view.Cluster.IsNone ? "" : MembersText;
 
     private Gossiper CreateGossip(ReplicaStatus status)
     {

@@ -70,7 +70,7 @@ public sealed class ClusterFounding(
             else
             {
                 string goal = IsPlanned ? "calling the raft ports of the cluster" : "looking for the cluster at --cluster-members";
-                Tell(node()?.MemberSubcommands is { Length: > 0 } words ? $"{goal}: {words}" : goal);
+                Tell(node()?.MembersText is { Length: > 0 } words ? $"{goal}: {words}" : goal);
             }
 
             // Gossip asks the members; this loop only reads what it found.

@@ -70,7 +70,8 @@ public sealed class Gossiper
         search = new ClusterSearch(first.ClusterAddress, options.Seeds, saved);
         if (table.Cluster.IsNone) table.Enter(options.Cluster);
         reconciler = new Reconciler(table, own, rumors, book, time, random);
-        exchanges = new Exchanges(options, calls, table, reconciler, rumors, book, new PeerChoice(table, random), Counters, search, IsOfOurs);
+        exchanges = new Exchanges(
+            options, calls, table, reconciler, rumors, book, new PeerChoice(table, random), Counters, search, alarms, IsOfOurs);
         Search(TimeSpan.Zero);
         view = table.Picture(0);
         awaited = [.. book.Others];

@@ -110,6 +110,35 @@ public sealed class GrowthTests
         Assert.Matches("type gache cluster adopt .* put --add-to in the place of --shards", emptied.EndLine);
     }
 
+    [Fact]
+    public async Task A_shard_that_was_founded_without_add_to_raises_an_alarm_when_it_gets_the_option()
+    {
+        await using var group = new ServerGroup();
+        ProcessTests.Run apart = Start(group, 1);
+        await AllReadyAsync(Start(group, 0), apart);
+
+        await apart.StopAsync();
+
+        await UntilSaysAsync(Start(group, 1, "--add-to", group.Api(0)), "If this shard was founded without --add-to by mistake");
+    }
+
+    [Theory]
+    [InlineData("--raft-join", "1,0")]
+    [InlineData("--spare --raft-join", "0")]
+    [InlineData("--shards 2 --raft-join", "1,0")]
+    [InlineData("--shards 2 --raft-join", "0,2")]
+    [InlineData("--add-to", "0")]
+    public async Task A_new_node_without_the_password_names_that_cause_and_no_wrong_one(string options, string nodes)
+    {
+        await using var group = new ServerGroup();
+        await Start(group, 0, "--requirepass", "sesame").IsReadyAsync();
+
+        ProcessTests.Run added = Start(group, 1, [.. options.Split(' '), List(group, [.. nodes.Split(',').Select(int.Parse)])]);
+
+        await UntilSaysAsync(added, $"{group.Api(0)}: it needs another password");
+        Assert.DoesNotMatch($"{group.Api(0)}: it does not report|put a voter first|curl", await TextAsync(added, "/readyz"));
+    }
+
     private static string List(ServerGroup group, params int[] nodes) => string.Join(',', nodes.Select(group.Api));
 
     private static ProcessTests.Run Start(ServerGroup group, int node, params string[] options) =>

@@ -10,7 +10,7 @@ namespace Gache.Cluster.Gossip.Exchange;
 /// <summary>The calls that this node makes: when, to which node, and what happens with the results. An error ends one exchange, never the loop.</summary>
 internal sealed class Exchanges(
     GossipOptions options, ICalls calls, NodeTable table, Reconciler reconciler, Rumors rumors, PeerBook book,
-    PeerChoice choice, GossipCounters counters, ClusterSearch search, Func<GossipHeader, bool> isOfOurs)
+    PeerChoice choice, GossipCounters counters, ClusterSearch search, Alarms alarms, Func<GossipHeader, bool> isOfOurs)
 {
     /// <summary>The most live peers that are asked in one round.</summary>
     private const int MostPerRound = 3;
@@ -101,8 +101,21 @@ internal sealed class Exchanges(
 
             counters.Failures++;
             if (end.Result.Cluster.IsNone) search.Missed(end.Address, end.Result.Detail);
-            else search.Heard(end.Address, end.Result.Cluster);
+            else TakeCluster(end.Address, end.Result.Cluster, now);
         }
+    }
+
+    /// <summary>Notes the cluster of a node that refused a call.</summary>
+    private void TakeCluster(string address, ClusterId cluster, TimeSpan now)
+    {
+        search.Heard(address, cluster);
+        if (table.Cluster.IsNone || table.Cluster == cluster || !book.Sought.Contains(address)) return;
+        alarms.Raise(
+            GossipAlarmKind.AnotherCluster,
+            $"the node at {address} belongs to cluster {cluster}, but this node belongs to {table.Cluster}, and two clusters never merge. "
+            + "Correct the addresses of --add-to or --raft-join. If this shard was founded without --add-to by mistake, "
+            + "stop its nodes and empty their data folders",
+            now);
     }
 
     private void BeginLost(IReadOnlySet<string>? live, TimeSpan every, TimeSpan unmetEvery, TimeSpan now)

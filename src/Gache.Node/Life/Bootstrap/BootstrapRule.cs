@@ -102,6 +102,7 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
         if (answer.Silence is { } silence) return silence;
         FolderReport report = answer.Report!;
         if (report.Node == self) return ""; // a name that resolves to all nodes includes this one
+        if (report == FolderReport.NeedsPassword) return report.Objection!;
         if (!report.IsEmpty)
         {
             return !report.Shard.IsNone ? $"it belongs to shard {report.Shard}"

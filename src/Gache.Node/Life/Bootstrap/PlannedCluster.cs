@@ -33,6 +33,10 @@ internal static class PlannedCluster
             : "its shard can still go back to a version that would not know the new shard: type gache cluster upgrade";
     }
 
+    /// <summary>Names the nodes that do not take this node's password. The text is empty if there are none.</summary>
+    public static string WrongPasswords(IReadOnlyList<ListedEntry> heard) => Describe(
+        [.. heard.Where(static entry => ReportsOf([entry]).Contains(FolderReport.NeedsPassword))], static (_, report) => report.Objection);
+
     /// <summary>Returns the API addresses that the reports name, and that were not asked yet.</summary>
     public static string[] FindUnasked(IReadOnlyList<ListedEntry> heard) =>
     [
@@ -76,8 +80,9 @@ internal static class PlannedCluster
     private static IEnumerable<FolderReport> ReportsOf(IEnumerable<ListedEntry> heard) =>
         heard.SelectMany(static entry => entry.Answers).Where(static answer => answer.Silence is null).Select(static one => one.Report!);
 
-    private static string NotEmpty(FolderReport report) => !report.Shard.IsNone
-        ? $"it belongs to shard {report.Shard}, and --shards needs empty data folders. To add a shard to its cluster, use --add-to"
+    private static string NotEmpty(FolderReport report) => report == FolderReport.NeedsPassword ? report.Objection!
+        : !report.Shard.IsNone ? $"it belongs to shard {report.Shard}, and --shards needs empty data folders. "
+            + "To add a shard to its cluster, use --add-to"
         : $"it does not report an empty data folder{(report.Objection is { } why ? $": {why}" : "")}";
 
     /// <summary>Returns what is wrong at each entry. A name with several addresses needs an answer from one of them.</summary>

@@ -48,6 +48,8 @@ internal sealed class ShardSeeker
             ? $"member {member.Node} of shard {member.Shard} looks for another member at this address ({options.RaftAddress})"
         : leftData;
 
+    private bool IsFirstOfList => options.JoinAddresses is [string first, ..] && BootstrapRule.Same(first, options.ApiAddress);
+
     /// <summary>Notes that this node is in a shard. From here on it agrees to no founding.</summary>
     public void NoteShard() => hasHeardOfShard = true;
 
@@ -167,6 +169,7 @@ internal sealed class ShardSeeker
                 FolderReport member = heard.Concat(others)
                     .SelectMany(entry => entry.Answers)
                     .First(one => one.Address == address && one.Silence is null).Report!;
+                if (member == FolderReport.NeedsPassword) continue; // the decision's text says so, and its shard is unknown
                 if (!was.IsNone && member.Shard != was && (member.Stopped is not null || member.Succeeds.All(old => old.Shard != was)))
                 {
                     words += $"the node there is no member of shard {was}, to which this node belonged. "
@@ -220,7 +223,8 @@ internal sealed class ShardSeeker
             wasVacant = members.Length > 0;
             waiting.Report(wasVacant
                 ? $"the shard of {members[0]} lacks a member"
-                : $"this node's address ({options.ApiAddress}) is not in --raft-join, so it waits until a shard lacks a member. "
+                : PlannedCluster.WrongPasswords(heard)
+                    + $"this node's address ({options.ApiAddress}) is not in --raft-join, so it waits until a shard lacks a member. "
                     + "If the cluster is new, the list must have exactly this address (--advertise). "
                     + "To join a certain shard now, leave out --shards and give --raft-join the addresses of that shard's members");
 
@@ -288,7 +292,7 @@ internal sealed class ShardSeeker
     /// <summary>Returns why this node must not found a shard, whatever the others say about their folders; null if it may.</summary>
     private string? Veto() =>
         SignOfShard ?? options.FoundingVeto()
-            ?? (options.IsSpare ? "it is a --spare; put a voter first in --raft-join" : null)
+            ?? (options.IsSpare && IsFirstOfList ? "it is a --spare; put a voter first in --raft-join" : null)
             ?? (consent is { } given
                 ? $"this node agreed that node {given.Founder} at {given.ApiAddress} founds shard {given.Shard}"
                 : null);

@@ -20,7 +20,8 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
     public static FolderReport NoHttp { get; } = Unclear with { Objection = ConnectFaults.NoHttpAnswer };
 
     /// <summary>The node asks for a password that the caller does not have. It is alive, and may belong to any shard.</summary>
-    public static FolderReport NeedsPassword { get; } = Unclear with { Objection = "it needs another password (--requirepass)" };
+    public static FolderReport NeedsPassword { get; } =
+        Unclear with { Objection = "it needs another password: give this node the same --requirepass" };
 
     /// <summary>Why the node agrees to no founding at the moment, without a full stop; null if nothing prevents it.</summary>
     public string? Objection { get; init; }
