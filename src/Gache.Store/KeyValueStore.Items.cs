@@ -101,7 +101,7 @@ public sealed partial class KeyValueStore
         {
             cursor.SeekFrom(table.Blocks, tree, from);
             if (!cursor.IsAtPrefix(prefix)) return removed;
-            if (isDropped) SweptBytes += CollectionHead.BytesOfItem(cursor.Record.Key.Length, cursor.Record.Value.Length);
+            if (isDropped) SweptBytes += CollectionHead.MemoryOfItem(cursor.Record.Key.Length, cursor.Record.Value.Length);
             NoteChange(tree, cursor.Record.Key);
             table.Remove(ref cursor.Path);
         }

@@ -60,8 +60,11 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>The part of <see cref="Bytes"/> in the old records that a snapshot and backups keep for a while.</summary>
     public long PreimageBytes => (table.Capture?.PreimageBytes ?? 0) + table.Backups.Sum(static backup => backup.KeptBytes);
 
-    /// <summary>The part of <see cref="Bytes"/> that keys, values and stored answers use. A snapshot of them is about as long.</summary>
+    /// <summary>The part of <see cref="Bytes"/> that keys, values and stored answers use.</summary>
     public long ContentBytes => table.Blocks.UsedBytes + ledger.ValueBytes;
+
+    /// <summary>About the length of a snapshot. Unlike the store, it has a revision in each item.</summary>
+    public long SnapshotBytes => ContentBytes + (table.ItemCount * sizeof(ulong));
 
     /// <summary>The checksum of the whole replicated state: records, revision counter, feature level, settings, links and slots.</summary>
     public UInt128 Checksum

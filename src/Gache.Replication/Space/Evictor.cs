@@ -123,7 +123,7 @@ internal sealed class Evictor
             if (rehearsal.IsFull) break;
             Invariant.Holds(keys.Contains(key), "a key would be evicted that --evict does not name");
             rehearsal.BeginCommand(Slot.Of(key), outdated: null);
-            long itemBytes = rehearsal.Find(key).Head?.Bytes ?? 0;
+            long itemBytes = rehearsal.Find(key).Head?.ItemBytes ?? 0;
             if (rehearsal.Remove(key)) rehearsal.Notify(KeyEvents.Evicted, "evicted"u8, key);
             rehearsal.EndCommand(out bool hasChanged);
             if (hasChanged) sweptGoal += itemBytes;

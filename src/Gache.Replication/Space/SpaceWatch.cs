@@ -49,7 +49,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     public bool IsLookDue => bytesSinceLook > LookBytes;
 
     /// <summary>The approximate size of a snapshot of the present state, in bytes.</summary>
-    public long ExpectedSnapshotBytes => store.ContentBytes / 8 * 9; // it was 0.96 to 1.07 of that
+    public long ExpectedSnapshotBytes => store.SnapshotBytes / 8 * 9; // it was 0.96 to 1.07 of that
 
     /// <summary>True if the shard can take slots of other shards.</summary>
     public bool HasRoomForSlots => !IsLow && store.Bytes * 10 < MemoryBoundBytes * 9 && store.IdempotencyCount * 10 < Answers.Limit * 9;

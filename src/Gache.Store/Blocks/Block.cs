@@ -53,7 +53,7 @@ internal readonly unsafe struct Block(byte* at)
     public BlockRecords Records
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        get => new(Ends, Heap);
+        get => new(Ends, Heap, BlockRecord.HeadBytesIn(Slot, Level));
     }
 
     private byte* Heap

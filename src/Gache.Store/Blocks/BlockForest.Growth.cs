@@ -18,7 +18,8 @@ internal sealed unsafe partial class BlockForest
 
         Block leaf = path.Leaf;
         int i = path.IndexAt(0);
-        int grown = draft.Length - leaf[i].Length;
+        int length = draft.LengthIn(path.Slot, 0);
+        int grown = length - leaf[i].Length;
         if (leaf.Used + grown > BlockSizes.MaxBytes)
         {
             leaf.Remove(i);
@@ -27,26 +28,28 @@ internal sealed unsafe partial class BlockForest
 
         // The block must have the room before the record grows. After the record shrank, the block may become smaller.
         if (grown > 0) leaf = Grow(ref path, 0, leaf.Used + grown);
-        BlockRecord record = leaf.Resize(i, draft.Length);
+        BlockRecord record = leaf.Resize(i, length);
         record.Write(draft);
         return grown < 0 ? Shrink(ref path, 0)[i] : record;
     }
 
     private BlockRecord PlantRoot(in BlockPath path, in RecordDraft draft)
     {
-        Block leaf = blocks.Allocate(path.Slot, 0, Block.HeadBytes + Block.IndexBytes + draft.Length);
+        int length = draft.LengthIn(path.Slot, 0);
+        Block leaf = blocks.Allocate(path.Slot, 0, Block.HeadBytes + Block.IndexBytes + length);
         roots[path.Slot] = (nint)leaf.Address;
-        BlockRecord record = leaf.Insert(0, draft.Length, path.Fingerprint);
+        BlockRecord record = leaf.Insert(0, length, path.Fingerprint);
         record.Write(draft);
         return record;
     }
 
     private BlockRecord Insert(ref BlockPath path, int level, int i, in RecordDraft draft, byte fingerprint)
     {
-        int needed = path.BlockAt(level).Used + Block.IndexBytes + draft.Length;
+        int length = draft.LengthIn(path.Slot, level);
+        int needed = path.BlockAt(level).Used + Block.IndexBytes + length;
         if (needed > BlockSizes.MaxBytes) return Split(ref path, level, i, draft, fingerprint);
 
-        BlockRecord record = Grow(ref path, level, needed).Insert(i, draft.Length, fingerprint);
+        BlockRecord record = Grow(ref path, level, needed).Insert(i, length, fingerprint);
         record.Write(draft);
         return record;
     }
@@ -57,6 +60,7 @@ internal sealed unsafe partial class BlockForest
     {
         Block full = path.BlockAt(level);
         int count = full.Count;
+        int length = draft.LengthIn(path.Slot, level);
         Block left;
         Block right;
         BlockRecord record;
@@ -64,12 +68,12 @@ internal sealed unsafe partial class BlockForest
         {
             // Keys that arrive in order (a restored snapshot, counters, times) leave full blocks behind them.
             left = full;
-            right = blocks.Allocate(path.Slot, level, Block.HeadBytes + Block.IndexBytes + draft.Length);
-            record = right.Insert(0, draft.Length, fingerprint);
+            right = blocks.Allocate(path.Slot, level, Block.HeadBytes + Block.IndexBytes + length);
+            record = right.Insert(0, length, fingerprint);
         }
         else
         {
-            int cut = Cut(full, i, draft.Length, out int leftBytes, out int rightBytes);
+            int cut = Cut(full, i, length, out int leftBytes, out int rightBytes);
             bool isLeft = i < cut;
             int moved = isLeft ? cut - 1 : cut; // the cut counts the new record too
             left = blocks.Allocate(path.Slot, level, leftBytes);
@@ -77,8 +81,8 @@ internal sealed unsafe partial class BlockForest
             left.Append(full, 0, moved);
             right.Append(full, moved, count);
             record = isLeft
-                ? left.Insert(i, draft.Length, fingerprint)
-                : right.Insert(i - moved, draft.Length, fingerprint);
+                ? left.Insert(i, length, fingerprint)
+                : right.Insert(i - moved, length, fingerprint);
             blocks.Discard(full);
         }
 
@@ -151,17 +155,18 @@ internal sealed unsafe partial class BlockForest
     private static void ClearFirstSeparator(Block inner)
     {
         RecordDraft entry = EntryFor(default, new Block(inner.First.Child), stackalloc long[1]);
-        inner.Resize(0, entry.Length).Write(entry);
+        inner.Resize(0, entry.LengthIn(inner.Slot, inner.Level)).Write(entry);
     }
 
     private void GrowRoot(int slot, Block left, Block right, ReadOnlySpan<byte> separator)
     {
         RecordDraft first = EntryFor(default, left, stackalloc long[1]);
         RecordDraft second = EntryFor(separator, right, stackalloc long[1]);
-        int needed = Block.HeadBytes + 2 * Block.IndexBytes + first.Length + second.Length;
-        Block root = blocks.Allocate(slot, left.Level + 1, needed);
-        root.Insert(0, first.Length, 0).Write(first);
-        root.Insert(1, second.Length, 0).Write(second);
+        int level = left.Level + 1;
+        (int firstBytes, int secondBytes) = (first.LengthIn(slot, level), second.LengthIn(slot, level));
+        Block root = blocks.Allocate(slot, level, Block.HeadBytes + (2 * Block.IndexBytes) + firstBytes + secondBytes);
+        root.Insert(0, firstBytes, 0).Write(first);
+        root.Insert(1, secondBytes, 0).Write(second);
         roots[slot] = (nint)root.Address;
     }
 }

@@ -75,7 +75,7 @@ internal sealed unsafe partial class BlockForest
         {
             // The first child of the right block is not the first one any more, so it needs its separator again.
             RecordDraft restored = EntryFor(separator, new Block(merged[seam].Child), stackalloc long[1]);
-            merged.Resize(seam, restored.Length).Write(restored);
+            merged.Resize(seam, restored.LengthIn(path.Slot, level)).Write(restored);
         }
 
         BlockRecord entry = parent[i];

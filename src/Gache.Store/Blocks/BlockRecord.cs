@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using Gache.Store.Memory;
+using Gache.Store.Slots;
 
 namespace Gache.Store.Blocks;
 
@@ -10,11 +11,18 @@ namespace Gache.Store.Blocks;
 /// </summary>
 /// <remarks>
 /// In an inner block the child's address takes the place of the revision, and the value is empty or <see cref="Below"/>.
-/// A record is valid until <see cref="BlockForest.Settle"/>.
+/// All items have one revision, so their leaves leave it out. A record is valid until <see cref="BlockForest.Settle"/>.
 /// </remarks>
-internal readonly unsafe struct BlockRecord(byte* at, int length)
+/// <param name="at">The first byte.</param>
+/// <param name="length">The length of the whole record.</param>
+/// <param name="headBytes">The bytes before the key: <see cref="HeadBytesIn"/>.</param>
+internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
 {
-    public const int HeadBytes = sizeof(ushort) + sizeof(ulong);
+    /// <summary>The bytes before the key in a record with a revision.</summary>
+    public const int HeadBytes = ItemHeadBytes + sizeof(ulong);
+
+    /// <summary>The bytes before the key of an item.</summary>
+    public const int ItemHeadBytes = sizeof(ushort);
 
     /// <summary>
     /// The greatest length of key and value together, in bytes, for which a block holds the value. A longer value gets memory of its own. This limit is part of the
@@ -43,8 +51,6 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
 
     public int Length => length;
 
-    public ReadOnlySpan<byte> Bytes => new(at, length);
-
     public ushort Flags => (ushort)(Unsafe.ReadUnaligned<ushort>(at) & ~KeyLengthMask);
 
     public bool IsLarge => (Flags & LargeFlag) != 0;
@@ -52,7 +58,7 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
     public bool Expires => (Flags & ExpiresFlag) != 0;
 
     /// <summary>The time at which the record expires, in its slot's time in milliseconds, or 0 if it never does.</summary>
-    public ulong Due => Expires ? Unsafe.ReadUnaligned<ulong>(at + HeadBytes + KeyLength) : 0;
+    public ulong Due => Expires ? Unsafe.ReadUnaligned<ulong>(at + headBytes + KeyLength) : 0;
 
     public bool IsHead => (Flags & HeadFlag) != 0;
 
@@ -61,7 +67,7 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
 
     public bool IsAbsent => (Flags & AbsentFlag) != 0;
 
-    public ReadOnlySpan<byte> Key => new(at + HeadBytes, KeyLength);
+    public ReadOnlySpan<byte> Key => new(at + headBytes, KeyLength);
 
     /// <summary>The first eight bytes of the key as a big-endian number. Zeros fill up a shorter key.</summary>
     public ulong KeyBeginning
@@ -69,14 +75,14 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         get
         {
-            // For a short key the read ends at its last byte, because the block may end there. The head's bytes are shifted out.
+            // For a short key the read ends at its last byte, because the block may end there. The bytes before it are shifted out.
             int missing = Math.Max(0, sizeof(ulong) - KeyLength);
-            ulong bytes = BinaryPrimitives.ReadUInt64BigEndian(new ReadOnlySpan<byte>(at + HeadBytes - missing, sizeof(ulong)));
+            ulong bytes = BinaryPrimitives.ReadUInt64BigEndian(new ReadOnlySpan<byte>(at + headBytes - missing, sizeof(ulong)));
             return bytes << (4 * missing) << (4 * missing); // one shift by 64 would do nothing
         }
     }
 
-    public ulong Revision => Unsafe.ReadUnaligned<ulong>(at + sizeof(ushort));
+    public ulong Revision => HasRevision ? Unsafe.ReadUnaligned<ulong>(at + sizeof(ushort)) : Items.ItemKeys.Revision;
 
     public LargeBytes Large
     {
@@ -88,7 +94,7 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
     public ReadOnlySpan<byte> Value => IsLarge ? Large.Bytes : Tail;
 
     /// <summary>The value of a record without flags. Most records have none.</summary>
-    public ReadOnlySpan<byte> PlainValue => new(at + HeadBytes + KeyLength, length - HeadBytes - KeyLength);
+    public ReadOnlySpan<byte> PlainValue => new(at + headBytes + KeyLength, length - headBytes - KeyLength);
 
     /// <summary>The end of the record: the value, or the address of a large value.</summary>
     public ReadOnlySpan<byte> Tail => new(at + TailOffset, length - TailOffset);
@@ -106,7 +112,9 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
         set => Unsafe.WriteUnaligned(at + length - sizeof(long), value);
     }
 
-    private int TailOffset => HeadBytes + KeyLength + (Expires ? sizeof(ulong) : 0);
+    private bool HasRevision => headBytes == HeadBytes;
+
+    private int TailOffset => headBytes + KeyLength + (Expires ? sizeof(ulong) : 0);
 
     private int KeyLength
     {
@@ -114,26 +122,35 @@ internal readonly unsafe struct BlockRecord(byte* at, int length)
         get => Unsafe.ReadUnaligned<ushort>(at) & KeyLengthMask;
     }
 
+    /// <summary>Returns the bytes before the key in the blocks of a tree that have this level.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int HeadBytesIn(int tree, int level) => Trees.IsOfItems(tree) && level == 0 ? ItemHeadBytes : HeadBytes;
+
     /// <summary>Returns the record's part of the state's checksum. It covers slot, key, revision, expiry time and value.</summary>
     [SkipLocalsInit]
     public UInt128 ChecksumIn(int slot)
     {
-        if (!IsLarge) return XxHash128.HashToUInt128(Bytes, slot);
+        if (HasRevision && !IsLarge) return XxHash128.HashToUInt128(new ReadOnlySpan<byte>(at, length), slot);
+
+        // The checksum is a format (P5), in which each record has a revision.
+        Span<byte> image = stackalloc byte[MaxBytes + sizeof(ulong)];
+        Unsafe.WriteUnaligned(ref image[0], Unsafe.ReadUnaligned<ushort>(at));
+        Unsafe.WriteUnaligned(ref image[sizeof(ushort)], Revision);
+        new ReadOnlySpan<byte>(at + headBytes, length - headBytes).CopyTo(image[HeadBytes..]);
+        int end = HeadBytes + length - headBytes;
+        if (!IsLarge) return XxHash128.HashToUInt128(image[..end], slot);
 
         // Addresses differ between replicas, so use the checksum of the value instead.
-        Span<byte> image = stackalloc byte[MaxBytes + sizeof(ulong)];
-        int headAndKey = length - sizeof(ulong);
-        Bytes[..headAndKey].CopyTo(image);
-        Unsafe.WriteUnaligned(ref image[headAndKey], Large.Checksum);
-        return XxHash128.HashToUInt128(image[..(headAndKey + 16)], slot);
+        Unsafe.WriteUnaligned(ref image[end - sizeof(ulong)], Large.Checksum);
+        return XxHash128.HashToUInt128(image[..(end + sizeof(ulong))], slot);
     }
 
     public void Write(in RecordDraft draft)
     {
         Unsafe.WriteUnaligned(at, (ushort)(draft.Key.Length | draft.Flags));
-        Unsafe.WriteUnaligned(at + sizeof(ushort), draft.Revision);
-        draft.Key.CopyTo(new Span<byte>(at + HeadBytes, draft.Key.Length));
-        byte* behind = at + HeadBytes + draft.Key.Length;
+        if (HasRevision) Unsafe.WriteUnaligned(at + sizeof(ushort), draft.Revision);
+        draft.Key.CopyTo(new Span<byte>(at + headBytes, draft.Key.Length));
+        byte* behind = at + headBytes + draft.Key.Length;
         if (draft.Due != 0)
         {
             Unsafe.WriteUnaligned(behind, draft.Due);

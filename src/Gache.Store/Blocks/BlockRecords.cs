@@ -5,7 +5,8 @@ namespace Gache.Store.Blocks;
 /// <summary>The records of a <see cref="Block"/> by their numbers, without a look at its head for each. Valid until it changes.</summary>
 /// <param name="ends">The end of each record, counted from <paramref name="heap"/>.</param>
 /// <param name="heap">The start of the first record.</param>
-internal readonly unsafe struct BlockRecords(byte* ends, byte* heap)
+/// <param name="headBytes">The bytes before each key.</param>
+internal readonly unsafe struct BlockRecords(byte* ends, byte* heap, int headBytes)
 {
     public BlockRecord this[int i]
     {
@@ -13,7 +14,7 @@ internal readonly unsafe struct BlockRecords(byte* ends, byte* heap)
         get
         {
             int start = i == 0 ? 0 : Unsafe.ReadUnaligned<ushort>(ends + (2 * (i - 1)));
-            return new BlockRecord(heap + start, Unsafe.ReadUnaligned<ushort>(ends + (2 * i)) - start);
+            return new BlockRecord(heap + start, Unsafe.ReadUnaligned<ushort>(ends + (2 * i)) - start, headBytes);
         }
     }
 }

@@ -8,7 +8,7 @@ namespace Gache.Store.Blocks;
 /// <remarks>A restore needs a fifth of the time that <see cref="BlockForest.Put"/> takes: nothing is searched, and no block grows step by step.</remarks>
 internal sealed unsafe class LeafWriter(BlockForest forest) : IDisposable
 {
-    private const int MaxRecords = (BlockSizes.MaxBytes - Block.HeadBytes) / (Block.IndexBytes + BlockRecord.HeadBytes);
+    private const int MaxRecords = (BlockSizes.MaxBytes - Block.HeadBytes) / (Block.IndexBytes + BlockRecord.ItemHeadBytes);
 
     private const long HugeFromBytes = 32 << 20; // a smaller forest would waste a good part of a huge page
 
@@ -26,10 +26,10 @@ internal sealed unsafe class LeafWriter(BlockForest forest) : IDisposable
     /// <returns>The written record, valid until the next call.</returns>
     public BlockRecord Append(int of, in RecordDraft draft)
     {
-        int length = draft.Length;
+        int length = draft.LengthIn(of, 0);
         if (count > 0 && (of != slot || Block.HeadBytes + (Block.IndexBytes * (count + 1)) + bytes + length > BlockSizes.MaxBytes)) EndLeaf();
         slot = of;
-        var record = new BlockRecord(records + bytes, length);
+        var record = new BlockRecord(records + bytes, length, BlockRecord.HeadBytesIn(of, 0));
         record.Write(draft);
         bytes += length;
         fingerprints[count] = (byte)Crc32C.Compute(draft.Key);

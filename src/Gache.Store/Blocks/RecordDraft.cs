@@ -24,5 +24,7 @@ internal readonly ref struct RecordDraft
     /// <summary>The value, or the address of a large value.</summary>
     public ReadOnlySpan<byte> Tail { get; }
 
-    public int Length => BlockRecord.HeadBytes + Key.Length + (Due == 0 ? 0 : sizeof(ulong)) + Tail.Length;
+    /// <summary>Returns the length of the record in the blocks of a tree that have this level.</summary>
+    public int LengthIn(int tree, int level) =>
+        BlockRecord.HeadBytesIn(tree, level) + Key.Length + (Due == 0 ? 0 : sizeof(ulong)) + Tail.Length;
 }

@@ -57,7 +57,7 @@ public sealed class Collection
     /// <summary>The number of items. Their ranks go from 0 to one less.</summary>
     public long Items { get; internal set; }
 
-    /// <summary>The memory of the items, in bytes.</summary>
+    /// <summary>The length of the items, as <see cref="CollectionHead.Bytes"/> counts it.</summary>
     public long Bytes { get; internal set; }
 
     /// <summary>The number of elements as clients count them. The commands of the type keep it right.</summary>

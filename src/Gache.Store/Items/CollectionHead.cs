@@ -12,7 +12,7 @@ namespace Gache.Store.Items;
 /// <param name="Id">The number with which the keys of its items begin. No other items of the slot have it.</param>
 /// <param name="Count">The number of elements, as clients count them; the bytes of a string.</param>
 /// <param name="Items">The number of its records. An element may have several.</param>
-/// <param name="Bytes">The memory of these records.</param>
+/// <param name="Bytes">The length of these records, each with a revision. See <see cref="ItemBytes"/> for their memory.</param>
 public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Count, long Items, long Bytes)
 {
     /// <summary>The most bytes of a type's own state.</summary>
@@ -33,6 +33,9 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>The part that clients may see. <see cref="KeyValueStore.SizeOf"/> leaves expired fields out.</summary>
     public CollectionSize Size => new(Kind, Count);
 
+    /// <summary>The memory of the items, in bytes.</summary>
+    public long ItemBytes => Bytes - (Items * sizeof(ulong));
+
     /// <summary>Returns true if a value has the form of a head.</summary>
     internal static bool IsOne(ReadOnlySpan<byte> value)
     {
@@ -44,6 +47,9 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
 
     /// <summary>Returns an item's part of <see cref="Bytes"/>, given the lengths of its key in the tree and of its value.</summary>
     internal static long BytesOfItem(int keyBytes, int valueBytes) => Block.IndexBytes + BlockRecord.HeadBytes + keyBytes + valueBytes;
+
+    /// <summary>Returns an item's part of <see cref="ItemBytes"/> in the same way.</summary>
+    internal static long MemoryOfItem(int keyBytes, int valueBytes) => BytesOfItem(keyBytes, valueBytes) - sizeof(ulong);
 
     internal static CollectionHead Parse(ReadOnlySpan<byte> value) => new(
         (ValueKind)(value[0] & ~ExpiringFlag),

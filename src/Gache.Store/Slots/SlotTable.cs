@@ -35,6 +35,9 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
     public long KeyCount { get; private set; }
 
+    /// <summary>The number of records in the trees of items.</summary>
+    public long ItemCount { get; private set; }
+
     public long IdempotencyCount { get; private set; }
 
     /// <summary>The bytes of the values in the trees of kept answers.</summary>
@@ -248,7 +251,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         Array.Clear(slotBytes);
         Reserved.Clear();
         Checksum = 0;
-        KeyCount = 0;
+        (KeyCount, ItemCount) = (0, 0);
         (IdempotencyCount, IdempotencyValueBytes) = (0, 0);
     }
 
@@ -292,7 +295,8 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     {
         counts[tree] += change;
         if (Trees.IsOfKeys(tree)) KeyCount += change;
-        else if (Trees.IsOfIdempotency(tree) && key.Length == IdempotencyRecord.KeyBytes) IdempotencyCount += change;
+        else if (Trees.IsOfItems(tree)) ItemCount += change;
+        else if (key.Length == IdempotencyRecord.KeyBytes) IdempotencyCount += change;
         if (IsReserved(tree, key)) Reserved.Count(tree, key, change);
     }
 

@@ -135,6 +135,7 @@ public sealed class CopiedCollectionsTests : IDisposable
         Assert.True(move.BeginImport(2));
         Assert.False(move.Import(2, 1, 0, records.Written.ToArray()));
 
+        if (!isHead && revision != ItemKeys.Revision) return; // no table holds such an item, so none can write this snapshot
         for (int i = 0; i < 2; i++) Source.Set("other"u8, default); // so that no revision is too high
         Source.Table.Set(tree, key, revision, value, due, isHead); // so the snapshot has the right checksums
         Assert.Throws<SnapshotDamagedException>(() => Restore(Source.BeginSnapshot()));
