@@ -19,9 +19,6 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>The work of passing one item of a hash or a list (see <see cref="Keyspace.Spend"/>).</summary>
     private const int WorkOfItem = 24;
 
-    private const int MaxSmallElements = 128;
-    private const int MaxSmallBytes = 4 * 1024;
-
     [ThreadStatic]
     private static ByteWriter? draft;
 
@@ -124,10 +121,10 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <param name="elements">The number of its fields or elements.</param>
     /// <param name="bytes">The length of its packed items.</param>
     internal bool IsSmall(long elements, int bytes) =>
-        elements <= MaxSmallElements && PackedValue.HeadBytes + bytes <= Math.Min(MaxSmallBytes, MaxValueBytes);
+        elements <= PackedValue.MaxSmallElements && PackedValue.HeadBytes + bytes <= Math.Min(PackedValue.MaxSmallBytes, MaxValueBytes);
 
     /// <summary>Returns true if so many new elements should go into items at once, without a packed draft.</summary>
-    internal bool AreTooManyToPack(int elements) => elements > 2 * MaxSmallElements && stored.TakesLargeCommands;
+    internal bool AreTooManyToPack(int elements) => elements > 2 * PackedValue.MaxSmallElements && stored.TakesLargeCommands;
 
     /// <summary>Returns true if a value of this length may be stored. If not, writes the error.</summary>
     internal bool Fits(int length)

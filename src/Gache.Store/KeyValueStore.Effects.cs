@@ -97,6 +97,9 @@ public sealed partial class KeyValueStore
                 table.Set(slot, effect.Key, ++Revision, effect.Value, effect.Due, isHead: true);
                 Tell(KeyChangeKind.Put, slot, effect.Key, collection: SizeOf(slot, CollectionHead.Parse(effect.Value)));
                 break;
+            case EffectKind.EditHead:
+                Tell(KeyChangeKind.Put, slot, effect.Key, collection: table.Edit(slot, effect.Key, ++Revision, effect.Value, effect.Due));
+                break;
             case EffectKind.Remove when table.Remove(slot, effect.Key):
                 Revision++;
                 Tell(KeyChangeKind.Delete, slot, effect.Key);

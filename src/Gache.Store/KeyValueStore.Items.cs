@@ -27,10 +27,17 @@ public sealed partial class KeyValueStore
 
     /// <summary>Returns a string, a hash or a list as one value; null if it is too large, or of another type.</summary>
     /// <param name="slot">The slot of the key.</param>
-    /// <param name="head">The key's present head.</param>
+    /// <param name="value">The key's present value, which is a head.</param>
     /// <param name="maxBytes">The limit of the result. It also limits the work.</param>
-    public byte[]? Pack(int slot, in CollectionHead head, int maxBytes)
+    public byte[]? Pack(int slot, in ValueRef value, int maxBytes)
     {
+        CollectionHead head = value.Head!.Value;
+        if (head.IsCompact)
+        {
+            PackingWork += head.Size.HasPackedForm ? head.Count : 0;
+            return PackedItems.OfCompact(value.Stored, maxBytes);
+        }
+
         long bytes = head.Size.IsString ? head.Count : head.Bytes;
         if (PackedItems.MayFit(head, maxBytes)) PackingWork += head.Items + (Math.Min(bytes, maxBytes) / PackedBytesOfWork);
         return PackedItems.Of(table.Blocks, slot, head, maxBytes, PassedIn(slot));
@@ -40,7 +47,8 @@ public sealed partial class KeyValueStore
     private void DropItemsOf(int slot, ReadOnlySpan<byte> key)
     {
         if (table.Blocks.IsEmpty(Trees.ItemsOf(slot)) || !table.Blocks.TryFind(slot, key, out BlockRecord record) || !record.IsHead) return;
-        Drop(slot, ItemKeys.Prefix(CollectionHead.Parse(record.Value).Id, stackalloc byte[ItemKeys.MaxPrefixBytes]));
+        if (CollectionHead.Parse(record.Value) is { IsCompact: false } head)
+            Drop(slot, ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]));
     }
 
     private void Drop(int slot, ReadOnlySpan<byte> prefix)
@@ -101,7 +109,7 @@ public sealed partial class KeyValueStore
         {
             cursor.SeekFrom(table.Blocks, tree, from);
             if (!cursor.IsAtPrefix(prefix)) return removed;
-            if (isDropped) SweptBytes += CollectionHead.MemoryOfItem(cursor.Record.Key.Length, cursor.Record.Value.Length);
+            if (isDropped) SweptBytes += KeyMemory.OfItem(cursor.Record.Key.Length, cursor.Record.Value.Length);
             NoteChange(tree, cursor.Record.Key);
             table.Remove(ref cursor.Path);
         }

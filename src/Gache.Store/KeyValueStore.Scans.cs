@@ -98,8 +98,8 @@ public sealed partial class KeyValueStore
                 BlockRecord record = cursor.Record;
                 CollectionHead? head = record.IsHead ? CollectionHead.Parse(record.Value) : null;
                 var packed = new PackedValue(record.IsHead ? default : record.Value);
-                long bytes = BlockRecord.HeadBytes + Databases.NameOf(record.Key).Length + (record.Expires ? sizeof(ulong) : 0);
-                slice.Add(record.Key, bytes + (head?.Bytes ?? record.Value.Length), head?.Size ?? CollectionSize.Of(packed) ?? default);
+                long bytes = KeyMemory.OfKey(Databases.NameOf(record.Key).Length, head?.ContentBytes ?? record.Value.Length, record.Expires);
+                slice.Add(record.Key, bytes, head?.Size ?? CollectionSize.Of(packed) ?? default);
                 packedItems += packed.CheckedItems;
                 if (!slice.IsFull && packedItems < SizeSlice.MaxKeys * CountedItemsOfWork) continue;
                 slice.Next = new ScanPosition(slot, record.Key.ToArray());
@@ -160,7 +160,8 @@ public sealed partial class KeyValueStore
         if (record.IsHead)
         {
             var head = CollectionHead.Parse(record.Value);
-            (value, size) = (details.WithValues ? Pack(slot, head, details.MaxPackedBytes) : null, SizeOf(slot, head));
+            value = details.WithValues ? Pack(slot, new ValueRef(record, ledger), details.MaxPackedBytes) : null;
+            size = SizeOf(slot, head);
             if (head.Size.IsString && (value is not null || !details.WithValues)) size = null;
         }
         else

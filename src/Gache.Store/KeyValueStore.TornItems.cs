@@ -27,7 +27,7 @@ public sealed partial class KeyValueStore
         List<byte[]> torn = [];
         for (cursor.SeekBehind(table.Blocks, slot, default); !cursor.IsAtEnd; cursor.MoveNext())
         {
-            if (!cursor.Record.IsHead) continue;
+            if (!cursor.Record.IsHead || CollectionHead.IsCompactIn(cursor.Record.Value)) continue;
             var head = CollectionHead.Parse(cursor.Record.Value);
             bool hasItsDues = table.DueFields.DuesOf(tree, head) == FieldDues.Of(cursor.Record);
             if (hasItsDues && unclaimed.GetValueOrDefault(head.Id) == (head.Items, head.Bytes)) unclaimed.Remove(head.Id);

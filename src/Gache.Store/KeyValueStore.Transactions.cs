@@ -150,7 +150,7 @@ public sealed partial class KeyValueStore
             if (!present.IsHead) return present.Value.Length;
             var head = CollectionHead.Parse(present.Value);
             if (!head.Size.HasPackedForm) return CollectionSize.Bytes;
-            byte[]? bytes = (packed ??= new byte[branch.Length][])[i] = Pack(branch[i].Slot, head, (int)free);
+            byte[]? bytes = (packed ??= new byte[branch.Length][])[i] = Pack(branch[i].Slot, new ValueRef(present, ledger), (int)free);
             return (head.Size.IsString ? 0 : CollectionSize.Bytes) + (bytes?.Length ?? TxnCommand.MaxAnswerBytes);
         }
 

@@ -17,6 +17,12 @@ public ref struct PackedValue
     /// <summary>The bytes of an item beside its content.</summary>
     public const int ItemHeadBytes = sizeof(uint);
 
+    /// <summary>Commands keep a hash or a list in this form while it has at most so many fields or elements.</summary>
+    public const int MaxSmallElements = 128;
+
+    /// <summary>The same limit for the length of the value.</summary>
+    public const int MaxSmallBytes = 4 * 1024;
+
     /// <summary>Checks the form of a value, and counts its items. It costs one comparison for a string.</summary>
     public PackedValue(ReadOnlySpan<byte> value)
     {

@@ -46,6 +46,9 @@ public readonly ref struct ValueRef
     /// <summary>The head of the key's collection; null if it has an ordinary value.</summary>
     public CollectionHead? Head => IsHead ? CollectionHead.Parse(stored) : null;
 
+    /// <summary>The bytes that the record holds, also those of a head.</summary>
+    internal ReadOnlySpan<byte> Stored => stored;
+
     /// <summary>The type of the value. For a <see cref="PackedValue"/> this passes all its items.</summary>
     public ValueKind Kind => Head?.Kind ?? new PackedValue(stored).Kind;
 

@@ -33,7 +33,7 @@ public sealed class LargeRemovalTests : IDisposable
         Assert.InRange(keys.LoggedBytes, 1, 1_000);
         Sweep();
         keys.Play($"{counting} k => :10 | TTL k => :100");
-        Assert.InRange(before - keys.Store.Bytes, 35_000 * 16, before);
+        Assert.InRange(before - keys.Store.Bytes, 35_000 * 8, before);
     }
 
     [Theory]

@@ -56,7 +56,7 @@ public sealed class StringTests : IDisposable
     [InlineData("BITFIELD k SET u8 #1 250 INCRBY u8 8 9 OVERFLOW SAT INCRBY i8 8 -999 OVERFLOW FAIL SET u1 0 2 => *4 :0 :3 :-128 $-1")]
     [InlineData("MSET a ohmytext b mynewtext => +OK | LCS a b => mytext")]
     [InlineData("MSET a ohmytext b mynewtext => +OK | LCS a b IDX MINMATCHLEN 4 => *4 matches *1 *2 *2 :4 :7 *2 :5 :8 len :6")]
-    [InlineData("SET key abc => +OK | MEMORY USAGE key SAMPLES 0 => :16 | EXPIRE key 9 => :1 | MEMORY USAGE key => :24")]
+    [InlineData("SET key abc => +OK | MEMORY USAGE key SAMPLES 0 => :19 | EXPIRE key 9 => :1 | MEMORY USAGE key => :51")]
     [InlineData("SET k 1 => +OK | RPUSH l 1 => :1 | OBJECT ENCODING k => raw | OBJECT ENCODING l => listpack | OBJECT REFCOUNT k => :1")]
     public void Commands_work_on_the_parts_of_a_value(string story) => keys.Play(story);
 

@@ -265,7 +265,7 @@ internal sealed class MemoryShard : IShard, IDisposable
         {
             if (!keys.TryGet(key.Span, out ValueRef found)) return new ReadAnswer(false, 0, default, null);
             ulong? left = found.Expires ? keys.RemainingMilliseconds(Slot.Of(key.Span), found, Now) : null;
-            byte[] value = found.Head is { } head ? keys.Pack(Slot.Of(key.Span), head, maxPackedBytes) ?? [] : found.Bytes.ToArray();
+            byte[] value = found.IsHead ? keys.Pack(Slot.Of(key.Span), found, maxPackedBytes) ?? [] : found.Bytes.ToArray();
             return new ReadAnswer(true, found.Revision, value, new Holding(this, value.Length), left) { Collection = found.Head?.Size };
         }
     }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Buffers.Text;
+using Gache.Primitives;
 using Gache.Store.Items;
 
 namespace Gache.Commands.Types;
@@ -97,10 +98,11 @@ internal sealed class ItemScan
     /// <param name="items">The collection. Its <see cref="Collection.Count"/> says whether it comes in one page.</param>
     /// <param name="prefix">The bytes before the scattered name in each key. Items with another beginning are left out.</param>
     /// <param name="nameOf">Gives the name that the pattern must match.</param>
-    /// <returns>The ranks of the items that match, ascending. <see cref="Collection.At"/> reads them.</returns>
+    /// <returns>The ranks of the items that match. <see cref="Collection.At"/> reads them.</returns>
     public List<long> Page(Collection items, ReadOnlySpan<byte> prefix, NameOfItem nameOf)
     {
         (ulong from, long left) = items.Count <= OnePageElements ? (0, long.MaxValue) : (cursor, count);
+        if (items.Compact is not null) return PageOfCompact(items, from, left);
         Span<byte> first = stackalloc byte[prefix.Length + ItemName.ScatterBytes];
         prefix.CopyTo(first);
         BinaryPrimitives.WriteUInt32BigEndian(first[prefix.Length..], (uint)from);
@@ -123,5 +125,19 @@ internal sealed class ItemScan
 
         BeginReply(next);
         return ranks;
+    }
+
+    /// <summary>Finds the same page among compact items. So a cursor stays right when the collection changes its form.</summary>
+    private List<long> PageOfCompact(Collection items, ulong from, long left)
+    {
+        List<ulong> found = new((int)items.Items); // each a checksum and a rank
+        foreach (Item item in items.Read())
+            if (Crc32C.Compute(item.Key) is var checksum && checksum >= from) found.Add(((ulong)checksum << 32) | (uint)item.Rank);
+
+        if (items.Count > OnePageElements) found.Sort();
+        int end = (int)Math.Min(left, found.Count);
+        while (end < found.Count && found[end] >> 32 == found[end - 1] >> 32) end++;
+        BeginReply(end < found.Count ? (uint)(found[end] >> 32) : 0);
+        return [.. found.Take(end).Select(static one => (long)(uint)one).Where(rank => patternAt == 0 || Matches(items.At(rank).Key))];
     }
 }

@@ -36,7 +36,7 @@ internal static class ObjectCommands
         else if (!key.Exists) context.Reply.Null();
         else if (isOfAccess) context.Reply.Error(new(ErrorKind.Unsupported, "ERR access time and frequency are not tracked for each key"));
         else if (args.Is(1, "REFCOUNT"u8)) context.Reply.Number(1);
-        else context.Reply.Bulk(EncodingOf(context.KindOf(key), isPacked: key.Head is null));
+        else context.Reply.Bulk(EncodingOf(context.KindOf(key), isPacked: key.Head is null or { IsCompact: true }));
     }
 
     /// <summary>Returns the name of the form that Redis has for such a value.</summary>

@@ -156,7 +156,7 @@ public sealed class KeyReads
         if (value.IsHead)
         {
             CollectionHead head = value.Head!.Value;
-            byte[]? packed = store.Pack(slot, head, SkipsValueAt(index) ? 0 : MaxPackedBytes);
+            byte[]? packed = store.Pack(slot, value, SkipsValueAt(index) ? 0 : MaxPackedBytes);
             bool isOrdinary = head.Size.IsString && (packed is not null || SkipsValueAt(index));
             CollectionSize? size = isOrdinary ? null : store.SizeOf(slot, head);
             return new ReadAnswer(true, value.Revision, packed, null, expiresIn) { Collection = size };

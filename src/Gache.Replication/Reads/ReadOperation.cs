@@ -50,7 +50,7 @@ internal sealed class ReadOperation : RoundOperation, IValueTaskSource<ReadAnswe
         if (value.IsHead)
         {
             CollectionHead head = value.Head!.Value;
-            byte[]? packed = store.Pack(slot, head, MaxPackedBytes);
+            byte[]? packed = store.Pack(slot, value, MaxPackedBytes);
             answer = new ReadAnswer(true, value.Revision, packed, this, expiresIn) { Collection = store.SizeOf(slot, head) };
             return;
         }

@@ -24,7 +24,7 @@ public static class FeatureLevels
     /// <summary>Adds groups of entries, settings, the expiry of fields, and the release of kept answers by numbered writes.</summary>
     public const uint Fourth = 4;
 
-    /// <summary>Adds the shard's size, spares and zones to its configuration, links between slots, bundles, and any settings.</summary>
+    /// <summary>Adds the shard's size, spares and zones, links between slots, bundles, any settings, and compact items.</summary>
     public const uint Fifth = 5;
 
     /// <summary>The latest level that this version can apply.</summary>

@@ -60,6 +60,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc/>
     public override bool TakesLargeCommands => store.FeatureLevel >= FeatureLevels.Fourth;
 
+    /// <inheritdoc/>
+    public override bool TakesCompactItems => store.FeatureLevel >= FeatureLevels.Fifth;
+
     /// <summary>True if no further command may begin now, because the store's owner has other work.</summary>
     public virtual bool IsFull => work >= MaxWork || meter.IsFull;
 
@@ -238,6 +241,11 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     {
         Refuse(CommandEnd.Failed);
         return false;
+    }
+
+    /// <summary>Notes that the present command removes a record or an item.</summary>
+    internal virtual void NoteRemoval()
+    {
     }
 
     /// <summary>Sets an item, given its key in the tree. Returns true if it is new.</summary>

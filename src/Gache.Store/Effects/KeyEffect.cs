@@ -35,6 +35,9 @@ internal enum EffectKind : byte
 
     /// <summary>Changes only the expiry time of an item, from level 4 on.</summary>
     SetItemDue = 10,
+
+    /// <summary>Changes a compact head, with a new revision, from level 5 on. Its value is one <see cref="CompactEdit"/> or more.</summary>
+    EditHead = 11,
 }
 
 /// <summary>One physical change.</summary>
@@ -49,7 +52,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     public ReadOnlySpan<byte> Key { get; } = key;
 
     /// <summary>True if the effect changes a key of the store. All others name their slot.</summary>
-    public bool IsOfKey => Kind <= EffectKind.PutHead;
+    public bool IsOfKey => Kind is <= EffectKind.PutHead or EffectKind.EditHead;
 
     public int Slot { get; init; }
 
@@ -65,7 +68,8 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
 
     private bool HasDue => IsOfKey ? Kind != EffectKind.Remove : Kind == EffectKind.SetItemDue;
 
-    private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.Publish or EffectKind.PutItem or EffectKind.Flush;
+    private bool HasValue =>
+        Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.EditHead or EffectKind.Publish or EffectKind.PutItem or EffectKind.Flush;
 
     private bool IsValid => Key.IsEmpty == (Kind == EffectKind.Flush) && Slot < Slots.Slot.Count
         && Value.Length <= StoreLimits.MaxValueBytes && FitsItsKind;
@@ -74,6 +78,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     {
         EffectKind.Put or EffectKind.Remove or EffectKind.SetDue => Key.Length <= StoreLimits.MaxKeyBytes,
         EffectKind.PutHead => Key.Length <= StoreLimits.MaxKeyBytes && CollectionHead.IsOne(Value),
+        EffectKind.EditHead => Key.Length <= StoreLimits.MaxKeyBytes && CompactEdit.AreSome(Value),
         EffectKind.Publish => Key.Length <= StoreLimits.MaxTopicBytes,
         EffectKind.PutItem or EffectKind.SetItemDue => ItemKeys.IsOfItem(Key),
         EffectKind.RemoveItems => ItemKeys.IsOfItem(Key) && Count > 0,

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Gache.Store.Blocks;
 using Gache.Store.Items;
 using Gache.Store.Scans;
 using Gache.Store.Time;
@@ -30,6 +29,9 @@ public abstract class Keyspace
 
     /// <summary>True from feature level 4 on. Then only time and memory limit a long command, and a string may have items.</summary>
     public virtual bool TakesLargeCommands => false;
+
+    /// <summary>True from feature level 5 on. Then small collections and the entries of streams have compact forms.</summary>
+    public virtual bool TakesCompactItems => false;
 
     /// <summary>The keyspace notifications that are on. Only a <see cref="Rehearsal"/> has any.</summary>
     public KeyEvents Events { get; protected set; }
@@ -176,8 +178,7 @@ public readonly ref struct StoredKey(KeyVersion version, ReadOnlySpan<byte> valu
         : new Expiry(ExpiryKind.After, Math.Max(1, left));
 
     /// <summary>Returns the bytes of the key's record and its items, given the length of the key.</summary>
-    public long RecordBytes(int keyBytes) =>
-        BlockRecord.HeadBytes + keyBytes + Value.Length + (ExpiresIn is null ? 0 : sizeof(ulong)) + (Head?.Bytes ?? 0);
+    public long RecordBytes(int keyBytes) => KeyMemory.OfKey(keyBytes, Head?.ContentBytes ?? Value.Length, ExpiresIn is not null);
 }
 
 /// <summary>Distinguishes the states of a key. The default is that of a key that does not exist.</summary>

@@ -29,6 +29,12 @@ public sealed partial class Rehearsal
         Close(key);
         Collection? opened = base.Open(key, kind);
         if (opened is not null) open[key] = opened;
+        if (opened is { Compact: { } compact })
+        {
+            Spend(compact.Bytes.Length);
+            compact.BeginEdits();
+        }
+
         return opened;
     }
 
@@ -68,7 +74,9 @@ public sealed partial class Rehearsal
         if (Create(slot, target, head.Kind, due) is not { } to || !TryChange(to)) return;
         to.Count = takesItems ? from.Count : from.LiveCount;
         to.State = from.State;
-        if (takesItems) (to.Id, to.Items, to.Bytes, to.MayExpire) = (from.Id, from.Items, from.Bytes, from.MayExpire);
+        to.StaysExpanded = from.StaysExpanded;
+        if (from.Compact is { } compact) to.CopyCompact(compact);
+        else if (takesItems) (to.Id, to.Items, to.Bytes, to.MayExpire) = (from.Id, from.Items, from.Bytes, from.MayExpire);
         else to.PutAll(from, 0, from.Items);
 
         if (removesSource && !isSame) Remove(source);
@@ -180,6 +188,7 @@ public sealed partial class Rehearsal
 
     private void Drop(int slot, in CollectionHead head)
     {
+        if (head.IsCompact) return;
         int atOnce = (int)Math.Min(head.Items, KeyValueStore.DroppedAtOnce);
         Spend(atOnce * (WorkOfChange / 4));
         (growth, changes) = (growth - head.Bytes, changes + atOnce);
@@ -192,10 +201,15 @@ public sealed partial class Rehearsal
     {
         if (!collection.IsUnsaved) return;
         collection.IsUnsaved = false;
-        Span<byte> head = stackalloc byte[CollectionHead.MaxBytes];
         FieldDues dues = collection.MayExpire ? table.DueFields.DuesOf(collection.Tree, collection.Head) : default;
-        head = collection.Head.Write(collection.State, dues, head);
+        CompactItems? compact = collection.Compact;
+        ReadOnlySpan<byte> head = compact is not null
+            ? compact.Bytes
+            : collection.Head.Write(collection.State, dues, stackalloc byte[CollectionHead.MaxBytes]);
+        bool isOnlyEdited = compact is not null && changed.GetValueOrDefault(collection.Key) is var earlier
+            && (earlier.ValueBytes is null || earlier.Edited == compact);
         if (!TryChange(collection.Slot, collection.Key, head.Length)) return;
+        if (isOnlyEdited) changed[collection.Key] = changed[collection.Key] with { Edited = compact };
         if (!collection.Exists) table.Remove(collection.Slot, collection.Key.Span);
         else if (!CollectionHead.IsOne(head)) Refuse(CommandEnd.Failed); // a fault of the command must not reach the log
         else table.Set(collection.Slot, collection.Key.Span, KeyVersion.Pending, head, collection.Due, isHead: true);

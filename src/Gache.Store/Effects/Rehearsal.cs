@@ -122,7 +122,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <remarks>It changes only a large value that the present command has stored. See DESIGN.md, "Rehearsals".</remarks>
     public override bool TryPatch(ReadOnlyMemory<byte> key, int offset, ReadOnlySpan<byte> part)
     {
-        if (changed.GetValueOrDefault(key) is not (int slot, _, int oldLength) || !TryFind(slot, key, out BlockRecord record)) return false;
+        if (changed.GetValueOrDefault(key) is not { Slot: int slot, ValueBytes: int oldLength }) return false;
+        if (!TryFind(slot, key, out BlockRecord record)) return false;
         if (!record.IsLarge || record.IsHead || PackedValue.MayResultFrom(record.Value, offset, part)) return false;
         LargeBytes value = record.Large;
         int length = Math.Max(oldLength, offset + part.Length);
@@ -205,6 +206,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         return entries;
     }
 
+    /// <summary>A producer may remove a record, too. So that opens only half of the reserve, and the rest stays for workers.</summary>
+    internal override void NoteRemoval() => reserveShare = Math.Max(reserveShare, 0.5);
+
     /// <inheritdoc/>
     private protected override bool TryFind(int slot, ReadOnlyMemory<byte> key, out BlockRecord record)
     {
@@ -239,7 +243,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (valueBytes is { } bytes)
         {
             writtenBytes += bytes - (change.ValueBytes ?? 0);
-            change = change with { ValueBytes = bytes };
+            change = change with { ValueBytes = bytes, Edited = null };
         }
 
         // The values take memory at once (P10). One more than fits into an entry may be on its way to another key.
@@ -262,7 +266,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                 (stores, growth) = (true, growth + SizeOf(now));
                 EffectKind kind = change.ValueBytes is null ? EffectKind.SetDue : now.IsHead ? EffectKind.PutHead : EffectKind.Put;
                 if (kind == EffectKind.SetDue) AllowReserve(); // an expiry will free the memory
-                Write(new KeyEffect(kind, key.Span) { Due = now.Due, Value = now.Value });
+                if (change.Edited is { Edits: { IsEmpty: false } edits })
+                    Write(new KeyEffect(EffectKind.EditHead, key.Span) { Due = now.Due, Value = edits });
+                else Write(new KeyEffect(kind, key.Span) { Due = now.Due, Value = now.Value });
             }
             else if (change.OldBytes > 0)
             {
@@ -280,9 +286,6 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         CheckEntrySize();
     }
 
-    /// <summary>A producer may remove a record, too. So that opens only half of the reserve, and the rest stays for workers.</summary>
-    private void NoteRemoval() => reserveShare = Math.Max(reserveShare, 0.5);
-
     private void CheckEntrySize()
     {
         bool isAlone = before.Effects == 0 && receipts.Length == 0;
@@ -293,5 +296,6 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="Slot">Its slot.</param>
     /// <param name="OldBytes">The size of its record before the command; 0 if it had none.</param>
     /// <param name="ValueBytes">The length of its last value; null if only its expiry has changed.</param>
-    private readonly record struct ChangedKey(int Slot, int OldBytes, int? ValueBytes);
+    /// <param name="Edited">Its compact items, if nothing else has changed its value. Their edits then lead to that value.</param>
+    private readonly record struct ChangedKey(int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null);
 }

@@ -61,7 +61,10 @@ public static class BulkChanges
         bool IsLeftOut(Item item) => item.Rank >= first && item.Rank < end && isRemoved(item);
         if (items.LeavesFew(number) && items.TryKeepOnly(number, [(0, items.Items)], IsLeftOut)) return;
 
-        // The batches go backwards, because a removal changes the ranks behind it.
+        // Both loops go backwards, because a removal changes the ranks behind it.
+        for (; items.Compact is not null && end > first; end--)
+            if (isRemoved(items.At(end - 1))) items.RemoveRange(end - 1, 1);
+
         var runs = new ByteWriter();
         for (long to = end; to > first; to -= BatchItems)
         {

@@ -15,7 +15,7 @@ namespace Gache.Store.Items;
 /// An expired field of a hash keeps its rank until it is deleted, but it is neither found nor listed.
 /// </remarks>
 [SuppressMessage("Naming", "CA1711", Justification = "The manual calls these types collections.")]
-public sealed class Collection
+public sealed partial class Collection
 {
     /// <summary>The longest key of an item, in bytes. It may be empty.</summary>
     public const int MaxKeyBytes = 1_024;
@@ -45,7 +45,9 @@ public sealed class Collection
         var head = CollectionHead.Parse(stored.Value);
         (_, Id, count, Items, Bytes) = head;
         (Due, IsNew, MayExpire) = (stored.Due, false, head.HasExpiringFields);
-        state = head.StateIn(stored.Value).ToArray();
+        StaysExpanded = head.StaysExpanded;
+        if (head.IsCompact) (Compact, Items) = (new CompactItems(stored), head.Count);
+        else state = head.StateIn(stored.Value).ToArray();
     }
 
     /// <summary>The type.</summary>
@@ -108,7 +110,7 @@ public sealed class Collection
     /// <summary>True if the key has been given another content since.</summary>
     internal bool IsClosed { get; set; }
 
-    internal CollectionHead Head => new(Kind, Id, count, Items, Bytes);
+    internal CollectionHead Head => new(Kind, Id, count, Items, Bytes) { StaysExpanded = StaysExpanded };
 
     internal int Tree => Trees.ItemsOf(Slot);
 
@@ -178,6 +180,7 @@ public sealed class Collection
     [SkipLocalsInit]
     public Item At(long rank)
     {
+        if (Compact is not null) return CompactAt(rank);
         Unsafe.SkipInit(out BlockCursor cursor);
         Seek(ref cursor, rank);
         return new Item(cursor.Record, rank);
@@ -195,7 +198,7 @@ public sealed class Collection
     [SkipLocalsInit]
     public bool Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        if (!Exists) (Id, firstRank) = (ItemKeys.NewId(table.Blocks, Slot), (-1, 0));
+        if (!Exists) (Id, firstRank, StaysExpanded) = (ItemKeys.NewId(table.Blocks, Slot), (-1, 0), MayBeCompact);
         return keys.PutItem(this, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), value);
     }
 
@@ -215,7 +218,8 @@ public sealed class Collection
         if (number <= 0) return;
         ArgumentOutOfRangeException.ThrowIfGreaterThan(number, Items - first);
         if (LeavesFew(number) && this.TryKeepOnly(number, [(0, first), (first + number, Items - first - number)])) return;
-        RemoveFrom(At(first).Key, number);
+        if (Compact is null) RemoveFrom(At(first).Key, number);
+        else RemoveCompact(first, number);
     }
 
     /// <summary>Returns true if a removal of so many items is large, and leaves so few that <see cref="Renew"/> may be cheaper.</summary>
@@ -273,6 +277,7 @@ public sealed class Collection
     private Span<byte> Stored(scoped ReadOnlySpan<byte> key, Span<byte> buffer)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, MaxKeyBytes);
+        if (Compact is not null) throw new InvalidOperationException("compact items have no keys");
         int prefixBytes = ItemKeys.Prefix(Id, buffer).Length;
         key.CopyTo(buffer[prefixBytes..]);
         return buffer[..(prefixBytes + key.Length)];

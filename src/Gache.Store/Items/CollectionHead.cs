@@ -6,7 +6,8 @@ namespace Gache.Store.Items;
 /// <summary>The record of a collection under its key. It exists as long as the collection has an item.</summary>
 /// <remarks>
 /// Format, little-endian: type (1 byte), id, count, items, bytes (8 each), then the type's own state. From feature level 4 on, the type of
-/// a hash may have its top bit set. Then <see cref="FieldDues"/> follow.
+/// a hash may have its top bit set. Then <see cref="FieldDues"/> follow. From level 5 on, the type may have the flag of
+/// <see cref="StaysExpanded"/>, and a head may have the <see cref="CompactFormat"/> instead.
 /// </remarks>
 /// <param name="Kind">The type.</param>
 /// <param name="Id">The number with which the keys of its items begin. No other items of the slot have it.</param>
@@ -27,18 +28,30 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>Marks the type of a hash with fields that expire.</summary>
     internal const byte ExpiringFlag = 0x80;
 
+    private const byte ExpandedFlag = 0x20;
+
+    /// <summary>True if the head holds the items itself. It then has no id and no records, and <see cref="Bytes"/> is its length.</summary>
+    public bool IsCompact { get; init; }
+
+    /// <summary>True if the collection got its records at feature level 5, because it did not fit the compact form.</summary>
+    public bool StaysExpanded { get; init; }
+
     /// <summary>True for a hash with fields that expire. Its counts include expired ones until they are deleted.</summary>
     public bool HasExpiringFields { get; init; }
 
     /// <summary>The part that clients may see. <see cref="KeyValueStore.SizeOf"/> leaves expired fields out.</summary>
     public CollectionSize Size => new(Kind, Count);
 
-    /// <summary>The memory of the items, in bytes.</summary>
-    public long ItemBytes => Bytes - (Items * sizeof(ulong));
+    /// <summary>The memory of the items' records, in bytes.</summary>
+    public long ItemBytes => IsCompact ? 0 : Bytes - (Items * sizeof(ulong));
+
+    /// <summary>The memory of the head's value and of the items, in bytes, without the type's own state.</summary>
+    public long ContentBytes => IsCompact ? Bytes : FixedBytes + ItemBytes;
 
     /// <summary>Returns true if a value has the form of a head.</summary>
     internal static bool IsOne(ReadOnlySpan<byte> value)
     {
+        if (IsCompactIn(value)) return CompactFormat.IsOne(value);
         if (value.Length < FixedBytes || Parse(value) is not { Size.IsValid: true, Id: > 0, Items: > 0, Bytes: > 0 } head) return false;
         if (!head.HasExpiringFields) return value.Length <= FixedBytes + MaxStateBytes;
         return head.Kind == ValueKind.Hash && head.Count == head.Items && value.Length is >= FixedBytes + FieldDues.Bytes and <= MaxBytes
@@ -48,18 +61,24 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>Returns an item's part of <see cref="Bytes"/>, given the lengths of its key in the tree and of its value.</summary>
     internal static long BytesOfItem(int keyBytes, int valueBytes) => Block.IndexBytes + BlockRecord.HeadBytes + keyBytes + valueBytes;
 
-    /// <summary>Returns an item's part of <see cref="ItemBytes"/> in the same way.</summary>
-    internal static long MemoryOfItem(int keyBytes, int valueBytes) => BytesOfItem(keyBytes, valueBytes) - sizeof(ulong);
-
-    internal static CollectionHead Parse(ReadOnlySpan<byte> value) => new(
-        (ValueKind)(value[0] & ~ExpiringFlag),
-        BinaryPrimitives.ReadUInt64LittleEndian(value[1..]),
-        BinaryPrimitives.ReadInt64LittleEndian(value[9..]),
-        BinaryPrimitives.ReadInt64LittleEndian(value[17..]),
-        BinaryPrimitives.ReadInt64LittleEndian(value[25..]))
+    internal static CollectionHead Parse(ReadOnlySpan<byte> value)
     {
-        HasExpiringFields = (value[0] & ExpiringFlag) != 0,
-    };
+        if (IsCompactIn(value))
+            return new(CompactFormat.KindOf(value), Id: 0, CompactFormat.CountOf(value), Items: 0, value.Length) { IsCompact = true };
+
+        return new(
+            (ValueKind)(value[0] & ~(ExpiringFlag | ExpandedFlag)),
+            BinaryPrimitives.ReadUInt64LittleEndian(value[1..]),
+            BinaryPrimitives.ReadInt64LittleEndian(value[9..]),
+            BinaryPrimitives.ReadInt64LittleEndian(value[17..]),
+            BinaryPrimitives.ReadInt64LittleEndian(value[25..]))
+        {
+            HasExpiringFields = (value[0] & ExpiringFlag) != 0,
+            StaysExpanded = (value[0] & ExpandedFlag) != 0,
+        };
+    }
+
+    internal static bool IsCompactIn(ReadOnlySpan<byte> value) => value is [var type, ..] && (type & CompactFormat.Flag) != 0;
 
     /// <summary>Returns the type's own state, given the value that this head was read from.</summary>
     internal ReadOnlySpan<byte> StateIn(ReadOnlySpan<byte> value) => value[FixedBytes..^(HasExpiringFields ? FieldDues.Bytes : 0)];
@@ -67,7 +86,7 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>Writes the head, and returns the written part of the buffer.</summary>
     internal Span<byte> Write(ReadOnlySpan<byte> state, FieldDues dues, Span<byte> buffer)
     {
-        buffer[0] = (byte)Kind;
+        buffer[0] = (byte)((byte)Kind | (StaysExpanded ? ExpandedFlag : 0));
         BinaryPrimitives.WriteUInt64LittleEndian(buffer[1..], Id);
         BinaryPrimitives.WriteInt64LittleEndian(buffer[9..], Count);
         BinaryPrimitives.WriteInt64LittleEndian(buffer[17..], Items);

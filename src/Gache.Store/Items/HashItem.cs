@@ -24,6 +24,20 @@ public readonly ref struct HashItem
         Value = Value[(sizeof(int) + rest.Length)..];
     }
 
+    /// <summary>Reads an item of either form. A compact hash has its fields in the order in which they were added.</summary>
+    public HashItem(Item item)
+    {
+        if (!item.IsCompact)
+        {
+            this = new HashItem(item.Key, item.Value);
+            return;
+        }
+
+        written = item.Key;
+        Value = item.Value;
+        Number = (ulong)item.Rank;
+    }
+
     /// <summary>Gives the order in which the fields were added.</summary>
     public ulong Number { get; }
 

@@ -46,6 +46,12 @@ public ref struct ItemReader
         rank += step;
         if (left <= 0 || rank < 0 || rank >= collection.Items || keys.IsRefused) return false;
         left--;
+        if (collection.Compact is not null)
+        {
+            Current = collection.At(rank);
+            return true;
+        }
+
         if (version == table.Version && step > 0) cursor.MoveNext();
         else if (version != table.Version || !cursor.TryMoveBackInLeaf()) collection.Seek(ref cursor, rank);
         version = table.Version;
@@ -65,6 +71,16 @@ public readonly ref struct Item
         Value = record.Value;
         (Rank, Due) = (rank, record.Due);
     }
+
+    internal Item(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, long rank)
+    {
+        Key = name;
+        Value = value;
+        (Rank, IsCompact) = (rank, true);
+    }
+
+    /// <summary>True if it is one of <see cref="CompactItems"/>. Its key is the plain name then.</summary>
+    public bool IsCompact { get; }
 
     /// <summary>The item's key.</summary>
     public ReadOnlySpan<byte> Key { get; }

@@ -21,7 +21,7 @@ public readonly struct ItemsByRank
     internal ItemsByRank(Collection collection, AppliedKeys keys, SlotTable table, long reads)
     {
         (this.collection, this.keys, this.table) = (collection, keys, table);
-        if (reads <= 1 + (collection.Items / ItemsPerSearch)) return;
+        if (collection.Compact is not null || reads <= 1 + (collection.Items / ItemsPerSearch)) return;
         records = keys.NewArray<BlockRecord>(collection.Items);
         for (ItemReader reader = collection.Read(); reader.MoveNext();) records[reader.Current.Rank] = reader.Record;
         if (!keys.IsRefused) version = table.Version;

@@ -59,6 +59,22 @@ internal static class PackedItems
         return bytes;
     }
 
+    /// <summary>Does the same for the value of a compact head.</summary>
+    public static byte[]? OfCompact(ReadOnlySpan<byte> head, int maxBytes)
+    {
+        if (CompactFormat.KindOf(head) != ValueKind.Hash) return null;
+        var fields = new CompactItems(head);
+        var packed = new ByteWriter();
+        PackedValue.WriteHead(packed, ValueKind.Hash);
+        for (int i = 0; i < fields.Count && packed.Length <= maxBytes; i++)
+        {
+            packed.WriteBlob(fields.NameAt(i));
+            packed.WriteBlob(fields.ValueAt(i));
+        }
+
+        return packed.Length <= maxBytes ? packed.Written.ToArray() : null;
+    }
+
     private static byte[] OfString(BlockForest blocks, int slot, in CollectionHead head)
     {
         byte[] bytes = new byte[head.Count];

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics.X86;
+using Gache.Primitives;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
 using Gache.Store.Idempotency;
@@ -178,6 +179,18 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         value = value[..present.Tail.Length];
         present.Tail.CopyTo(value);
         Set(slot, key, revision, value, due, present.IsHead);
+    }
+
+    /// <summary>Applies edits to the compact head of a key, and gives it a revision and an expiry time. Returns its new size.</summary>
+    [SkipLocalsInit]
+    public CollectionSize Edit(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> edits, ulong due)
+    {
+        Unsafe.SkipInit(out BlockPath path);
+        Blocks.Seek(slot, key, ref path);
+        Invariant.Holds(path.IsFound && path.Record.IsHead && CollectionHead.IsCompactIn(path.Record.Value), "edits lack their collection");
+        Span<byte> head = CompactEdit.Apply(path.Record.Value, edits, stackalloc byte[CompactFormat.MaxBytes]);
+        Set(ref path, key, revision, head, due, isHead: true);
+        return CollectionHead.Parse(head).Size;
     }
 
     /// <summary>Removes a key.</summary>

@@ -11,7 +11,7 @@ internal sealed class CacheWrites(RedisWorld redis) : IRedisWorkload
     private const int KnownKeys = 100;
     private const int Members = 12;
 
-    private static readonly string Items = string.Join(' ', Enumerable.Range(0, Members).Select(static i => $"{i}{new string('x', 100)}"));
+    private static readonly string Items = string.Join(' ', Enumerable.Range(0, Members).Select(static i => $"{i}{new string('x', 128)}"));
 
     private readonly Queue<string> written = new();
 

@@ -55,11 +55,15 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
         "MOVE s 1", "COPY s w DB 2", "EVAL swap 1 s s n", "EVALSHA fail 1 s n", "EVAL_RO read 1 k k", "EVALSHA_RO read 1 s k",
     ];
 
+    /// <summary>A member that no compact collection holds.</summary>
+    public static readonly string LongMember = new('m', Store.Items.CompactFormat.MaxPartBytes + 1);
+
     // These give a key items of its own: more than go together with their head, but few enough for the slow moves of a world.
     private static readonly string[] Growths =
     [
-        "EVAL grow-hash 1 h", "EVAL grow-list 1 l", "SADD t f0 f1 f2 n n n n n n n n", "ZADD z n f0 n f1 n f2 n n n n n n",
-        "EVAL grow-stream 1 x", "SETRANGE w 3070 v", "SETBIT w 160000 1",
+        "EVAL grow-hash 1 h", "EVAL grow-list 1 l", $"SADD t f0 f1 f2 n n n n n n n {LongMember}",
+        $"ZADD z n f0 n f1 n f2 n n n n n {LongMember}", "EVAL grow-stream 1 x", "SETRANGE w 3070 v", "SETBIT w 160000 1",
+        "EVAL grow-compact-hash 1 h",
     ];
 
     private readonly Stack<string> deck = []; // so that even a short world meets every command

@@ -8,7 +8,9 @@ namespace Gache.Simulation.Redis;
 /// <param name="losses">The only faults of the world, or null. With these alone a key must be gone soon after its date.</param>
 internal sealed class ExpiringKeys(RedisWorld redis, SeededRandom random, LeaderLosses? losses) : IRedisWorkload
 {
-    private const string Members = "0 1 2 3 4 5 6 7 8 9"; // more than go together with their head
+    /// <summary>They are more than go together with their head.</summary>
+    private static readonly string Members = $"0 1 2 3 4 5 6 7 8 {CommandSamples.LongMember}";
+
     private const int MostKeys = 4;
     private const int MostPolls = 4;
     private const int RoundingMilliseconds = 2;

@@ -25,6 +25,10 @@ internal static class SampleScripts
             redis.call('HSET', KEYS[1], 'long', string.rep('x', 2950))
             return redis.call('HDEL', KEYS[1], 'long')
             """),
+        ["grow-compact-hash"] = Compile("""
+            for i = 0, 39 do redis.call('HSET', KEYS[1], 'f' .. i, string.rep('x', 100)) end
+            for i = 4, 39 do redis.call('HDEL', KEYS[1], 'f' .. i) end
+            """),
         ["grow-list"] = Compile("""
             local items = {}
             for i = 1, 129 do items[i] = 'f' .. i % 4 end

@@ -174,7 +174,7 @@ public sealed class ExpiringFieldsTests : IDisposable
         MoveDriver.Apply(store, EffectsEntry.EncodeEmpty(now));
         if (!store.TryGet(Key, out ValueRef value)) return 0;
         CollectionHead head = value.Head!.Value;
-        int count = new PackedValue(store.Pack(Number, head, 1 << 20)).Count / 2;
+        int count = new PackedValue(store.Pack(Number, value, 1 << 20)).Count / 2;
         Assert.NotEqual(0, count);
         Assert.Equal(count, store.SizeOf(Number, head).Count);
         Assert.Equal(count, Reader(store).Open(Key, ValueKind.Hash)!.LiveCount);

@@ -12,8 +12,6 @@ namespace Gache.Cli.Transfer.Servers;
 /// <param name="target">gache.</param>
 internal sealed class SourceSurvey(RespSession source, RespSession target)
 {
-    /// <summary>About what the store needs beside the bytes of a key or an item.</summary>
-    private const int RecordBytes = 24;
     private const long Mebibyte = 1 << 20;
 
     /// <summary>Only other servers send these.</summary>
@@ -50,15 +48,17 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
     /// <summary>Returns the key with items that are measured when they are read.</summary>
     public SourceKey Measure(SourceKey key)
     {
-        storeBytes += (key.Name.Length + RecordBytes) * (key.ExpiresAt is null ? 1 : 2);
+        var size = new StoredSize(key);
+        storeBytes += size.Bytes;
         long stringBytes = 0;
         return key with { Items = key.Items.Select(Count) };
 
         KeyItem Count(KeyItem item)
         {
             long bytes = item.Values.Sum(static value => (long)value.Length);
-            int records = key.Type == KeyType.SortedSet || item.ExpiresAt is not null ? 2 : 1;
-            storeBytes += key.Type == KeyType.String ? bytes : records * (bytes + RecordBytes);
+            long before = size.Bytes;
+            size.Add(item);
+            storeBytes += size.Bytes - before;
             largestValueBytes = Math.Max(largestValueBytes, key.Type == KeyType.String ? stringBytes += bytes : bytes);
             return item;
         }

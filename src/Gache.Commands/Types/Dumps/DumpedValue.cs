@@ -90,11 +90,11 @@ public static class DumpedValue
 
     private static RdbMember MemberOf(Item item) => new(new ScoredMember(item).Name.ToArray(), new ScoredMember(item).Score);
 
-    private static RdbEntry EntryOf(Item item) => new(StreamIds.AtEndOf(item.Key), StoredStream.Unpack(item.Value));
-
     private static IEnumerable<RdbItem> ItemsOf(StoredStream stream)
     {
         Collection items = stream.Items;
+        byte[] shared = stream.SharedFields.ToArray();
+        RdbEntry EntryOf(Item item) => new(StreamEntry.IdOf(item.Key), StoredStream.Unpack(new StreamEntry(item.Value, shared)));
         foreach (RdbEntry entry in Read(items, items.Items - stream.Length, stream.Length, EntryOf)) yield return entry;
         yield return new RdbCounters(stream.State.LastId, stream.State.Added, stream.State.MaxDeletedId);
         foreach (ConsumerGroup group in Read(items, ConsumerGroup.AllOf(stream), item => ConsumerGroup.Of(stream, item)))

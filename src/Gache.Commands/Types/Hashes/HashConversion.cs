@@ -23,6 +23,17 @@ internal static class HashConversion
     public static Collection? Convert(CommandContext context, ReadOnlyMemory<byte> key, PackedValue hash)
     {
         if (context.Keys.Create(key, ValueKind.Hash, Expiry.Keep) is not { } items) return null;
+        if (items.PreferCompact(hash.Count / 2) is not null)
+        {
+            while (!hash.IsAtEnd && !context.Keys.IsRefused)
+            {
+                ReadOnlySpan<byte> field = hash.Next(), value = hash.Next();
+                if (!HashItems.TryGet(items, field, out _)) HashItems.Set(items, field, value);
+            }
+
+            return items;
+        }
+
         int[] positions = PackedHash.PositionsOf(hash);
         HashItems.SetNextNumber(items, (ulong)positions.Length);
 

@@ -7,7 +7,10 @@ using Gache.Store.Items;
 namespace Gache.Commands.Types.Hashes;
 
 /// <summary>The large form of a hash: one <see cref="HashItem"/> for each field.</summary>
-/// <remarks>The head's state is the number that the next new field gets (8 bytes, little-endian).</remarks>
+/// <remarks>
+/// The head's state is the number that the next new field gets (8 bytes, little-endian).
+/// A compact hash needs no numbers, because it has its fields in the order in which they were added.
+/// </remarks>
 internal static class HashItems
 {
     /// <summary>The work for each field beside the sort. It is counted first, so that a large hash leaves the step at once.</summary>
@@ -20,11 +23,18 @@ internal static class HashItems
     private static ByteWriter? draft;
 
     /// <summary>Reads an item as a field.</summary>
-    public static HashItem Read(Item item) => new(item.Key, item.Value);
+    public static HashItem Read(Item item) => new(item);
 
     /// <summary>Finds the value of a field.</summary>
     public static bool TryGet(Collection hash, scoped ReadOnlySpan<byte> field, out ReadOnlySpan<byte> value)
     {
+        if (hash.Compact is { } compact)
+        {
+            int rank = hash.FindCompact(field);
+            value = rank < 0 ? default : compact.ValueAt(rank);
+            return rank >= 0;
+        }
+
         Span<byte> key = KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]);
         bool exists = hash.TryGet(key, out ReadOnlySpan<byte> stored);
         value = exists ? stored[^new HashItem(key, stored).Value.Length..] : default;
@@ -34,6 +44,18 @@ internal static class HashItems
     /// <summary>Sets a field. Returns true if it is new; if not, it keeps its place in the order.</summary>
     public static bool Set(Collection hash, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value, bool keepsExpiry = false)
     {
+        if (hash.Compact is { } compact)
+        {
+            int rank = hash.FindCompact(field);
+            if (compact.HasSpaceFor(field, value, isNew: rank < 0))
+            {
+                if (hash.PutCompact(rank < 0 ? compact.Count : rank, replaces: rank >= 0, field, value)) hash.Count = compact.Count;
+                return rank < 0;
+            }
+
+            Expand(hash);
+        }
+
         Span<byte> key = KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]);
         bool exists = hash.TryGet(key, out ReadOnlySpan<byte> old);
         ulong number = exists ? new HashItem(key, old).Number : NextNumberOf(hash);
@@ -41,16 +63,22 @@ internal static class HashItems
         Expiry? expiry = keepsExpiry && hash.MayExpire ? hash.ExpiryOf(key) : null;
         Put(hash, key, number, field, value);
         if (expiry is { Kind: not ExpiryKind.Never } kept) hash.SetExpiry(key, kept);
+        if (hash.TryBeginAgainCompact() is { } expanded) AddByAge(hash, expanded);
         return !exists;
     }
 
     /// <summary>Returns the expiry of a field; null if there is no such field.</summary>
     public static Expiry? ExpiryOf(Collection hash, ReadOnlySpan<byte> field) =>
-        hash.ExpiryOf(KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]));
+        hash.Compact is null ? hash.ExpiryOf(KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]))
+        : hash.FindCompact(field) >= 0 ? Expiry.Never
+        : null;
 
     /// <summary>Sets the expiry of a field that exists: a time in the future, or never. It needs feature level 4.</summary>
-    public static void SetExpiry(Collection hash, ReadOnlySpan<byte> field, Expiry expiry) =>
+    public static void SetExpiry(Collection hash, ReadOnlySpan<byte> field, Expiry expiry)
+    {
+        if (hash.Compact is not null) Expand(hash);
         hash.SetExpiry(KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]), expiry);
+    }
 
     /// <summary>Turns ranks among the fields that have not expired into ranks among all items.</summary>
     public static void SkipExpired(CommandContext context, Collection hash, long[] ranks)
@@ -86,18 +114,20 @@ internal static class HashItems
     /// <summary>Removes a field. Returns true if the hash had it.</summary>
     public static bool Remove(Collection hash, ReadOnlySpan<byte> field)
     {
-        if (!hash.Remove(KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]))) return false;
-        hash.Count--;
-        return true;
+        bool isRemoved = hash.Compact is not null
+            ? hash.RemoveCompact(field)
+            : hash.Remove(KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]));
+        if (isRemoved) hash.Count--;
+        return isRemoved;
     }
 
     /// <summary>Returns the ranks of all fields, the oldest first. There are none if the command is refused.</summary>
     public static long[] RanksByAge(CommandContext context, Collection hash)
     {
         context.Keys.Spend(hash.Items * WorkOfField);
-        if (hash.Exists && hash.LiveCount == hash.Items && NextNumberOf(hash) == (ulong)hash.Items)
+        if (hash.Compact is not null || (hash.Exists && hash.LiveCount == hash.Items && NextNumberOf(hash) == (ulong)hash.Items))
         {
-            long[] placed = context.Stored.NewArray<long>(hash.Items); // no field was removed, so each number is the field's place
+            long[] placed = context.Stored.NewArray<long>(hash.Items); // no number is unused, so each is the field's place
             foreach (Item item in hash.Read()) placed[Read(item).Number] = item.Rank;
             return context.Keys.IsRefused ? [] : placed;
         }
@@ -109,6 +139,20 @@ internal static class HashItems
         long[] ranks = context.Stored.NewArray<long>(fields.Length);
         for (int i = 0; i < ranks.Length; i++) ranks[i] = fields[i].Index;
         return ranks;
+    }
+
+    private static void Expand(Collection hash)
+    {
+        CompactItems fields = hash.Expand();
+        SetNextNumber(hash, (ulong)fields.Count);
+        for (int i = 0; i < fields.Count; i++) Put(hash, (ulong)i, fields.NameAt(i), fields.ValueAt(i));
+    }
+
+    private static void AddByAge(Collection hash, Collection source)
+    {
+        List<(ulong Number, byte[] Field, byte[] Value)> fields = [];
+        foreach (Item item in source.Read()) fields.Add((Read(item).Number, Read(item).Field.ToArray(), Read(item).Value.ToArray()));
+        foreach ((_, byte[] field, byte[] value) in fields.OrderBy(static one => one.Number)) Set(hash, field, value);
     }
 
     private static void Put(Collection hash, ReadOnlySpan<byte> key, ulong number, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)

@@ -106,7 +106,7 @@ internal static class SetAlgebra
         foreach (Item item in sets[0].Read())
         {
             int next = 1;
-            while (next < sets.Length && sets[next].TryGet(item.Key, out _)) next++;
+            while (next < sets.Length && SetItems.Contains(sets[next], item)) next++;
             if (next < sets.Length) continue;
             members?.Add(SetItems.MemberOf(item));
             if (++count == most) break;
@@ -131,13 +131,13 @@ internal static class SetAlgebra
         Collection[] larger = [.. sets.Skip(1).Where(set => set.Count >= first.Count)];
         var removed = new DistinctValues(context.Stored);
         foreach (Collection set in sets.Where(set => set.Count < first.Count))
-            foreach (Item item in set.Read()) removed.Add(item.Key);
+            foreach (Item item in set.Read()) removed.Add(SetItems.WrittenOf(item));
 
         var members = new CopiedValues(context.Stored);
         foreach (Item item in first.Read())
         {
-            bool isRemoved = removed.TryFind(item.Key, out _);
-            for (int i = 0; i < larger.Length && !isRemoved; i++) isRemoved = larger[i].TryGet(item.Key, out _);
+            bool isRemoved = removed.TryFind(SetItems.WrittenOf(item), out _);
+            for (int i = 0; i < larger.Length && !isRemoved; i++) isRemoved = SetItems.Contains(larger[i], item);
             if (!isRemoved) members.Add(SetItems.MemberOf(item));
         }
 

@@ -3,31 +3,68 @@ using Gache.Store.Items;
 namespace Gache.Commands.Types.Sets;
 
 /// <summary>Reads and changes the members of a set.</summary>
-/// <remarks>A member is one item. Key: <see cref="ItemName.WriteScattered"/>. Value: <see cref="ItemName.RestOf"/>.</remarks>
+/// <remarks>
+/// A member is one item. Key: <see cref="ItemName.WriteScattered"/>. Value: <see cref="ItemName.RestOf"/>.
+/// A compact set has its members in the order in which they were added.
+/// </remarks>
 internal static class SetItems
 {
     /// <summary>Returns the member that an item stands for. Only a long one is copied.</summary>
-    public static ReadOnlySpan<byte> MemberOf(Item item) => ItemName.Join(item.Key[ItemName.ScatterBytes..], item.Value);
+    public static ReadOnlySpan<byte> MemberOf(Item item) =>
+        item.IsCompact ? item.Key : ItemName.Join(item.Key[ItemName.ScatterBytes..], item.Value);
 
     /// <summary>Returns true if a set has a member.</summary>
-    public static bool Contains(Collection set, ReadOnlySpan<byte> member) =>
-        set.TryGet(KeyOf(member, stackalloc byte[ItemName.MaxScatteredBytes]), out _);
+    public static bool Contains(Collection set, ReadOnlySpan<byte> member) => set.Compact is not null
+        ? set.FindCompact(member) >= 0
+        : set.TryGet(KeyOf(member, stackalloc byte[ItemName.MaxScatteredBytes]), out _);
+
+    /// <summary>Returns true if a set has the member that an item of another set stands for. It hashes no long member again.</summary>
+    public static bool Contains(Collection set, Item item) => item.IsCompact ? Contains(set, item.Key)
+        : set.Compact is null ? set.TryGet(item.Key, out _)
+        : Contains(set, WrittenOf(item));
+
+    /// <summary>Returns bytes that tell the member of an item from all others, in either form. They are short.</summary>
+    public static ReadOnlySpan<byte> WrittenOf(Item item) => item.IsCompact ? item.Key : item.Key[ItemName.ScatterBytes..];
 
     /// <summary>Adds a member. Returns true if it is new; if not, nothing has changed.</summary>
     public static bool Add(Collection set, ReadOnlySpan<byte> member)
     {
-        Span<byte> key = KeyOf(member, stackalloc byte[ItemName.MaxScatteredBytes]);
-        if (set.TryGet(key, out _) || !set.Put(key, ItemName.RestOf(member))) return false;
-        set.Count++;
+        if (set.PreferCompact() is { } compact)
+        {
+            if (set.FindCompact(member) >= 0) return false;
+            if (compact.HasSpaceFor(member, default, isNew: true))
+                return CountAdded(set, set.PutCompact(compact.Count, replaces: false, member));
+
+            set.Expand();
+            for (int i = 0; i < compact.Count; i++) AddItem(set, compact.NameAt(i));
+        }
+
+        if (!AddItem(set, member)) return false;
+        if (set.TryBeginAgainCompact() is not { } old) return true;
+        foreach (Item item in old.Read()) Add(set, MemberOf(item).ToArray());
         return true;
     }
 
     /// <summary>Removes a member. Returns true if the set had it.</summary>
     public static bool Remove(Collection set, ReadOnlySpan<byte> member)
     {
-        if (!set.Remove(KeyOf(member, stackalloc byte[ItemName.MaxScatteredBytes]))) return false;
-        set.Count--;
-        return true;
+        bool isRemoved = set.Compact is not null
+            ? set.RemoveCompact(member)
+            : set.Remove(KeyOf(member, stackalloc byte[ItemName.MaxScatteredBytes]));
+        if (isRemoved) set.Count--;
+        return isRemoved;
+    }
+
+    private static bool AddItem(Collection set, ReadOnlySpan<byte> member)
+    {
+        Span<byte> key = KeyOf(member, stackalloc byte[ItemName.MaxScatteredBytes]);
+        return CountAdded(set, !set.TryGet(key, out _) && set.Put(key, ItemName.RestOf(member)));
+    }
+
+    private static bool CountAdded(Collection set, bool isAdded)
+    {
+        if (isAdded) set.Count++;
+        return isAdded;
     }
 
     private static Span<byte> KeyOf(ReadOnlySpan<byte> member, Span<byte> buffer) => buffer[..ItemName.WriteScattered(member, buffer)];

@@ -36,7 +36,7 @@ internal static class RangeRemoval
 
         if ((set.Items.LeavesFew(2 * count) && TryCopyRest(keys, range)) || !set.MayChange(count)) return;
         if (count > BatchMembers && count * MembersPerSearch >= set.Count) RemoveInOnePass(range);
-        else RemoveEach(keys, range);
+        else if (set.Items.Compact is null) RemoveEach(keys, range);
         if (keys.IsRefused) return;
         set.Items.RemoveRange(first, count);
         set.Items.Count -= count;

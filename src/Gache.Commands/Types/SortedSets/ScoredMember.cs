@@ -4,22 +4,23 @@ using Gache.Store.Items;
 namespace Gache.Commands.Types.SortedSets;
 
 /// <summary>A member of a sorted set with its score. Its bytes are valid as long as those of its item.</summary>
-/// <param name="item">An item of the first range (see <see cref="SortedSetItems"/>).</param>
+/// <param name="item">A compact item, or one of the first range (see <see cref="SortedSetItems"/>).</param>
 internal readonly ref struct ScoredMember(Item item)
 {
-    private readonly ReadOnlySpan<byte> key = item.Key;
+    private readonly Item item = item;
 
     /// <summary>The part of the name that no key holds.</summary>
-    public ReadOnlySpan<byte> Rest { get; } = item.Value;
+    public ReadOnlySpan<byte> Rest => item.IsCompact ? default : item.Value;
 
     /// <summary>The part of the name that the keys hold.</summary>
-    public ReadOnlySpan<byte> Written => key[SortedSetItems.NameInOrderKey..];
+    public ReadOnlySpan<byte> Written => item.IsCompact ? item.Key : item.Key[SortedSetItems.NameInOrderKey..];
 
     /// <summary>The whole name. A long one is copied.</summary>
     public ReadOnlySpan<byte> Name => ItemName.Join(Written, Rest);
 
     /// <summary>The score.</summary>
-    public double Score => Scores.FromOrdered(BinaryPrimitives.ReadUInt64BigEndian(key[1..]));
+    public double Score =>
+        item.IsCompact ? Scores.Unpack(item.Value) : Scores.FromOrdered(BinaryPrimitives.ReadUInt64BigEndian(item.Key[1..]));
 }
 
 /// <summary>Lists members of a sorted set in their order, for <c>foreach</c>.</summary>

@@ -13,6 +13,7 @@ namespace Gache.Commands.Types.SortedSets;
 /// <item>Key: 0, <see cref="Scores.ToOrdered"/> (big-endian), <see cref="ItemName.Write"/>. Value: <see cref="ItemName.RestOf"/>.</item>
 /// <item>Key: 1, <see cref="ItemName.WriteScattered"/>. Value: <see cref="Scores.Pack"/>.</item>
 /// </list>
+/// A compact set has one item for each member, in the order of the set. Its value is <see cref="Scores.Pack"/>.
 /// </remarks>
 /// <param name="keys">Counts the work.</param>
 /// <param name="items">The collection.</param>
@@ -59,6 +60,7 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     {
         Collection? created = context.Keys.Create(key, ValueKind.SortedSet, Expiry.Never);
         set = new SortedSetItems(context.Keys, created!);
+        created?.PreferCompact(members);
         return created is not null && set.MayChange(members);
     }
 
@@ -88,16 +90,24 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     public MemberPlace Find(ReadOnlySpan<byte> name, Span<byte> buffer)
     {
         ReadOnlySpan<byte> key = MemberKey(name, buffer);
+        if (items.Compact is { } compact)
+        {
+            int rank = items.FindCompact(name);
+            return new MemberPlace(key, ItemName.RestOf(name), rank < 0 ? null : Scores.Unpack(compact.ValueAt(rank))) { Rank = rank };
+        }
+
         return new MemberPlace(key, ItemName.RestOf(name), items.TryGet(key, out ReadOnlySpan<byte> value) ? Scores.Unpack(value) : null);
     }
 
     /// <summary>Returns the rank of a member that exists.</summary>
     [SkipLocalsInit]
-    public long RankOf(in MemberPlace member) => items.RankOf(OrderKey(member.Score!.Value, member.Written, stackalloc byte[KeyBytes]));
+    public long RankOf(in MemberPlace member) =>
+        items.Compact is null ? items.RankOf(OrderKey(member.Score!.Value, member.Written, stackalloc byte[KeyBytes])) : member.Rank;
 
     /// <summary>Counts the members with a lower score, and perhaps those with the same.</summary>
     public long CountBelow(double score, bool orEqual)
     {
+        if (items.Compact is { } compact) return CountCompactBelow(compact, Scores.ToOrdered(score) + (orEqual ? 1UL : 0), default);
         Span<byte> key = stackalloc byte[NameInOrderKey];
         key[0] = OrderRange;
         BinaryPrimitives.WriteUInt64BigEndian(key[1..], Scores.ToOrdered(score) + (orEqual ? 1UL : 0));
@@ -133,11 +143,16 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     [SkipLocalsInit]
     public void Put(in MemberPlace member, double score)
     {
+        if (items.PreferCompact() is { } compact)
+        {
+            if (TryPutCompact(compact, member, score)) return;
+            Expand();
+        }
+
+        PutItems(member, score);
+        if (items.TryBeginAgainCompact() is not { } old) return;
         Span<byte> buffer = stackalloc byte[KeyBytes];
-        items.Put(OrderKey(score, member.Written, buffer), member.Rest); // first, because the rest may be in the store
-        items.Put(member.Key, Scores.Pack(score, stackalloc byte[sizeof(double)]));
-        if (member.Score is { } old) items.Remove(OrderKey(old, member.Written, buffer));
-        else items.Count++;
+        foreach (ScoredMember one in new SortedSetItems(keys, old).Read()) Put(Find(one.Name, buffer), one.Score);
     }
 
     /// <summary>Removes a member. Returns true if the set had it.</summary>
@@ -146,8 +161,13 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     {
         MemberPlace member = Find(name, stackalloc byte[KeyBytes]);
         if (member.Score is not { } score) return false;
-        items.Remove(OrderKey(score, member.Written, stackalloc byte[KeyBytes]));
-        items.Remove(member.Key);
+        if (items.Compact is null)
+        {
+            items.Remove(OrderKey(score, member.Written, stackalloc byte[KeyBytes]));
+            items.Remove(member.Key);
+        }
+        else items.RemoveRange(member.Rank, 1);
+
         items.Count--;
         return true;
     }
@@ -183,6 +203,50 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         return buffer[..(1 + ItemName.Scatter(member.Written, member.Rest, buffer[1..]))];
     }
 
+    /// <summary>Counts the compact members before a result of <see cref="Scores.ToOrdered"/> and a name.</summary>
+    private static int CountCompactBelow(CompactItems compact, ulong ordered, scoped ReadOnlySpan<byte> name)
+    {
+        (int low, int high) = (0, compact.Count);
+        while (low < high)
+        {
+            int middle = (low + high) / 2;
+            ulong other = Scores.ToOrdered(Scores.Unpack(compact.ValueAt(middle)));
+            bool isBelow = other == ordered ? compact.NameAt(middle).SequenceCompareTo(name) < 0 : other < ordered;
+            (low, high) = isBelow ? (middle + 1, high) : (low, middle);
+        }
+
+        return low;
+    }
+
+    /// <summary>Returns false, and changes nothing, if the member does not fit.</summary>
+    private bool TryPutCompact(CompactItems compact, in MemberPlace member, double score)
+    {
+        ReadOnlySpan<byte> packed = Scores.Pack(score, stackalloc byte[sizeof(double)]);
+        if (!compact.HasSpaceFor(member.Written, packed, isNew: member.Score is null)) return false;
+        if (member.Score is not null) items.RemoveRange(member.Rank, 1);
+        int rank = CountCompactBelow(compact, Scores.ToOrdered(score), member.Written);
+        if (items.PutCompact(rank, replaces: false, member.Written, packed)) items.Count = compact.Count;
+        return true;
+    }
+
+    [SkipLocalsInit]
+    private void PutItems(in MemberPlace member, double score)
+    {
+        Span<byte> buffer = stackalloc byte[KeyBytes];
+        items.Put(OrderKey(score, member.Written, buffer), member.Rest); // first, because the rest may be in the store
+        items.Put(member.Key, Scores.Pack(score, stackalloc byte[sizeof(double)]));
+        if (member.Score is { } old) items.Remove(OrderKey(old, member.Written, buffer));
+        else items.Count++;
+    }
+
+    private void Expand()
+    {
+        CompactItems members = items.Expand();
+        Span<byte> buffer = stackalloc byte[KeyBytes];
+        for (int i = 0; i < members.Count; i++)
+            PutItems(new MemberPlace(MemberKey(members.NameAt(i), buffer), default, null), Scores.Unpack(members.ValueAt(i)));
+    }
+
     /// <summary>Counts by the keys alone, which is exact for a name of up to <see cref="ItemName.KeptBytes"/> bytes.</summary>
     [SkipLocalsInit]
     private long CountKeysBelow(ReadOnlySpan<byte> name, bool orEqual)
@@ -192,7 +256,7 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         bound[length] = 0; // gives the next higher name
         bound = bound[..(orEqual ? length + 1 : length)];
         double score = At(0).Score;
-        if (score == At(Count - 1).Score) return items.RankOf(OrderKey(score, bound, stackalloc byte[KeyBytes]));
+        if (items.Compact is null && score == At(Count - 1).Score) return items.RankOf(OrderKey(score, bound, stackalloc byte[KeyBytes]));
 
         (long low, long high) = (0, Count);
         while (low < high)
@@ -225,6 +289,9 @@ internal readonly ref struct MemberPlace(ReadOnlySpan<byte> key, ReadOnlySpan<by
 
     /// <summary>Its score; null if the set does not have it.</summary>
     public double? Score => score;
+
+    /// <summary>Its rank, if the set is compact and has it.</summary>
+    public int Rank { get; init; }
 
     /// <summary>The part of its name that the keys hold.</summary>
     public ReadOnlySpan<byte> Written => Key[SortedSetItems.NameInMemberKey..];

@@ -12,13 +12,20 @@ internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
 {
     private readonly CopiedValues memberKeys = new(keys.Stored);
     private readonly ChunkedList<double> scores = new();
+    private readonly bool isSmall = target.Items.Compact is not null; // then each member is put as by ZADD
 
     /// <summary>Adds the next member.</summary>
     [SkipLocalsInit]
     public void Add(ReadOnlySpan<byte> name, double score)
     {
-        Span<byte> key = target.MemberKey(name, stackalloc byte[SortedSetItems.KeyBytes]);
         Span<byte> buffer = stackalloc byte[SortedSetItems.KeyBytes];
+        if (isSmall)
+        {
+            target.Put(target.Find(name, buffer), score);
+            return;
+        }
+
+        Span<byte> key = target.MemberKey(name, stackalloc byte[SortedSetItems.KeyBytes]);
         target.Items.Put(SortedSetItems.OrderKey(score, key[SortedSetItems.NameInMemberKey..], buffer), ItemName.RestOf(name));
         Note(key, score);
     }
@@ -26,6 +33,12 @@ internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
     /// <summary>Adds the next members from another set.</summary>
     public void Add(MemberRange range)
     {
+        if (isSmall)
+        {
+            foreach (ScoredMember member in range.Read(isBackwards: false)) Add(member.Name, member.Score);
+            return;
+        }
+
         Span<byte> buffer = stackalloc byte[SortedSetItems.KeyBytes];
         foreach (ScoredMember member in range.Read(isBackwards: false)) Note(SortedSetItems.MemberKey(member, buffer), member.Score);
         target.Items.PutAll(range.Set.Items, range.First, range.Count);
@@ -34,6 +47,7 @@ internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
     /// <summary>Stores the items of the second range, and the count.</summary>
     public void Finish()
     {
+        if (isSmall) return;
         Span<byte> buffer = stackalloc byte[sizeof(double)];
         Weighed[] order = MergeSort.Sort(keys.Stored, scores.Count, i => BinaryPrimitives.ReadUInt32BigEndian(memberKeys[i][1..]));
         for (int i = 0; i < order.Length && !keys.IsRefused; i++)

@@ -1,5 +1,3 @@
-using Gache.Primitives;
-
 namespace Gache.Commands.Types.Streams;
 
 /// <summary>Ends a delivery before gache would refuse it. A worker would repeat the refused command for ever.</summary>
@@ -18,10 +16,10 @@ internal struct DeliveryBudget(ReplyBuffer reply)
     private long bytes = Math.Min(MaxBytes, reply.Capacity * 3L / 4);
     private int entries = MaxEntries;
 
-    /// <summary>Counts an entry in its stored form. Returns false if no further one may follow.</summary>
-    public bool Take(ReadOnlySpan<byte> packed)
+    /// <summary>Counts an entry. Returns false if no further one may follow.</summary>
+    public bool Take(StreamEntry entry)
     {
-        bytes -= BytesOfEntry + packed.Length + (BytesOfField * (long)new ByteReader(packed).ReadVarUInt64());
+        bytes -= BytesOfEntry + entry.Bytes + (BytesOfField * (long)entry.Count);
         return --entries > 0 && bytes > 0;
     }
 }

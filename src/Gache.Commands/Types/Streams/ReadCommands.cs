@@ -177,10 +177,11 @@ internal static class ReadCommands
     {
         List<UInt128> ids = [];
         if (entries.Count <= 0) return ids;
+        ReadOnlySpan<byte> shared = stream.SharedFields;
         foreach (Item entry in stream.Read(entries.First, entries.Count))
         {
-            ids.Add(StreamIds.AtEndOf(entry.Key));
-            if (!budget.Take(entry.Value)) break;
+            ids.Add(StreamEntry.IdOf(entry.Key));
+            if (!budget.Take(new StreamEntry(entry.Value, shared))) break;
         }
 
         return ids;
@@ -231,7 +232,7 @@ internal static class ReadCommands
         for (int i = 0; i < ids.Count && !stream.Keys.IsRefused; i++)
         {
             bool exists = stream.TryGet(ids[i], out ReadOnlySpan<byte> packed);
-            if (!budget.Take(packed)) ids.RemoveRange(i + 1, ids.Count - i - 1);
+            if (!budget.Take(new StreamEntry(packed, stream.SharedFields))) ids.RemoveRange(i + 1, ids.Count - i - 1);
             if (exists && group.FindPending(ids[i]) is { } old)
                 group.PutPending(old with { DeliveredAt = (long)stream.Keys.Date, Deliveries = old.Deliveries + 1 }, old);
         }

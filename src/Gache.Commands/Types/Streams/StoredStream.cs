@@ -9,9 +9,9 @@ namespace Gache.Commands.Types.Streams;
 /// <remarks>
 /// Format. Ids are big-endian in keys, and little-endian in the head. That holds a <see cref="StreamState"/>. The items are:
 /// <list type="bullet">
-/// <item>The empty key, with no value. It keeps an empty stream alive.</item>
+/// <item>The empty key. It keeps an empty stream alive. From feature level 5 on, its value is the <see cref="SharedFields"/>.</item>
 /// <item>Keys that begin with 1 or 2: see <see cref="ConsumerGroup"/>.</item>
-/// <item>3 and an id: an entry. Its value is the number of fields and values, then each with its length. These are varints.</item>
+/// <item>All later keys: see <see cref="StreamEntry"/>.</item>
 /// </list>
 /// Entries come last, so a new one is appended, and their ranks follow from the count.
 /// </remarks>
@@ -19,11 +19,14 @@ namespace Gache.Commands.Types.Streams;
 /// <param name="Keys">Counts the work.</param>
 internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys)
 {
-    private const byte EntryTag = 3;
-    private const int EntryKeyBytes = 1 + StreamIds.Bytes;
+    /// <summary>A longer entry gains too little by shared fields to be copied for them.</summary>
+    private const int MaxSharingBytes = 4_096;
 
     /// <summary>The work of passing one field or value (see <see cref="DatabaseKeys.Spend"/>).</summary>
     private const int WorkOfField = 64;
+
+    [ThreadStatic]
+    private static (ByteWriter Fields, ByteWriter Value)? halves;
 
     /// <summary>True if the key exists.</summary>
     public bool Exists => Items.Exists;
@@ -37,6 +40,9 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
         get => StreamState.Parse(Items.State);
         set => Items.State = value.Write(stackalloc byte[StreamState.Bytes]);
     }
+
+    /// <summary>The fields that entries with a short value have. They are empty if there are none.</summary>
+    public ReadOnlySpan<byte> SharedFields => State.FirstShortId != 0 && Items.TryGet([], out ReadOnlySpan<byte> fields) ? fields : default;
 
     private long FirstRank => Items.Items - Items.Count;
 
@@ -62,11 +68,10 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
     }
 
     /// <summary>Returns copies of the fields and values of an entry.</summary>
-    public static byte[][] Unpack(ReadOnlySpan<byte> packed)
+    public static byte[][] Unpack(StreamEntry entry)
     {
-        var reader = new ByteReader(packed);
-        byte[][] fields = new byte[reader.ReadVarUInt64()][];
-        for (int i = 0; i < fields.Length; i++) fields[i] = reader.ReadBytes((int)reader.ReadVarUInt64()).ToArray();
+        byte[][] fields = new byte[entry.Count][];
+        for (int i = 0; i < fields.Length; i++) fields[i] = entry.Next().ToArray();
         return fields;
     }
 
@@ -76,36 +81,33 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
         if (!Exists) Items.Put([], []);
     }
 
-    /// <summary>Returns the value of an entry whose fields and values are the arguments from an index on.</summary>
+    /// <summary>Returns the long value of an entry whose fields and values are the arguments from an index on.</summary>
     /// <remarks>It is in the buffer of <see cref="CommandContext.BeginValue"/>.</remarks>
     public ReadOnlySpan<byte> Pack(in RespArgs args, int from)
     {
         Keys.Spend(args.Length + ((long)args.Count * WorkOfField));
         ByteWriter value = CommandContext.BeginValue();
         value.WriteVarUInt64((ulong)(args.Count - from));
-        for (int i = from; i < args.Count && !Keys.IsRefused; i++)
-        {
-            value.WriteVarUInt64((ulong)args.Span(i).Length);
-            value.WriteBytes(args.Span(i));
-        }
-
+        for (int i = from; i < args.Count && !Keys.IsRefused; i++) StreamEntry.WriteText(value, args.Span(i));
         return value.Written;
     }
 
     /// <summary>Adds an entry. Its id must be above the last one.</summary>
     public void Append(UInt128 id, ReadOnlySpan<byte> packed)
     {
+        if (Keys.IsRefused) return; // the value may be incomplete
         Create();
-        Items.Put(KeyOf(id, stackalloc byte[EntryKeyBytes]), packed);
-        Items.Count++;
-        StreamState state = State;
+        (StreamState state, bool mayBeShort) = (State, Keys.Stored.TakesCompactItems);
+        if (mayBeShort && state.FirstShortId == 0) state = state with { FirstShortId = id };
         State = state with { LastId = id, Added = state.Added + 1 };
+        Items.Put(KeyOf(id, stackalloc byte[StreamEntry.KeyBytes]), mayBeShort ? Shorten(packed) : packed);
+        Items.Count++;
     }
 
     /// <summary>Removes an entry. Returns true if it existed.</summary>
     public bool Remove(UInt128 id)
     {
-        if (!Items.Remove(KeyOf(id, stackalloc byte[EntryKeyBytes]))) return false;
+        if (!Items.Remove(KeyOf(id, stackalloc byte[StreamEntry.KeyBytes]))) return false;
         Items.Count--;
         if (id > State.MaxDeletedId) State = State with { MaxDeletedId = id };
         return true;
@@ -123,12 +125,13 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
     public bool Has(UInt128 id) => TryGet(id, out _);
 
     /// <summary>Finds the stored form of an entry.</summary>
-    public bool TryGet(UInt128 id, out ReadOnlySpan<byte> packed) => Items.TryGet(KeyOf(id, stackalloc byte[EntryKeyBytes]), out packed);
+    public bool TryGet(UInt128 id, out ReadOnlySpan<byte> packed) =>
+        Items.TryGet(KeyOf(id, stackalloc byte[StreamEntry.KeyBytes]), out packed);
 
     /// <summary>Returns the number of entries whose ids are less than this one.</summary>
     public long CountBefore(UInt128 id) => id == 0 ? 0
         : id > State.LastId ? Length
-        : Items.RankOf(KeyOf(id, stackalloc byte[EntryKeyBytes])) - FirstRank;
+        : Items.RankOf(KeyOf(id, stackalloc byte[StreamEntry.KeyBytes])) - FirstRank;
 
     /// <summary>Returns the number of entries up to this id.</summary>
     public long CountThrough(UInt128 id) => id == UInt128.MaxValue ? Length : CountBefore(id + 1);
@@ -137,7 +140,7 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
     public UInt128 IdAt(long index)
     {
         ItemReader entry = Read(index, 1);
-        return index >= 0 && entry.MoveNext() ? StreamIds.AtEndOf(entry.Current.Key) : 0;
+        return index >= 0 && entry.MoveNext() ? StreamEntry.IdOf(entry.Current.Key) : 0;
     }
 
     /// <summary>Lists entries from an index on.</summary>
@@ -147,42 +150,56 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
     public void WriteEntries(RespWriter reply, long index, long count, bool isBackwards = false)
     {
         reply.Array((int)Math.Min(count, int.MaxValue));
+        ReadOnlySpan<byte> shared = count > 0 ? SharedFields : default;
         foreach (Item entry in isBackwards ? Items.ReadBackwards(FirstRank + index, count) : Read(index, count))
-            Write(reply, StreamIds.AtEndOf(entry.Key), entry.Value);
+            Write(reply, StreamEntry.IdOf(entry.Key), entry.Value, shared);
     }
 
     /// <summary>Writes an array of the entries that have these ids.</summary>
     public void WriteEntries(RespWriter reply, List<UInt128> ids)
     {
         reply.Array(ids.Count);
-        for (int i = 0; i < ids.Count && !Keys.IsRefused; i++) WriteEntry(reply, ids[i]);
+        ReadOnlySpan<byte> shared = ids.Count > 0 ? SharedFields : default;
+        for (int i = 0; i < ids.Count && !Keys.IsRefused; i++) WriteEntry(reply, ids[i], shared);
     }
 
     /// <summary>Writes the entry that has this id. If it is missing, a null stands for its fields.</summary>
-    public void WriteEntry(RespWriter reply, UInt128 id)
+    public void WriteEntry(RespWriter reply, UInt128 id) => WriteEntry(reply, id, SharedFields);
+
+    private void WriteEntry(RespWriter reply, UInt128 id, ReadOnlySpan<byte> shared)
     {
         TryGet(id, out ReadOnlySpan<byte> packed);
         Keys.Spend(packed.Length);
-        Write(reply, id, packed);
+        Write(reply, id, packed, shared);
     }
 
-    private static Span<byte> KeyOf(UInt128 id, Span<byte> key)
+    private Span<byte> KeyOf(UInt128 id, Span<byte> buffer) =>
+        StreamEntry.KeyOf(id, isShort: State.FirstShortId is var first && first != 0 && id >= first, buffer);
+
+    /// <summary>Returns the short form of a long value if it has the shared fields. Those may change while no entry uses them.</summary>
+    private ReadOnlySpan<byte> Shorten(ReadOnlySpan<byte> packed)
     {
-        key[0] = EntryTag;
-        BinaryPrimitives.WriteUInt128BigEndian(key[1..], id);
-        return key;
+        if (packed.Length > MaxSharingBytes || packed is [0]) return packed;
+        (ByteWriter fields, ByteWriter value) = halves ??= (new(), new());
+        fields.Clear();
+        value.Clear();
+        StreamEntry.Split(packed, fields, value);
+        ReadOnlySpan<byte> shared = SharedFields;
+        if (fields.Written.SequenceEqual(shared)) return value.Written;
+        if (!shared.IsEmpty && Length > 0) return packed;
+        Items.Put([], fields.Written);
+        return value.Written;
     }
 
-    private void Write(RespWriter reply, UInt128 id, ReadOnlySpan<byte> packed)
+    private void Write(RespWriter reply, UInt128 id, ReadOnlySpan<byte> packed, ReadOnlySpan<byte> shared)
     {
-        var fields = new ByteReader(packed);
-        int count = (int)fields.ReadVarUInt64();
-        Keys.Spend((2L + count) * WorkOfField);
+        var entry = new StreamEntry(packed, shared);
+        Keys.Spend(((2L + entry.Count) * WorkOfField) + entry.Bytes - packed.Length);
         reply.Array(2);
         reply.Id(id);
         if (packed.IsEmpty) reply.NullArray();
-        else reply.Array(count);
-        for (; count > 0 && !Keys.IsRefused; count--) reply.Bulk(fields.ReadBytes((int)fields.ReadVarUInt64()));
+        else reply.Array(entry.Count);
+        for (int i = 0; i < entry.Count && !Keys.IsRefused; i++) reply.Bulk(entry.Next());
     }
 }
 
@@ -191,25 +208,27 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
 /// <param name="MaxDeletedId">The greatest id that <c>XDEL</c> has removed; 0 if there is none.</param>
 /// <param name="Added">The number of entries that were ever added.</param>
 /// <param name="LastNumber">The number of the newest group or consumer.</param>
-internal readonly record struct StreamState(UInt128 LastId, UInt128 MaxDeletedId, long Added, ulong LastNumber)
+/// <param name="FirstShortId">Entries from this id on have short keys. If it is 0, none has, and the head does not hold it.</param>
+internal readonly record struct StreamState(UInt128 LastId, UInt128 MaxDeletedId, long Added, ulong LastNumber, UInt128 FirstShortId)
 {
-    /// <summary>The length of the stored form.</summary>
-    public const int Bytes = 48;
+    /// <summary>The most bytes of the stored form.</summary>
+    public const int Bytes = 64;
 
     /// <summary>Reads the stored form. No bytes mean that all counters are 0.</summary>
     public static StreamState Parse(ReadOnlySpan<byte> stored)
     {
         var reader = new ByteReader(stored);
-        return new StreamState(reader.ReadUInt128(), reader.ReadUInt128(), (long)reader.ReadUInt64(), reader.ReadUInt64());
+        return new(reader.ReadUInt128(), reader.ReadUInt128(), (long)reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt128());
     }
 
-    /// <summary>Writes the stored form, and returns the buffer.</summary>
+    /// <summary>Writes the stored form, and returns the written part of the buffer.</summary>
     public Span<byte> Write(Span<byte> buffer)
     {
         BinaryPrimitives.WriteUInt128LittleEndian(buffer, LastId);
         BinaryPrimitives.WriteUInt128LittleEndian(buffer[16..], MaxDeletedId);
         BinaryPrimitives.WriteInt64LittleEndian(buffer[32..], Added);
         BinaryPrimitives.WriteUInt64LittleEndian(buffer[40..], LastNumber);
-        return buffer;
+        BinaryPrimitives.WriteUInt128LittleEndian(buffer[48..], FirstShortId);
+        return FirstShortId == 0 ? buffer[..48] : buffer;
     }
 }

@@ -1,0 +1,82 @@
+using System.Buffers.Text;
+using Gache.Cli.Transfer.Model;
+using Gache.Store;
+using Gache.Store.Items;
+
+namespace Gache.Cli.Transfer.Servers;
+
+/// <summary>Estimates the memory that one key will take in a shard of the latest feature level, while its items pass.</summary>
+/// <remarks>It adds up the size of each form, because only the last item decides which one the key gets.</remarks>
+internal sealed class StoredSize(SourceKey key)
+{
+    private const int HeadBytes = 41;
+    private const int StreamHeadBytes = 110;
+
+    /// <summary>The id of a collection in the key of an item.</summary>
+    private const int IdBytes = 2;
+
+    /// <summary>The usual length of a list's place.</summary>
+    private const int PlaceBytes = 4;
+
+    /// <summary>The usual length of a stream's id.</summary>
+    private const int EntryIdBytes = 9;
+
+    private long count;
+    private long packedBytes = PackedValue.HeadBytes;
+    private long compactBytes = CompactFormat.HeadBytes;
+    private long itemBytes = key.Type == KeyType.Stream ? StreamHeadBytes : HeadBytes;
+    private bool mayBeCompact = key.Type is KeyType.Set or KeyType.SortedSet or KeyType.Hash;
+    private bool mayBePacked = key.Type is KeyType.List or KeyType.Hash;
+    private byte[][]? firstEntry;
+
+    /// <summary>The bytes of the key with all items so far.</summary>
+    public long Bytes => KeyMemory.OfKey(key.Name.Length, ContentBytes, key.ExpiresAt is not null);
+
+    private long ContentBytes => key.Type == KeyType.String ? itemBytes - HeadBytes
+        : mayBePacked && count <= PackedValue.MaxSmallElements && packedBytes <= PackedValue.MaxSmallBytes ? packedBytes
+        : mayBeCompact && count <= MaxCompactItems && compactBytes <= CompactFormat.MaxBytes ? compactBytes
+        : itemBytes;
+
+    private int MaxCompactItems => CompactFormat.MaxItemsOf(key.Type == KeyType.SortedSet ? ValueKind.SortedSet : ValueKind.Set);
+
+    /// <summary>Counts the next item.</summary>
+    public void Add(KeyItem item)
+    {
+        (byte[][] values, int bytes) = (item.Values, item.Values.Sum(static value => value.Length));
+        count++;
+        packedBytes += bytes + (values.Length * PackedValue.ItemHeadBytes);
+        compactBytes += key.Type == KeyType.SortedSet
+            ? CompactFormat.BytesOf(values[0]) + 1 + ScoreBytes(values[1])
+            : values.Sum(static value => CompactFormat.BytesOf(value));
+        mayBeCompact &= item.ExpiresAt is null && values.All(static value => value.Length <= CompactFormat.MaxPartBytes);
+        mayBePacked &= item.ExpiresAt is null;
+        itemBytes += key.Type switch
+        {
+            KeyType.String => bytes,
+            KeyType.List => Record(PlaceBytes + bytes),
+            KeyType.Set => Record(ItemName.ScatterBytes + bytes),
+            KeyType.Hash => Record(ItemName.ScatterBytes + sizeof(ulong) + bytes)
+                + (item.ExpiresAt is null ? 0 : Record(ItemName.ScatterBytes + (2 * sizeof(ulong)) + values[0].Length)),
+            KeyType.SortedSet => Record(1 + sizeof(double) + values[0].Length)
+                + Record(1 + ItemName.ScatterBytes + Math.Min(values[0].Length, ItemName.MaxBytes) + ScoreBytes(values[1])),
+            _ when item.Kind == KeyItemKind.Entry => Record(EntryIdBytes + 1 + EntryBytes(values)),
+            _ => 2 * Record(bytes), // groups, consumers and pending entries have two records
+        };
+    }
+
+    private static long Record(int bytes) => KeyMemory.OfItem(IdBytes, bytes);
+
+    /// <summary>A stored score lacks the zeros at its end.</summary>
+    private static int ScoreBytes(byte[] text) => Utf8Parser.TryParse(text, out double score, out _)
+        ? sizeof(double) - ((int)ulong.TrailingZeroCount(BitConverter.DoubleToUInt64Bits(score)) / 8)
+        : sizeof(double);
+
+    /// <summary>Leaves out the id, which comes first, and the fields if they are those of the first entry.</summary>
+    private int EntryBytes(byte[][] entry)
+    {
+        firstEntry ??= entry;
+        bool isShared = entry.Length == firstEntry.Length;
+        for (int i = 1; isShared && i < entry.Length; i += 2) isShared = entry[i].AsSpan().SequenceEqual(firstEntry[i]);
+        return entry.Skip(1).Where((_, i) => !isShared || i % 2 == 1).Sum(static text => 1 + text.Length);
+    }
+}

@@ -1,0 +1,152 @@
+using System.Runtime.CompilerServices;
+using Gache.Primitives;
+using Gache.Store.Blocks;
+
+namespace Gache.Store.Items;
+
+/// <summary>The items of a compact collection, in the order that their type chooses. Each has a name, and a value unless it is a set's.</summary>
+/// <remarks><see cref="Collection"/> changes them. Bytes that were read are valid until then.</remarks>
+public sealed class CompactItems
+{
+    /// <summary>A copy has space for an ordinary item more.</summary>
+    private const int SpareBytes = 48;
+
+    private const int MaxDigitsBytes = 4_096;
+
+    private readonly BlockRecord stored;
+    private readonly int width; // the parts of an item
+    private byte[]? own; // null while the bytes are those of the record
+    private int length;
+    private ByteWriter? edits;
+    private bool notesEdits;
+    private (int Part, int Offset) cursor;
+    private byte[] digits = [];
+    private int usedDigits;
+
+    /// <summary>Reads the items of a head in place. The store must not change meanwhile, unless <see cref="BeginEdits"/> is called.</summary>
+    internal CompactItems(BlockRecord head) => (stored, width) = (head, CompactFormat.PartsOfItem(CompactFormat.KindOf(head.Value)));
+
+    /// <summary>Copies bytes of the <see cref="CompactFormat"/>.</summary>
+    internal CompactItems(ReadOnlySpan<byte> bytes)
+    {
+        width = CompactFormat.PartsOfItem(CompactFormat.KindOf(bytes));
+        Own(bytes, SpareBytes);
+    }
+
+    /// <summary>The number of items.</summary>
+    public int Count => CompactFormat.PartsIn(Bytes) / width;
+
+    /// <summary>The value of the head.</summary>
+    internal ReadOnlySpan<byte> Bytes => own is null ? stored.Value : own.AsSpan(0, length);
+
+    /// <summary>All changes since <see cref="BeginEdits"/>; empty if they are unknown, or longer than their result.</summary>
+    internal ReadOnlySpan<byte> Edits => edits is not null && edits.Length < length ? edits.Written : default;
+
+    /// <summary>Returns the rank of the item with this name, or -1.</summary>
+    /// <remarks>It searches the bytes of all parts at once, and then checks whether a name begins at the match.</remarks>
+    [SkipLocalsInit]
+    public int RankOf(scoped ReadOnlySpan<byte> name)
+    {
+        const int Skipped = 16; // whole items of any type
+        if (name.Length > CompactFormat.MaxPartBytes) return -1;
+        Span<byte> wanted = stackalloc byte[CompactFormat.MaxPartBytes];
+        byte tag = CompactFormat.Write(name, wanted);
+        wanted = wanted[..CompactFormat.LengthOf(tag)];
+        ReadOnlySpan<byte> tags = CompactFormat.TagsIn(Bytes), parts = Bytes[(CompactFormat.HeadBytes + tags.Length)..];
+        for (int part = 0, offset = 0; part < tags.Length && parts[offset..].IndexOf(wanted) is >= 0 and int distance;)
+        {
+            int match = offset + distance;
+            while (part + Skipped <= tags.Length && offset + CompactFormat.LengthOf(tags.Slice(part, Skipped)) is var end && end < match)
+                (part, offset) = (part + Skipped, end);
+
+            for (; part < tags.Length && offset <= match; part += width)
+            {
+                cursor = (part, offset);
+                if (offset == match && tags[part] == tag) return part / width;
+                offset += CompactFormat.LengthOf(tags.Slice(part, width));
+            }
+        }
+
+        return -1;
+    }
+
+    /// <summary>Returns the name of an item. It must exist.</summary>
+    public ReadOnlySpan<byte> NameAt(int rank) => PartAt(rank * width);
+
+    /// <summary>Returns the value of an item. It must exist.</summary>
+    public ReadOnlySpan<byte> ValueAt(int rank) => width == 1 ? default : PartAt((rank * width) + 1);
+
+    /// <summary>Returns true if there is space for an item.</summary>
+    /// <param name="name">Its name.</param>
+    /// <param name="value">Its value.</param>
+    /// <param name="isNew">False if it takes the place of another one.</param>
+    public bool HasSpaceFor(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, bool isNew) =>
+        Math.Max(name.Length, value.Length) <= CompactFormat.MaxPartBytes
+        && Bytes.Length + width + name.Length + value.Length <= CompactFormat.MaxBytes
+        && (!isNew || Count < CompactFormat.MaxItemsOf(CompactFormat.KindOf(Bytes)));
+
+    /// <summary>Returns a collection without items.</summary>
+    internal static CompactItems Empty(ValueKind kind) => new([(byte)((byte)kind | CompactFormat.Flag), 0, 0]);
+
+    /// <summary>Copies the bytes out of the store, and notes all changes from here on.</summary>
+    internal void BeginEdits()
+    {
+        Own(Bytes, SpareBytes);
+        notesEdits = true;
+    }
+
+    /// <summary>Adds an item, or replaces one.</summary>
+    [SkipLocalsInit]
+    internal void Put(int rank, bool replaces, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    {
+        Span<byte> tags = stackalloc byte[2], parts = stackalloc byte[2 * CompactFormat.MaxPartBytes];
+        tags[0] = CompactFormat.Write(name, parts);
+        tags[1] = CompactFormat.Write(value, parts[CompactFormat.LengthOf(tags[0])..]);
+        tags = tags[..width];
+        Change(new CompactEdit(rank * width, replaces ? width : 0, tags, parts[..CompactFormat.LengthOf(tags)]));
+    }
+
+    /// <summary>Removes items from a rank on.</summary>
+    internal void Remove(int first, int count) => Change(new CompactEdit(first * width, count * width, default, default));
+
+    private void Change(scoped in CompactEdit edit)
+    {
+        int most = edit.Tags.Length + edit.Bytes.Length;
+        if (own is null || length + most > own.Length) Own(Bytes, most + (Bytes.Length / 2) + SpareBytes);
+        (length, cursor) = (CompactFormat.Change(own, length, edit), default);
+        if (notesEdits) edit.WriteTo(edits ??= new ByteWriter(SpareBytes));
+        if (edits is { Length: > CompactFormat.MaxBytes }) (edits, notesEdits) = (null, false);
+    }
+
+    private void Own(ReadOnlySpan<byte> bytes, int spareBytes)
+    {
+        byte[] copy = GC.AllocateUninitializedArray<byte>(bytes.Length + spareBytes);
+        bytes.CopyTo(copy);
+        (own, length) = (copy, bytes.Length);
+    }
+
+    private ReadOnlySpan<byte> PartAt(int part)
+    {
+        ReadOnlySpan<byte> all = Bytes, tags = CompactFormat.TagsIn(all);
+        int offset = part >= cursor.Part
+            ? cursor.Offset + CompactFormat.LengthOf(tags[cursor.Part..part])
+            : cursor.Offset - CompactFormat.LengthOf(tags[part..cursor.Part]);
+        cursor = (part, offset);
+        ReadOnlySpan<byte> bytes = all.Slice(CompactFormat.HeadBytes + tags.Length + offset, CompactFormat.LengthOf(tags[part]));
+        return CompactFormat.NumberOf(tags[part], bytes) is { } number ? TextOf(number) : bytes;
+    }
+
+    /// <summary>Never writes twice to one place, because callers may hold earlier texts.</summary>
+    [SkipLocalsInit]
+    private ReadOnlySpan<byte> TextOf(long number)
+    {
+        ReadOnlySpan<byte> text = DecimalText.Format(number, stackalloc byte[DecimalText.MaxBytes]);
+        if (usedDigits + text.Length > digits.Length)
+            (digits, usedDigits) = (new byte[Math.Clamp(4 * digits.Length, 2 * DecimalText.MaxBytes, MaxDigitsBytes)], 0);
+
+        Span<byte> place = digits.AsSpan(usedDigits, text.Length);
+        text.CopyTo(place);
+        usedDigits += text.Length;
+        return place;
+    }
+}

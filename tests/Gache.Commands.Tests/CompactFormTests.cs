@@ -1,0 +1,252 @@
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+using Gache.Store.Slots;
+using Gache.Store.Snapshots;
+using Gache.Tests;
+using Xunit;
+
+namespace Gache.Commands.Tests;
+
+/// <summary>The forms of feature level 5 take less memory, and give the replies of the released forms (P5).</summary>
+public sealed class CompactFormTests : IDisposable
+{
+    /// <summary>The commands. A capital letter stands for a random argument, and M for many.</summary>
+    private static readonly string[] Lines =
+    [
+        "SADD S N", "SADD S N N N", "SADD S MN", "SREM S N N", "SREM S MN", "SISMEMBER S N", "SMISMEMBER S N N", "SCARD S", "SMEMBERS S",
+        "SMOVE S S N", "SINTER S S", "SUNION S S", "SDIFF S S", "SINTERCARD 2 S S", "SINTERSTORE S S S", "SUNIONSTORE S S S",
+        "SDIFFSTORE S S S", "SSCAN S 0 COUNT 40", "SSCAN S 2000000000 MATCH *1*", "SORT S ALPHA", "COPY S S REPLACE", "RENAME S S",
+        "ZADD Z C N", "ZADD Z C N C N", "ZADD Z MZ", "ZADD Z GT CH C N", "ZINCRBY Z C N", "ZREM Z N N", "ZSCORE Z N", "ZRANK Z N",
+        "ZRANGE Z 0 -1 WITHSCORES", "ZREVRANGE Z I I", "ZRANGEBYSCORE Z C C", "ZCOUNT Z (1 C", "ZPOPMIN Z I", "ZPOPMAX Z",
+        "ZREMRANGEBYSCORE Z C C", "ZREMRANGEBYRANK Z I I", "ZRANGESTORE Z Z 0 100", "ZUNIONSTORE Z 2 Z S", "ZINTERSTORE Z 2 Z Z",
+        "ZDIFF 2 Z S", "ZSCAN Z 0 COUNT 40", "ZUNIONSTORE {a}lex 1 S WEIGHTS 0", "ZRANGEBYLEX {a}lex [1 (m5", "COPY Z Z REPLACE",
+        "HSET H N N", "HSET H MH", "HSETNX H N N", "HDEL H N N", "HDEL H MN", "HGET H N", "HMGET H N N", "HINCRBY H N I", "HLEN H",
+        "HGETALL H", "HSTRLEN H N", "HTTL H FIELDS 1 N", "HEXPIRE H 100 FIELDS 1 N", "RENAME H H", "COPY H H REPLACE",
+        "XADD X * a N b N", "XADD X * a N b N", "XADD X MAXLEN 20 * N N", "XADD X * a N", "XTRIM X MAXLEN I", "XRANGE X - +",
+        "XREVRANGE X + - COUNT 2", "XDEL X 1800000000000-3", "XRANGE X (1800000000000-5 +", "XSETID X 7-7", "XADD X 300-* a N b N",
+        "XGROUP CREATE X g 0", "XREADGROUP GROUP g c COUNT 3 STREAMS X >", "XREADGROUP GROUP g c STREAMS X 0", "XAUTOCLAIM X g d 0 0",
+        "DEL S", "DEL Z", "DEL H", "DEL X", "PEXPIRE S 3000", "PEXPIRE Z 3000", "PERSIST Z", "PTTL Z", "TYPE S",
+    ];
+
+    private static readonly string[] OddNames = ["", "0", "-0", "007", "-1", "127", "128", "-129", "9223372036854775807",
+        "-9223372036854775808", "9223372036854775808", "\u0001", "m", "m1m1", new('x', 127)];
+
+    private readonly TestKeys released = new(), latest = new();
+
+    public CompactFormTests()
+    {
+        foreach (TestKeys keys in (TestKeys[])[released, latest]) keys.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
+    }
+
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, Repeats.Of(6))];
+
+    public void Dispose()
+    {
+        released.Dispose();
+        latest.Dispose();
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Random_commands_give_the_replies_of_the_released_forms_also_across_the_upgrade(int seed)
+    {
+        var random = new Random(seed);
+        int names = seed % 3 == 0 ? 40 : 900;
+        HashSet<string> forms = [];
+        for (int step = 0; step < 4_000; step++)
+        {
+            if (step == 500 * (seed % 2)) Upgrade();
+            string[][] lines = [.. Enumerable.Range(0, random.Next(8) == 0 ? 4 : 1).Select(_ => Choose(random, names))];
+            foreach (string[] line in lines.Where(_ => lines.Length == 1))
+                Assert.Equal((string.Join(' ', line), Ask(released, line)), (string.Join(' ', line), Ask(latest, line)));
+
+            if (lines.Length > 1) Assert.Equal(AskInOneCall(released, lines), AskInOneCall(latest, lines));
+            if (step % 50 == 0) foreach (TestKeys keys in (TestKeys[])[released, latest]) keys.Pass(200, 1);
+            if (step % 20 == 0) forms.UnionWith("szh".Select(type => $"{type} {latest.Ask($"OBJECT ENCODING {{a}}{type}0")}"));
+            if (step % 500 == 0) AssertSameThroughSnapshotAndDump();
+        }
+
+        Assert.Superset(new HashSet<string> { "s listpack", "s hashtable", "z listpack", "z skiplist", "h listpack" }, forms);
+    }
+
+    [Theory]
+    [InlineData("SADD k", "{0}", 20, 80)]
+    [InlineData("SADD k", "{0}", 512, 1_600)]
+    [InlineData("ZADD k", "1700000{0:000} member{0:00}", 20, 340)]
+    [InlineData("HSET k", "field{0:000} value{0:000}", 300, 5_500)]
+    public void A_small_collection_is_one_record(string command, string element, int count, int maxBytes)
+    {
+        Upgrade();
+
+        latest.Ask($"{command} {Many(element, count)}");
+
+        Assert.Equal(1, latest.Store.RecordCountOf(Slot.Of("k"u8)));
+        Assert.InRange(latest.Store.RecordBytesOf(Slot.Of("k"u8)), 1, maxBytes);
+        Assert.InRange(latest.Store.RecordBytesOf(Slot.Of("k"u8)) - int.Parse(latest.Ask("MEMORY USAGE k")[1..], null), 0, 8);
+    }
+
+    [Theory]
+    [InlineData("SADD k", "m{0}", "SADD k new", "SREM k m7")]
+    [InlineData("ZADD k", "{0} m{0}", "ZADD k 1700000000000 m3", "ZPOPMIN k")]
+    [InlineData("HSET k", "f{0} " + "a-value-that-makes-it-too-long-to-be-packed", "HINCRBY k new 1", "HDEL k f7")]
+    public void A_change_of_a_compact_collection_logs_only_that_change(string command, string element, params string[] changes)
+    {
+        Upgrade();
+        latest.Ask($"{command} {Many(element, 100)}");
+        foreach (string change in changes)
+        {
+            latest.Ask(change);
+            Assert.InRange(latest.LoggedBytes, 1, 100);
+        }
+    }
+
+    [Theory]
+    [InlineData("SADD k", "m{0}", "SADD k new", "SMEMBERS k")]
+    [InlineData("ZADD k", "{0} m{0}", "ZINCRBY k 1 m3", "ZRANGE k 0 -1 WITHSCORES")]
+    [InlineData("HSET k", "f{0} " + "a-value-that-makes-it-too-long-to-be-packed", "HSET k f5 new", "HGETALL k")]
+    public void A_collection_of_an_earlier_level_becomes_compact_when_it_gets_an_element(
+        string command, string element, string change, string read)
+    {
+        TestKeys[] both = [released, latest];
+        foreach (TestKeys keys in both) keys.Play($"{command} {Many(element, 100)} => :100 | EXPIRE k 100 => :1");
+        Upgrade();
+        Assert.NotEqual("listpack", latest.Ask("OBJECT ENCODING k"));
+
+        foreach (TestKeys keys in both) keys.Ask(change);
+
+        latest.Play($"OBJECT ENCODING k => listpack | TTL k => :100 | {read} => {released.Ask(read)}");
+        for (int i = 0; i < 3; i++) latest.Pass(1, 1);
+        Assert.Equal(1, latest.Store.RecordCountOf(Slot.Of("k"u8)));
+    }
+
+    [Fact]
+    public void A_collection_that_has_outgrown_the_compact_form_does_not_change_back_and_forth()
+    {
+        Upgrade();
+        latest.Play($"SADD k {Many("{0}", 513)} => :513 | SREM k {Many("{0}", 500)} => :500 | SADD k new => :1");
+        latest.Play("OBJECT ENCODING k => hashtable");
+    }
+
+    [Fact]
+    public void A_scan_returns_each_member_once_although_the_set_changes_its_form_twice()
+    {
+        latest.Ask($"SADD k {Many("m{0}", 400)}");
+        Upgrade();
+        List<string> seen = [];
+        HashSet<string> forms = [];
+        for (string cursor = "0"; seen.Count == 0 || cursor != "0"; latest.Ask($"SADD k {Many($"new{seen.Count}-{{0}}", 10)}"))
+        {
+            string[] page = latest.Ask($"SSCAN k {cursor} MATCH m* COUNT 20").Split(' ');
+            seen.AddRange(page[3..]);
+            forms.Add($"{forms.Count > 1 || forms.Contains("False listpack")} {latest.Ask("OBJECT ENCODING k")}");
+            cursor = page[1];
+        }
+
+        Assert.Equal(Many("m{0}", 400).Split(' ').Order(), seen.Order());
+        Assert.Superset(new HashSet<string> { "False hashtable", "False listpack", "True hashtable" }, forms);
+    }
+
+    [Fact]
+    public void Random_members_of_a_compact_set_leave_it_when_they_are_popped()
+    {
+        Upgrade();
+        latest.Ask($"SADD k {Many("{0}", 300)}");
+        string[] popped = [.. ((string[])["1", "20", "200", "79"]).SelectMany(count => latest.Ask($"SPOP k {count}").Split(' ')[1..])];
+        Assert.Equal(Many("{0}", 300).Split(' ').Order(), popped.Order());
+        Assert.Equal(0, latest.Store.ContentBytes);
+    }
+
+    [Fact]
+    public void HTTP_gets_a_compact_hash_in_the_released_bytes()
+    {
+        Upgrade();
+        foreach (TestKeys keys in (TestKeys[])[released, latest]) keys.Ask($"HSET k {Many("f{0} {0}", 300)}");
+        Assert.Equal(Pack(released, 1 << 20), Pack(latest, 1 << 20));
+        Assert.Null(Pack(latest, 1_000));
+
+        static byte[]? Pack(TestKeys keys, int maxBytes) =>
+            keys.Store.TryGet("k"u8, out ValueRef value) ? keys.Store.Pack(Slot.Of("k"u8), value, maxBytes) : [];
+    }
+
+    [Fact]
+    public void A_string_with_the_bytes_of_a_compact_set_stays_a_string()
+    {
+        Upgrade();
+        latest.Play("SET k C\u0001\0\u0001a => +OK | TYPE k => +string | STRLEN k => :5");
+    }
+
+    [Fact]
+    public void Entries_of_a_stream_share_their_fields_and_have_short_ids()
+    {
+        Upgrade();
+        for (int i = 0; i < 1_000; i++) latest.Ask($"XADD k * temperature {i:000} humidity {i:000} station {i:000}");
+        Assert.InRange(latest.Store.ContentBytes, 12_000, 33_000);
+    }
+
+    private static string Many(string format, int count) =>
+        string.Join(' ', Enumerable.Range(0, count).Select(i => string.Format(null, format, i)));
+
+    private static string[] Choose(Random random, int names)
+    {
+        return [.. Lines[random.Next(Lines.Length)].Split(' ').SelectMany(Expand)];
+
+        IEnumerable<string> Expand(string word) => word switch
+        {
+            "S" or "Z" or "H" or "X" => [$"{{{"aab"[random.Next(3)]}}}{word.ToLowerInvariant()}{random.Next(2)}"],
+            "N" => [Name()],
+            "C" => [$"{(random.Next(4) == 0 ? 1_700_000_000_000 + random.Next(9) : random.Next(-8, 9) / 2.0)}"],
+            "I" => [$"{random.Next(-3, 9)}"],
+            "MN" => Repeat(400, ["N"]),
+            "MZ" => Repeat(100, ["C", "N"]),
+            "MH" => Repeat(400, ["N", "N"]),
+            _ => [word],
+        };
+
+        IEnumerable<string> Repeat(int most, string[] words) =>
+            Enumerable.Repeat(words, random.Next(1, most)).SelectMany(static some => some).SelectMany(Expand);
+
+        string Name() => random.Next(1_500) switch
+        {
+            0 => new string('x', random.Next(2) == 0 ? 128 : 300),
+            < 150 => OddNames[random.Next(OddNames.Length)],
+            < 800 => $"{random.Next(names) * 73}",
+            _ => $"m{random.Next(names)}",
+        };
+    }
+
+    /// <summary>Sorts the replies whose order is free.</summary>
+    private static string Ask(TestKeys keys, string[] line) => line[0] is "SMEMBERS" or "SINTER" or "SUNION" or "SDIFF" or "SSCAN"
+        ? string.Join(' ', keys.Ask(line).Split(' ').Order(StringComparer.Ordinal))
+        : keys.Ask(line);
+
+    private static string AskInOneCall(TestKeys keys, string[][] lines)
+    {
+        (CommandEnd end, string reply) = keys.Run([.. lines.Select(RandomLines.ArgsOf)]);
+        Assert.Equal(CommandEnd.Done, end);
+        return string.Join(' ', reply.Split("\r\n").Order(StringComparer.Ordinal));
+    }
+
+    private void Upgrade() => latest.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
+
+    private void AssertSameThroughSnapshotAndDump()
+    {
+        SnapshotCapture capture = latest.Store.BeginSnapshot();
+        using var restored = new KeyValueStore();
+        restored.BeginRestore(capture.Head);
+        for (byte[] chunk = new byte[SnapshotCapture.ChunkBytes]; !capture.IsComplete;)
+            if (capture.Fill(chunk) is > 0 and int length) restored.RestoreChunk(chunk.AsSpan(0, length));
+
+        restored.FinishRestore(capture.Head.Checksum);
+        Assert.Equal(latest.Store.Checksum, restored.Checksum);
+
+        foreach (string read in (string[])["SMEMBERS {a}s0", "ZRANGE {a}z0 0 -1 WITHSCORES", "HGETALL {a}h0", "XRANGE {a}x0 - +"])
+        {
+            string[] line = read.Split(' ');
+            string script = "redis.call('DEL', 'copy') local all = redis.call('DUMP', KEYS[1]) "
+                + "return all and redis.call('RESTORE', 'copy', 0, all)";
+            latest.Ask("EVAL", script, "1", line[1]);
+            Assert.Equal(Ask(released, line), Ask(latest, [line[0], "copy", .. line[2..]]));
+        }
+    }
+}
