@@ -63,6 +63,26 @@ internal sealed class RespConnection(Socket socket) : IDisposable
         }
     }
 
+    /// <summary>Sends commands in pipelines. Their replies must be short, and no errors.</summary>
+    public async Task RunAllAsync(IEnumerable<string[]> commands, CancellationToken stop)
+    {
+        const int PipelineBytes = 32 * 1024;
+        var pipeline = new StringBuilder();
+        using IEnumerator<string[]> next = commands.GetEnumerator();
+        for (bool hasMore = true; hasMore; pipeline.Clear())
+        {
+            while (pipeline.Length < PipelineBytes && (hasMore = next.MoveNext())) pipeline.Append(Encode(next.Current));
+            await SendAsync(Encoding.ASCII.GetBytes(pipeline.Append(Encode("PING")).ToString()), stop).ConfigureAwait(false);
+            for (int length = 0; !buffer.AsSpan(0, length).EndsWith("+PONG\r\n"u8);)
+            {
+                int received = await socket.ReceiveAsync(buffer.AsMemory(length), stop).ConfigureAwait(false);
+                length += received;
+                if (received == 0 || buffer[0] == '-' || buffer.AsSpan(0, length).IndexOf("\n-"u8) >= 0)
+                    throw new CompareException($"{socket.RemoteEndPoint} answers: {Encoding.UTF8.GetString(buffer, 0, length)}");
+            }
+        }
+    }
+
     /// <summary>Returns a number from a section of <c>INFO</c>.</summary>
     public async Task<long> ReadInfoAsync(string section, string name, CancellationToken stop)
     {
