@@ -65,7 +65,7 @@ internal static class CompareCommand
             if (name == "growth") word.Options.Add(mostCallers);
             if (name == "large") word.Options.Add(items);
             if (name == "network") word.Options.Add(roundTrips);
-            if (name is "redis" or "deployed" or "slowdisk") word.Options.Add(works);
+            if (name is "redis" or "deployed" or "slowdisk" or "memory") word.Options.Add(works);
             if (name is "redis" or "followers") word.Options.Add(beside);
             word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
 

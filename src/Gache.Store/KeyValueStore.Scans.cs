@@ -98,7 +98,8 @@ public sealed partial class KeyValueStore
                 BlockRecord record = cursor.Record;
                 CollectionHead? head = record.IsHead ? CollectionHead.Parse(record.Value) : null;
                 var packed = new PackedValue(record.IsHead ? default : record.Value);
-                long bytes = KeyMemory.OfKey(Databases.NameOf(record.Key).Length, head?.ContentBytes ?? record.Value.Length, record.Expires);
+                long contentBytes = head?.ContentBytes ?? record.Value.Length;
+                long bytes = KeyMemory.OfKey(Databases.NameOf(record.Key).Length, contentBytes, record.Expires);
                 slice.Add(record.Key, bytes, head?.Size ?? CollectionSize.Of(packed) ?? default);
                 packedItems += packed.CheckedItems;
                 if (!slice.IsFull && packedItems < SizeSlice.MaxKeys * CountedItemsOfWork) continue;

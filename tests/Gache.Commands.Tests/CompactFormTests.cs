@@ -129,6 +129,35 @@ public sealed class CompactFormTests : IDisposable
     }
 
     [Fact]
+    public void A_copy_of_a_collection_of_an_earlier_level_becomes_compact_too()
+    {
+        latest.Ask("SADD a 1 2");
+        Upgrade();
+        latest.Play("COPY a b => :1 | SADD b 3 => :1 | OBJECT ENCODING b => listpack");
+    }
+
+    [Fact]
+    public void Replacements_and_moves_work_when_memory_is_full()
+    {
+        Upgrade();
+        latest.Ask($"HSET full {Many($"f{{0:000}} {new string('v', 80)}", 95)}");
+        latest.Play($"HSET h {Many("f{0} 127", 200)} => :200 | SADD small a b => :2 | SADD large {Many("{0}", 600)} => :600");
+        latest.HasSpace = false;
+        latest.Play($"HSET full f001 {new string('w', 80)} => :0 | OBJECT ENCODING full => listpack");
+        latest.HasReserve = true;
+        latest.Play("HINCRBY h f1 1 => :128 | HSET h f2 12a => :0 | SMOVE small large a => :1");
+    }
+
+    [Fact]
+    public void Pending_edits_cost_a_later_rehearsal_as_much_as_their_collection_is_long()
+    {
+        Upgrade();
+        latest.Ask($"HSET k {Many("field{0:000} value{0:000}", 400)}");
+        latest.Ask("HSET k field007 other");
+        Assert.InRange(Rehearsal.CostToFollow(latest.LastEntry, latest.Now.Date)!.Value, 25, 35);
+    }
+
+    [Fact]
     public void A_scan_returns_each_member_once_although_the_set_changes_its_form_twice()
     {
         latest.Ask($"SADD k {Many("m{0}", 400)}");

@@ -45,6 +45,9 @@ internal sealed class TestKeys : IDisposable
     /// <summary>The size of the last call's log entry; 0 if it had none.</summary>
     public int LoggedBytes { get; private set; }
 
+    /// <summary>The last log entry that a call has made.</summary>
+    public byte[] LastEntry { get; private set; } = [];
+
     /// <summary>Runs commands and checks their replies, given as "command => reply | command => reply".</summary>
     public void Play(string story)
     {
@@ -80,7 +83,7 @@ internal sealed class TestKeys : IDisposable
         CommandEnd end = keys.EndCommand(out bool hasChanged);
         Assert.False(hasChanged && call.IsReadOnly);
         byte[][] effects = keys.End();
-        foreach (byte[] entry in effects) Apply(entry);
+        foreach (byte[] entry in effects) Apply(LastEntry = entry);
         LoggedBytes = effects.Sum(static entry => entry.Length);
         return (end, Encoding.Latin1.GetString(reply.Written.Span));
     }

@@ -74,10 +74,10 @@ public sealed partial class Rehearsal
         if (Create(slot, target, head.Kind, due) is not { } to || !TryChange(to)) return;
         to.Count = takesItems ? from.Count : from.LiveCount;
         to.State = from.State;
-        to.StaysExpanded = from.StaysExpanded;
         if (from.Compact is { } compact) to.CopyCompact(compact);
         else if (takesItems) (to.Id, to.Items, to.Bytes, to.MayExpire) = (from.Id, from.Items, from.Bytes, from.MayExpire);
         else to.PutAll(from, 0, from.Items);
+        to.StaysExpanded = from.StaysExpanded;
 
         if (removesSource && !isSame) Remove(source);
     }

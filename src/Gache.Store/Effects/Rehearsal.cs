@@ -267,7 +267,10 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                 EffectKind kind = change.ValueBytes is null ? EffectKind.SetDue : now.IsHead ? EffectKind.PutHead : EffectKind.Put;
                 if (kind == EffectKind.SetDue) AllowReserve(); // an expiry will free the memory
                 if (change.Edited is { Edits: { IsEmpty: false } edits })
+                {
                     Write(new KeyEffect(EffectKind.EditHead, key.Span) { Due = now.Due, Value = edits });
+                    changes += now.Value.Length / BytesOfOneChange; // a few bytes in the log make each replica copy the whole head
+                }
                 else Write(new KeyEffect(kind, key.Span) { Due = now.Due, Value = now.Value });
             }
             else if (change.OldBytes > 0)

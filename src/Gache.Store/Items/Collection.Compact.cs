@@ -45,6 +45,7 @@ public sealed partial class Collection
     {
         keys.Spend(WorkOfRank + Compact!.Bytes.Length);
         if (!keys.TryChange(this)) return false;
+        if (replaces) keys.NoteRemoval(); // a text of the same length may need more bytes than a number
         Compact.Put(rank, replaces, name, value);
         Items = Compact.Count;
         return true;
@@ -62,7 +63,7 @@ public sealed partial class Collection
         return old;
     }
 
-    /// <summary>Empties a small collection from before feature level 5, and makes it compact. The caller must add the elements again.</summary>
+    /// <summary>Empties a small collection from before level 5, and makes it compact. The caller must add its elements again.</summary>
     /// <returns>The old items, for reading; null if nothing has changed.</returns>
     public Collection? TryBeginAgainCompact()
     {

@@ -4,7 +4,7 @@ using Gache.Store.Blocks;
 
 namespace Gache.Store.Items;
 
-/// <summary>The items of a compact collection, in the order that their type chooses. Each has a name, and a value unless it is a set's.</summary>
+/// <summary>The items of a compact collection, in the order that their type chooses. Each has a name, and perhaps a value.</summary>
 /// <remarks><see cref="Collection"/> changes them. Bytes that were read are valid until then.</remarks>
 public sealed class CompactItems
 {
@@ -23,7 +23,7 @@ public sealed class CompactItems
     private byte[] digits = [];
     private int usedDigits;
 
-    /// <summary>Reads the items of a head in place. The store must not change meanwhile, unless <see cref="BeginEdits"/> is called.</summary>
+    /// <summary>Reads the items of a head in place. The store must not change before <see cref="BeginEdits"/>.</summary>
     internal CompactItems(BlockRecord head) => (stored, width) = (head, CompactFormat.PartsOfItem(CompactFormat.KindOf(head.Value)));
 
     /// <summary>Copies bytes of the <see cref="CompactFormat"/>.</summary>
@@ -79,11 +79,15 @@ public sealed class CompactItems
     /// <summary>Returns true if there is space for an item.</summary>
     /// <param name="name">Its name.</param>
     /// <param name="value">Its value.</param>
-    /// <param name="isNew">False if it takes the place of another one.</param>
-    public bool HasSpaceFor(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, bool isNew) =>
-        Math.Max(name.Length, value.Length) <= CompactFormat.MaxPartBytes
-        && Bytes.Length + width + name.Length + value.Length <= CompactFormat.MaxBytes
-        && (!isNew || Count < CompactFormat.MaxItemsOf(CompactFormat.KindOf(Bytes)));
+    /// <param name="replacedRank">The item whose place it takes, or -1.</param>
+    public bool HasSpaceFor(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, int replacedRank = -1)
+    {
+        if (Math.Max(name.Length, value.Length) > CompactFormat.MaxPartBytes) return false;
+        if (replacedRank < 0 && Count >= CompactFormat.MaxItemsOf(CompactFormat.KindOf(Bytes))) return false;
+        int added = CompactFormat.BytesOf(name) + (width == 1 ? 0 : CompactFormat.BytesOf(value));
+        int freed = replacedRank < 0 ? 0 : width + CompactFormat.LengthOf(CompactFormat.TagsIn(Bytes).Slice(replacedRank * width, width));
+        return Bytes.Length + added - freed <= CompactFormat.MaxBytes;
+    }
 
     /// <summary>Returns a collection without items.</summary>
     internal static CompactItems Empty(ValueKind kind) => new([(byte)((byte)kind | CompactFormat.Flag), 0, 0]);

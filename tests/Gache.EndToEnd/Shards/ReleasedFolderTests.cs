@@ -151,7 +151,7 @@ public sealed class ReleasedFolderTests : IDisposable
             [":200", ":200", ":404"],
             await caller.AskAsync($"HSET early:hash {more}", $"HSET late:wide {more}", $"RPUSH early:list {more}"));
         Assert.Equal(
-            ["\"hashtable\"", "\"hashtable\"", "\"quicklist\""],
+            ["\"listpack\"", "\"hashtable\"", "\"quicklist\""],
             await caller.RepeatAsync([.. reads.Select(static read => $"OBJECT ENCODING {read.Split(' ')[1]}")]));
 
         foreach (Node node in nodes) await node.Process.KillAsync();

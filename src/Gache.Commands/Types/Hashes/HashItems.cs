@@ -47,7 +47,7 @@ internal static class HashItems
         if (hash.Compact is { } compact)
         {
             int rank = hash.FindCompact(field);
-            if (compact.HasSpaceFor(field, value, isNew: rank < 0))
+            if (compact.HasSpaceFor(field, value, rank))
             {
                 if (hash.PutCompact(rank < 0 ? compact.Count : rank, replaces: rank >= 0, field, value)) hash.Count = compact.Count;
                 return rank < 0;

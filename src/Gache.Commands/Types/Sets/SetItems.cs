@@ -32,8 +32,7 @@ internal static class SetItems
         if (set.PreferCompact() is { } compact)
         {
             if (set.FindCompact(member) >= 0) return false;
-            if (compact.HasSpaceFor(member, default, isNew: true))
-                return CountAdded(set, set.PutCompact(compact.Count, replaces: false, member));
+            if (compact.HasSpaceFor(member, default)) return CountAdded(set, set.PutCompact(compact.Count, replaces: false, member));
 
             set.Expand();
             for (int i = 0; i < compact.Count; i++) AddItem(set, compact.NameAt(i));

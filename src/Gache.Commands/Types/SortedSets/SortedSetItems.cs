@@ -222,7 +222,7 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     private bool TryPutCompact(CompactItems compact, in MemberPlace member, double score)
     {
         ReadOnlySpan<byte> packed = Scores.Pack(score, stackalloc byte[sizeof(double)]);
-        if (!compact.HasSpaceFor(member.Written, packed, isNew: member.Score is null)) return false;
+        if (!compact.HasSpaceFor(member.Written, packed, member.Score is null ? -1 : member.Rank)) return false;
         if (member.Score is not null) items.RemoveRange(member.Rank, 1);
         int rank = CountCompactBelow(compact, Scores.ToOrdered(score), member.Written);
         if (items.PutCompact(rank, replaces: false, member.Written, packed)) items.Count = compact.Count;
