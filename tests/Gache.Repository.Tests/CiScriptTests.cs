@@ -109,7 +109,7 @@ public sealed class CiScriptTests
 
         (_, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
-        foreach (string phase in (string[])["build", "tests", "planted faults", "outside programs", "in all"])
+        foreach (string phase in (string[])["restore", "build", "tests", "planted faults", "outside programs", "in all"])
             Assert.Matches($@"\n  \d+ min \d\d s {phase}\n", output);
         Assert.Matches(@"slowest tests:\n  16 s Long6\n(.+\n){8}  3 s Short3\n\n", output);
         Assert.Matches(@"in a stall: 2\n +2 Stalled\n106 passed, 0 failed\n$", output);
@@ -131,7 +131,9 @@ public sealed class CiScriptTests
     private static ShellScript Copy(string dotnet, string build = "exit")
     {
         const string Planted = "if [[ $* == *'Simulation.Tests --explicit only' ]]; then exec cat planted; fi";
-        ShellScript script = ShellScript.Copy(".ci/run", $"#!/bin/bash\nif [[ $1 == build ]]; then {build}; fi\n{Planted}\n{dotnet}");
+        string building = $"if [[ $1 == restore ]]; then exit; elif [[ $1 == build ]]; then {build}; fi";
+        ShellScript script = ShellScript.Copy(".ci/run", $"#!/bin/bash\n{building}\n{Planted}\n{dotnet}");
+        script.Write("gache", "#!/bin/bash\n", isExecutable: true);
         script.Write("planted", "Test run summary: Passed!\n  failed: 0\n  succeeded: 100\n");
         script.Write("tests/Gache.Outside/packages.txt", "");
         script.Write("outside", "Test run summary: Passed!\n  failed: 0\n  succeeded: 3\n");
