@@ -26,7 +26,7 @@ internal sealed record BenchOptions
     public const int MaxKeys = 100_000_000;
 
     /// <summary>The maximum size of a value in bytes. No server can be configured to accept more.</summary>
-    public const int MaxValueBytes = 8 << 20;
+    public const int MaxValueBytes = 14 << 20;
 
     /// <summary>The limit for the number of callers times the value size, in bytes. Each caller holds one request.</summary>
     public const long MaxRequestBytes = 2L << 30;

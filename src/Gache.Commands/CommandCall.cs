@@ -130,7 +130,8 @@ public sealed class CommandCall
     /// <returns>True if a watched key had changed, or if a single command has changed one.</returns>
     public bool Execute(CommandContext context)
     {
-        (context.MaxValueBytes, context.Reply.IsVersion3) = (Options.MaxValueBytes, Options.IsVersion3);
+        int storedBytes = context.Stored.TakesLargestValues ? StoreLimits.MaxValueBytes : StoreLimits.ReleasedMaxValueBytes;
+        (context.MaxValueBytes, context.Reply.IsVersion3) = (Math.Min(Options.MaxValueBytes, storedBytes), Options.IsVersion3);
         (context.MaxReplyBytes, context.Rights, context.Kinds) = (Options.MaxReplyBytes, Options.Rights ?? KeyRights.None, null);
         bool hasWatchedChanged = HasWatchedChanged(context.Stored);
         if (IsTransaction && hasWatchedChanged)

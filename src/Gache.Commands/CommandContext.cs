@@ -130,7 +130,8 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     internal bool Fits(int length)
     {
         if (length <= MaxValueBytes) return true;
-        bool mayRise = AllowsLongStrings && !stored.TakesLargeCommands && MaxValueBytes < StoreLimits.MaxValueBytes;
+        bool mayRise = AllowsLongStrings
+            && !(MaxValueBytes < StoreLimits.ReleasedMaxValueBytes ? stored.TakesLargeCommands : stored.TakesLargestValues);
         return Fail(CommandErrors.ValueTooLarge(MaxValueBytes).FollowedBy(mayRise ? CommandErrors.LargerAfterUpgrade : ""));
     }
 

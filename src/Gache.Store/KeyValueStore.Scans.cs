@@ -65,7 +65,7 @@ public sealed partial class KeyValueStore
 
                 bool isFull = (bytes >= query.MaxBytes && keys.Count > 0) || PackingWork >= lastWork;
                 if (keys.Count == query.MaxKeys || isFull) return Page(ScanEnd.Bound, last);
-                keys.Add(Describe(slot, record, details));
+                if (!TryAdd(keys, Describe(slot, record, details))) return Page(ScanEnd.Bound, last);
                 last = keys[^1].Key;
                 bytes += keys[^1].Bytes;
             }
@@ -175,6 +175,14 @@ public sealed partial class KeyValueStore
         ulong? left = record.Expires && details.ExpiryFrom is { } now ? Remaining(slot, record.Due, now) : null;
         var key = new ScannedKey(record.Key.ToArray(), record.Revision, null) { Collection = size, ExpiresInMilliseconds = left };
         return value is null ? key : key with { Value = value };
+    }
+
+    /// <summary>Adds a key to a page. One of the largest values begins a page, or that page might fit no call between nodes.</summary>
+    private static bool TryAdd(List<ScannedKey> page, ScannedKey key)
+    {
+        if (page.Count > 0 && key.Bytes > StoreLimits.ReleasedMaxValueBytes) return false;
+        page.Add(key);
+        return true;
     }
 
     /// <summary>Moves the cursor past the reserved keys that a prefix does not match. Returns true if it then is at a match.</summary>

@@ -10,7 +10,17 @@ public static class StoreLimits
     public const int MaxTopicBytes = 2_001;
 
     /// <summary>The largest value, in bytes; <c>--max-value</c> may only lower it.</summary>
-    public const int MaxValueBytes = 8 * 1024 * 1024;
+    /// <remarks>A call between nodes holds 15 MiB.</remarks>
+    public const int MaxValueBytes = 14 * 1024 * 1024;
+
+    /// <summary>The largest value below feature level 5, and the largest packed hash or list, in bytes.</summary>
+    public const int ReleasedMaxValueBytes = 8 * 1024 * 1024;
+
+    /// <summary>The largest log entry below feature level 5, in bytes.</summary>
+    internal const int ReleasedMaxEntryBytes = ReleasedMaxValueBytes + (64 * 1024);
+
+    /// <summary>The largest value of a record, in bytes. An item has some bytes of its type beside the client's value.</summary>
+    internal const int MaxStoredBytes = MaxValueBytes + (16 * 1024);
 
     /// <summary>The longest string that has items, in bytes, as in Redis.</summary>
     public const int MaxStringBytes = 512 * 1024 * 1024;

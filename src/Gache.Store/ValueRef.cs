@@ -37,7 +37,7 @@ public readonly ref struct ValueRef
     /// <summary>The time at which the key expires, in its slot's time, or 0 if it never does.</summary>
     internal ulong Due { get; }
 
-    /// <summary>The value's bytes: 0 to 8 MiB. They are empty for a collection.</summary>
+    /// <summary>The value's bytes: 0 to 14 MiB. They are empty for a collection.</summary>
     public ReadOnlySpan<byte> Bytes => IsHead ? default : stored;
 
     /// <summary>True if the key holds a collection whose items are records of their own.</summary>

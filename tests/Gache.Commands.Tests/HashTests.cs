@@ -56,7 +56,7 @@ public sealed class HashTests
     public void A_packed_hash_whose_items_fit_no_entry_goes_on_until_they_do()
     {
         using var keys = new TestKeys { MaxValueBytes = StoreLimits.MaxValueBytes };
-        string large = new('x', StoreLimits.MaxValueBytes - 5_000);
+        string large = new('x', StoreLimits.ReleasedMaxValueBytes - 5_000);
         keys.Ask("SET", "h", Pack(["large", large, .. Pairs(200)]));
         keys.Play($"HSET h a 1 => :1 | HDEL h f0 => :1 | OBJECT ENCODING h => {Packed} | HSCAN h 0 MATCH a => *2 0 *2 a 1");
         Assert.StartsWith("-ERR this hash is one value", keys.Ask("HSET", "h", "b", new string('x', 5_000)), StringComparison.Ordinal);

@@ -10,7 +10,7 @@ namespace Gache.Commands.Tests;
 /// <summary>A store on which commands are rehearsed and applied, with clocks that a test moves.</summary>
 internal sealed class TestKeys : IDisposable
 {
-    private const int MaxEntryBytes = (8 << 20) + (64 << 10); // as in a server
+    private const int MaxEntryBytes = (14 << 20) + (64 << 10); // as in a server
     private const int MaxReplyBytes = 16 << 20;
 
     private readonly Random random = new(1);

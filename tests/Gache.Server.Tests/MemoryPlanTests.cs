@@ -75,7 +75,8 @@ public sealed partial class MemoryPlanTests
     [InlineData(512, null, 4)]
     [InlineData(1024, null, 8)]
     [InlineData(1024, 750, 1)]
-    [InlineData(8192, 6144, 8)]
+    [InlineData(2048, null, 14)]
+    [InlineData(8192, 6144, 14)]
     public void The_default_of_the_largest_value_follows_the_memory(int limitMiB, int? storeMiB, int valueMiB) => Assert.Equal(
         valueMiB * MiB, MemoryPlan.Of((long)limitMiB * MiB, (long?)storeMiB * MiB, null, usesTls: false, 20 * MiB).MaxValueBytes);
 

@@ -321,7 +321,7 @@ public sealed class OptionsTests
     [InlineData("--log-keys", "all")]
     [InlineData("--otlp-endpoint", "127.0.0.1:4318")]
     [InlineData("--otlp-endpoint", "http://127.0.0.1:4318/v1/traces")]
-    [InlineData("--max-value", "9MiB")]
+    [InlineData("--max-value", "15MiB")]
     [InlineData("--max-value", "1MB")]
     [InlineData("--max-memory", "1MiB")]
     [InlineData("--max-memory", "99999999999GiB")]

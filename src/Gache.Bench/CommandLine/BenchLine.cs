@@ -87,7 +87,7 @@ internal sealed class BenchLine
         if (parse.GetValue(valueSize) is { } size)
         {
             if (ByteSize.TryParse(TypedText.Clean(size), out long value) && value <= BenchOptions.MaxValueBytes) bytes = value;
-            else wrong ??= $"--value-size '{size}' is not valid: give 0 to 8MiB, as in 100 or 64KiB{ByteSize.WhyNot(size)}";
+            else wrong ??= $"--value-size '{size}' is not valid: give 0 to 14MiB, as in 100 or 64KiB{ByteSize.WhyNot(size)}";
         }
 
         int many = parse.GetValue(callers) ?? BenchOptions.DefaultCallers;

@@ -67,7 +67,11 @@ public sealed class SlotMap
         }
 
         shards = [.. known];
+        LowestLevel = leaders.Values.Min(static leader => (uint?)leader.FeatureLevel);
     }
+
+    /// <summary>The lowest feature level that a leader announces; null if no leader is known.</summary>
+    public uint? LowestLevel { get; }
 
     /// <summary>A revision that no shard has passed, as far as gossip knows.</summary>
     public ulong Revision { get; }

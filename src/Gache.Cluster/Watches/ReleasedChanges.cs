@@ -10,7 +10,7 @@ namespace Gache.Cluster.Watches;
 /// <remarks>See DESIGN.md, "Collections".</remarks>
 internal static class ReleasedChanges
 {
-    private static readonly ReadTerms Packed = new() { Level = ReadLevel.Stale, MaxPackedBytes = StoreLimits.MaxValueBytes };
+    private static readonly ReadTerms Packed = new() { Level = ReadLevel.Stale, MaxPackedBytes = StoreLimits.ReleasedMaxValueBytes };
 
     /// <summary>Reads the changes before the next one of an unknown head, or that one alone.</summary>
     /// <param name="options">Has the replica.</param>

@@ -4,6 +4,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
+using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
@@ -92,7 +93,8 @@ internal static class ShardWork
                 int count = 1;
                 long size = reads[next].Value.Length;
                 for (; i + count < end && steps[i + count].IsJoined; count++) size += reads[next + count].Value.Length;
-                isFull |= bytes > 0 && bytes + (count > 1 ? size : 0) >= ManyLimits.ReadBytesOfGroup;
+                bool mayFillCall = count > 1 || size > StoreLimits.ReleasedMaxValueBytes;
+                isFull |= bytes > 0 && bytes + (mayFillCall ? size : 0) >= ManyLimits.ReadBytesOfGroup;
                 bool isCut = ReferenceEquals(reads[next + count - 1].Refusal, KeyReads.PackedEnough);
                 isFull |= isCut && next > 0;
                 ShardResult? instead = isFull ? default(ShardResult)

@@ -6,6 +6,7 @@ using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Eviction;
 using Gache.Store.Settings;
 
@@ -17,22 +18,30 @@ internal sealed record ApiSettings
     /// <summary>The highest <see cref="BufferBytes"/>.</summary>
     public const int LargestBufferBytes = 64 * 1024;
 
-    /// <summary>The largest value in bytes, 1 to 8 MiB. It may change while the node runs.</summary>
+    /// <summary>The largest value in bytes, 1 to 14 MiB. It rises with the feature levels while the node runs.</summary>
     public int MaxValueBytes
     {
-        get => UpgradedLimit is { Applies: true } limit ? limit.Bytes : field;
+        get
+        {
+            int bytes = UpgradedValueBytes is { } upgraded && !Levels.IsOwnBelow(FeatureLevels.Fourth) ? upgraded : field;
+            return bytes > StoreLimits.ReleasedMaxValueBytes && Levels.IsAnyBelowFifth ? StoreLimits.ReleasedMaxValueBytes : bytes;
+        }
+
         init;
     } = 1024 * 1024;
 
-    /// <summary>Replaces <see cref="MaxValueBytes"/> at feature level 4; null if the operator has chosen that limit.</summary>
-    public UpgradedValueLimit? UpgradedLimit { get; init; }
+    /// <summary>The largest value that the memory allows, for feature level 4 and later; null if the operator has chosen one.</summary>
+    public int? UpgradedValueBytes { get; init; }
 
-    /// <summary>False if the operator has limited values to less than the store takes. That then limits all strings.</summary>
-    public bool AllowsLongStrings => UpgradedLimit is not null || MaxValueBytes == StoreLimits.MaxValueBytes;
+    /// <summary>The feature levels of the shards.</summary>
+    public KnownLevels Levels { get; init; } = new();
+
+    /// <summary>False if the operator has limited values to less than 8 MiB. That then limits all strings.</summary>
+    public bool AllowsLongStrings => UpgradedValueBytes is not null || MaxValueBytes >= StoreLimits.ReleasedMaxValueBytes;
 
     /// <summary>The text of the problem for a value above <see cref="MaxValueBytes"/>.</summary>
     public string ValueTooLargeDetail => $"a value has at most {MaxValueBytes} bytes here (--max-value)"
-        + (UpgradedLimit?.Bytes > MaxValueBytes ? CommandErrors.LargerAfterUpgrade : "");
+        + (UpgradedValueBytes > MaxValueBytes ? CommandErrors.LargerAfterUpgrade : "");
 
     /// <summary>The memory for all bodies, answers and calls of other nodes. The budget of each kind is a part of it (P10).</summary>
     public ByteBudget Memory { get; init; } = new(long.MaxValue);

@@ -37,7 +37,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         new(ProblemTable.ParameterMalformed, "the cursor is for another type than the key has: begin again without a cursor");
 
     private static readonly Declined LongString =
-        new(ProblemTable.AnswerTooLarge, "the key holds a string above 8 MiB: read it with a Redis client, by GET or GETRANGE");
+        new(ProblemTable.AnswerTooLarge, "the key holds a string above 14 MiB: read it with a Redis client, by GET or GETRANGE");
 
     private readonly CommandRunner runner = new(router, settings.ForwardTimeout, replies, parts);
 

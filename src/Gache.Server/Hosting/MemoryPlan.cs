@@ -28,8 +28,8 @@ internal sealed class MemoryPlan
     private const long KiB = 1024;
     private const long MiB = 1024 * KiB;
 
-    /// <summary>The memory beside the store from which values have 8 MiB by default. Half of it gives them 4 MiB.</summary>
-    private const long FreeBytesForLargestValues = 640 * MiB;
+    /// <summary>A default of the largest value needs this many times its size in memory beside the store.</summary>
+    private const long FreeBytesOfValueByte = 80;
 
     /// <summary>The most that key, options and head add to a value.</summary>
     private const long CommandOverheadBytes = 64 * KiB;
@@ -42,6 +42,9 @@ internal sealed class MemoryPlan
 
     /// <summary>The memory that OpenSSL uses for a connection, outside the heap.</summary>
     private const long TlsBytes = 24 * KiB;
+
+    /// <summary>The defaults of the largest value where memory allows them, the best first.</summary>
+    private static readonly int[] LargerDefaults = [OptionTable.LargestMaxValueBytes, 8 << 20, 4 << 20];
 
     private readonly long tlsBytes;
 
@@ -159,10 +162,13 @@ internal sealed class MemoryPlan
         // JSON takes up to six times the bytes of a value. So the default leaves far more memory than the budgets need.
         MemoryPlan least = ForValues(limitBytes, maxMemoryBytes, OptionTable.LeastDefaultMaxValueBytes, usesTls, programBytes);
         long freeBytes = limitBytes - least.Replica.MaxStoreBytes;
-        if (freeBytes < FreeBytesForLargestValues / 2) return least;
-        int valueBytes = OptionTable.LargestMaxValueBytes / (freeBytes < FreeBytesForLargestValues ? 2 : 1);
-        MemoryPlan larger = ForValues(limitBytes, maxMemoryBytes, valueBytes, usesTls, programBytes);
-        return larger.Warning is null || least.Warning is not null ? larger : least;
+        foreach (int valueBytes in LargerDefaults.Where(bytes => freeBytes >= FreeBytesOfValueByte * bytes))
+        {
+            MemoryPlan larger = ForValues(limitBytes, maxMemoryBytes, valueBytes, usesTls, programBytes);
+            if (larger.Warning is null || least.Warning is not null) return larger;
+        }
+
+        return least;
     }
 
     private static MemoryPlan ForValues(long limitBytes, long? maxMemoryBytes, int maxValueBytes, bool usesTls, long programBytes)

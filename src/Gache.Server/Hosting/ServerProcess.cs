@@ -108,7 +108,7 @@ internal sealed partial class ServerProcess(
             BufferBytes = memory.BufferBytes,
             LargeCommandMemory = (memory.Replica.MaxStoreBytes, memory.LargeCommandHeapBytes),
             Passwords = passwords,
-            UpgradedLimit = options.MaxValueBytes is null ? new UpgradedValueLimit(memory.MaxValueBytes) : null,
+            UpgradedValueBytes = options.MaxValueBytes is null ? memory.MaxValueBytes : null,
         };
         ApiHost host;
         try

@@ -136,7 +136,7 @@ internal static class OptionTable
 
     private static OptionRow[] LimitRows() =>
     [
-        new("max-value", "SIZE", "8MiB if memory allows", "largest value, at most 8MiB", OptionValues.MaxValue),
+        new("max-value", "SIZE", "14MiB if memory allows", "largest value, at most 14MiB", OptionValues.MaxValue),
         new("max-memory", "SIZE", "a quarter of the machine's or container's memory", "limit of the store's memory; at the limit puts get 507", OptionValues.MaxMemory),
         new("evict", "LIST", "none",
             "keys that may go when memory is short: prefixes and databases, as in cache:,db2; with volatile-lru only those that expire",

@@ -255,7 +255,7 @@ internal static class OptionValues
     public static string? MaxValue(OptionsDraft draft, string value)
     {
         if (!ByteSize.TryParse(value, out long bytes) || bytes is < 1 or > OptionTable.LargestMaxValueBytes)
-            return $"use a size from 1 to 8MiB, as in 512KiB{ByteSize.WhyNot(value)}";
+            return $"use a size from 1 to 14MiB, as in 512KiB{ByteSize.WhyNot(value)}";
         draft.MaxValueBytes = (int)bytes;
         return null;
     }

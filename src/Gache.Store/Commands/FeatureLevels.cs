@@ -24,7 +24,7 @@ public static class FeatureLevels
     /// <summary>Adds groups of entries, settings, the expiry of fields, and the release of kept answers by numbered writes.</summary>
     public const uint Fourth = 4;
 
-    /// <summary>Adds the shard's size, spares and zones, links between slots, bundles, any settings, and compact items.</summary>
+    /// <summary>Adds size, spares and zones, links between slots, bundles, any settings, compact items, and values above 8 MiB.</summary>
     public const uint Fifth = 5;
 
     /// <summary>The latest level that this version can apply.</summary>
@@ -33,6 +33,7 @@ public static class FeatureLevels
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
     {
+        _ when command.Length > StoreLimits.ReleasedMaxValueBytes && HasLargestValue(command) => Fifth,
         _ when Command.IsNumbered(command) => Fourth,
         CommandKind.Adopt => Second,
         CommandKind.Txn when TxnCommand.SpansSlots(command) => Third,
@@ -65,6 +66,9 @@ public static class FeatureLevels
         BinaryPrimitives.WriteUInt32LittleEndian(command.AsSpan(Command.HeadBytes), level);
         return command;
     }
+
+    private static bool HasLargestValue(ReadOnlySpan<byte> command) => ((CommandKind)command[0]).IsOfKey()
+        && Command.TryParse(command, out CommandView view) && view.Value.Length > StoreLimits.ReleasedMaxValueBytes;
 
     /// <summary>Reads the level from the body of such a command. Returns 0 if the body is invalid.</summary>
     internal static uint Parse(ReadOnlySpan<byte> body) => body.Length == sizeof(uint) ? BinaryPrimitives.ReadUInt32LittleEndian(body) : 0;

@@ -72,7 +72,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.EditHead or EffectKind.Publish or EffectKind.PutItem or EffectKind.Flush;
 
     private bool IsValid => Key.IsEmpty == (Kind == EffectKind.Flush) && Slot < Slots.Slot.Count
-        && Value.Length <= StoreLimits.MaxValueBytes && FitsItsKind;
+        && Value.Length <= StoreLimits.MaxStoredBytes && FitsItsKind;
 
     private bool FitsItsKind => Kind switch
     {

@@ -33,6 +33,9 @@ public abstract class Keyspace
     /// <summary>True from feature level 5 on. Then small collections and the entries of streams have compact forms.</summary>
     public virtual bool TakesCompactItems => false;
 
+    /// <summary>True from feature level 5 on. Then a value may have <see cref="StoreLimits.MaxValueBytes"/>.</summary>
+    public bool TakesLargestValues => TakesCompactItems;
+
     /// <summary>The keyspace notifications that are on. Only a <see cref="Rehearsal"/> has any.</summary>
     public KeyEvents Events { get; protected set; }
 

@@ -19,7 +19,8 @@ public sealed partial class Rehearsal
 
     private void Write(in KeyEffect effect)
     {
-        if (mayFillGroup && EntryBytes + effect.MaxBytes > Math.Min(PartBytes, maxEntryBytes)) EndPart();
+        if (effect.Kind != EffectKind.SetDue && effect.Value.Length > MaxStoredBytes) Refuse(CommandEnd.TooLarge);
+        if (mayFillGroup && EntryBytes + effect.MaxBytes > Math.Min(PartBytes, MaxEntryBytes)) EndPart();
         effect.WriteTo(effects);
         if (Changed is not null && effect.IsOfKey) Changed.Add(effect.Key);
     }
@@ -36,8 +37,8 @@ public sealed partial class Rehearsal
 
     private void EndPart()
     {
-        if (EntryBytes > maxEntryBytes) Refuse(CommandEnd.TooLarge); // one effect alone
-        if (bytesOfParts + EntryBytes > Math.Max(MaxGroupBytes, maxEntryBytes)) Refuse(CommandEnd.GroupTooLarge);
+        if (EntryBytes > MaxEntryBytes) Refuse(CommandEnd.TooLarge); // one effect alone
+        if (bytesOfParts + EntryBytes > Math.Max(MaxGroupBytes, MaxEntryBytes)) Refuse(CommandEnd.GroupTooLarge);
         if (effects.Length == 0 || !MayAllocate(EntryBytes)) return;
         parts.Add(EffectsEntry.Encode(Now, changes: 0, receipts: default, effects.Written));
         bytesOfParts += EntryBytes;

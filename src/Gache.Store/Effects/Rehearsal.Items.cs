@@ -49,7 +49,7 @@ public sealed partial class Rehearsal
 
         // One budget and some bytes stay free for the rest of the command. Earlier commands can go into an entry of their own.
         long work = (IsLong ? WorkLeft : LongFactor * MaxCommandWork) - MaxCommandWork;
-        long capacity = maxEntryBytes - SpareBytes - (effects.Length - before.Effects) - messages.Length - writtenBytes;
+        long capacity = MaxEntryBytes - SpareBytes - (effects.Length - before.Effects) - messages.Length - writtenBytes;
         return HasSpace && (items * WorkOfChange) + (2 * bytes) <= work && (items * MaxItemEffectBytes) + bytes <= capacity;
     }
 
@@ -105,7 +105,7 @@ public sealed partial class Rehearsal
     internal override bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         Spend((WorkOfChange / 2) + (2L * value.Length));
-        if (value.Length > StoreLimits.MaxValueBytes) Refuse(CommandEnd.TooLarge);
+        if (value.Length > MaxStoredBytes) Refuse(CommandEnd.TooLarge);
         if (!TryChange(collection)) return false;
         Write(new KeyEffect(EffectKind.PutItem, key) { Slot = collection.Slot, Value = value });
         Unsafe.SkipInit(out BlockPath path);
@@ -147,8 +147,8 @@ public sealed partial class Rehearsal
     /// <inheritdoc/>
     internal override bool TryDropItems(Collection collection, long copiedBytes)
     {
-        long capacity = (maxEntryBytes - EntryBytes) / 8;
-        if (TakesLargeCommands && HasDiskSpace) capacity = Math.Max(capacity, MaxGroupBytes - bytesOfParts - maxEntryBytes);
+        long capacity = (MaxEntryBytes - EntryBytes) / 8;
+        if (TakesLargeCommands && HasDiskSpace) capacity = Math.Max(capacity, MaxGroupBytes - bytesOfParts - MaxEntryBytes);
         if (copiedBytes > capacity || !TryChange(collection)) return false;
         Drop(collection.Slot, collection.Head);
         NoteRemoval();

@@ -51,8 +51,8 @@ public sealed partial class Rehearsal
     {
         Spend(WorkOfMessage + (4L * (topic.Length + message.Length)));
         long bytes = (long)messages.Length + message.Length;
-        if (bytes > (mayFillGroup ? MaxMessagesBytes : maxEntryBytes)) Refuse(CommandEnd.TooLarge);
-        if (bytes > maxEntryBytes) MayAllocate(2 * bytes); // their buffer may double
+        if (bytes > (mayFillGroup ? MaxMessagesBytes : MaxEntryBytes)) Refuse(CommandEnd.TooLarge);
+        if (bytes > MaxEntryBytes) MayAllocate(2 * bytes); // their buffer may double
         if (!IsRefused) new KeyEffect(EffectKind.Publish, topic) { Slot = slot, Value = message }.WriteTo(messages);
     }
 }

@@ -13,7 +13,7 @@ namespace Gache.Store.Effects;
 /// <summary>Runs commands on a store, notes their effects, and takes every change back. DESIGN.md says why.</summary>
 /// <remarks>Nobody else may use the store between <see cref="Begin"/> and <see cref="End"/>.</remarks>
 /// <param name="store">The store.</param>
-/// <param name="maxEntryBytes">The size of the largest log entry.</param>
+/// <param name="maxEntryBytes">The size of the largest entry that the log takes.</param>
 public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : AppliedKeys(store)
 {
     /// <summary>A larger reply would burden the log, so a failover loses it. A receipt gets only what the effects leave.</summary>
@@ -66,13 +66,15 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public long CommandsAcrossSlots { get; private set; }
 
     /// <summary>The size of the largest entry that a rehearsal makes.</summary>
-    public int MaxEntryBytes => maxEntryBytes;
+    public int MaxEntryBytes => TakesLargestValues ? maxEntryBytes : Math.Min(maxEntryBytes, StoreLimits.ReleasedMaxEntryBytes);
 
     /// <summary>The most bytes that <see cref="AddReceipt"/> takes now.</summary>
-    public int ReceiptCapacity => Math.Min(MaxReceiptBytes, maxEntryBytes - EntryBytes - EffectsEntry.ReceiptHeadBytes);
+    public int ReceiptCapacity => Math.Min(MaxReceiptBytes, MaxEntryBytes - EntryBytes - EffectsEntry.ReceiptHeadBytes);
 
     /// <inheritdoc/>
-    public override bool IsFull => base.IsFull || parts.Count > 0 || EntryBytes >= Math.Min(EnoughBytes, maxEntryBytes / 2);
+    public override bool IsFull => base.IsFull || parts.Count > 0 || EntryBytes >= Math.Min(EnoughBytes, MaxEntryBytes / 2);
+
+    private int MaxStoredBytes => TakesLargestValues ? StoreLimits.MaxStoredBytes : StoreLimits.ReleasedMaxValueBytes;
 
     private int EntryBytes => EffectsEntry.EmptyBytes + receipts.Length + effects.Length;
 
@@ -130,7 +132,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (!TryChange(slot, key, length, copiedBytes: length > value.Length ? length : part.Length)) return false;
         if (length > value.Length)
         {
-            value = LargeBytes.Allocate(slot, key.Span, Math.Min(length + (length / 16), StoreLimits.MaxValueBytes), Store.Ledger);
+            value = LargeBytes.Allocate(slot, key.Span, Math.Min(length + (length / 16), MaxStoredBytes), Store.Ledger);
             record.Value.CopyTo(value.Bytes);
             value.Bytes[oldLength..].Clear();
             value.Seal();
@@ -247,7 +249,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         }
 
         // The values take memory at once (P10). One more than fits into an entry may be on its way to another key.
-        if (!mayFillGroup && writtenBytes > (long)maxEntryBytes + StoreLimits.MaxValueBytes) Refuse(CommandEnd.TooLarge);
+        if (!mayFillGroup && writtenBytes > (long)MaxEntryBytes + MaxStoredBytes) Refuse(CommandEnd.TooLarge);
         return Verdict == CommandEnd.Done;
     }
 
@@ -256,7 +258,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
         {
-            if (EntryBytes > maxEntryBytes || IsRefused) break;
+            if (EntryBytes > MaxEntryBytes || IsRefused) break;
             if (hasPadding && table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord wide) && change.ValueBytes < wide.Value.Length)
                 table.Set(change.Slot, key.Span, wide.Revision, wide.Value[..change.ValueBytes.Value], wide.Due);
 
@@ -282,8 +284,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
 
         changes += changed.Count;
         WriteMessages();
-        if (mayFillGroup && EntryBytes + reservedBytes > maxEntryBytes / 2) EndPart(); // the last entry needs space for the receipt
-        if (growth > Math.Max(MaxGrowthBytes, maxEntryBytes) && mayFillGroup) Refuse(CommandEnd.NoSpace);
+        if (mayFillGroup && EntryBytes + reservedBytes > MaxEntryBytes / 2) EndPart(); // the last entry needs space for the receipt
+        if (growth > Math.Max(MaxGrowthBytes, MaxEntryBytes) && mayFillGroup) Refuse(CommandEnd.NoSpace);
         bool fits = growth == 0 ? HasDiskSpace : growth < 0 || UsedReserve < reserveShare; // the holder of a lock can always renew it
         if (stores && !HasSpace && !fits) Refuse(CommandEnd.NoSpace);
         CheckEntrySize();
@@ -292,7 +294,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private void CheckEntrySize()
     {
         bool isAlone = before.Effects == 0 && receipts.Length == 0;
-        if (EntryBytes + (mayFillGroup ? 0 : reservedBytes) > maxEntryBytes) Refuse(isAlone ? CommandEnd.TooLarge : CommandEnd.EntryFull);
+        if (EntryBytes + (mayFillGroup ? 0 : reservedBytes) > MaxEntryBytes) Refuse(isAlone ? CommandEnd.TooLarge : CommandEnd.EntryFull);
     }
 
     /// <summary>A key that the present command has changed.</summary>

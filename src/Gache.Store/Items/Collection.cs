@@ -193,7 +193,7 @@ public sealed partial class Collection
     /// <summary>Lists items from a rank back to the first one, as <see cref="Read"/> does.</summary>
     public ItemReader ReadBackwards(long last, long most = long.MaxValue) => new(this, keys, table, last, most, step: -1);
 
-    /// <summary>Sets an item. A value above <see cref="StoreLimits.MaxValueBytes"/> refuses the command.</summary>
+    /// <summary>Sets an item. A value that no record can hold refuses the command.</summary>
     /// <returns>True if the item is new.</returns>
     [SkipLocalsInit]
     public bool Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)

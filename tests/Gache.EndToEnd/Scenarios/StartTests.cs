@@ -17,7 +17,7 @@ public sealed class StartTests : IDisposable
     [InlineData(64, "--no-such-option", "--no-such-option")]
     [InlineData(64, "-p", "-p", "eighty")]
     [InlineData(64, "-p", "-p", "70000")]
-    [InlineData(64, "--max-value", "--max-value", "9MiB")]
+    [InlineData(64, "--max-value", "--max-value", "15MiB")]
     [InlineData(64, "--cluster-slot", "--cluster-slot", "5000-0")]
     [InlineData(64, "--cluster-slot", "--cluster-slot", "0-16384")]
     [InlineData(64, "--cluster-members", "--cluster-members", "nowhere")]

@@ -77,14 +77,14 @@ public sealed class LongStringValueTests
     [Fact]
     public async Task HTTP_refuses_a_string_above_the_largest_value()
     {
-        await using TestNode node = await StartAsync("SETRANGE k 8388608 z");
+        await using TestNode node = await StartAsync("SETRANGE k 14680064 z");
         AssertProblem.Is(await node.AskAsync("GET", "/key/k"), 409, "answer-too-large");
         AssertProblem.Is(await node.AskAsync("GET", "/key/k?format=json"), 409, "answer-too-large");
         AssertProblem.Is(await node.AskAsync("POST", "/txn", body: Txn), 409, "answer-too-large");
         JsonElement line = Json(await node.AskAsync("POST", "/batch", body: Get));
         Assert.Equal("answer-too-large", line.GetProperty("error").GetProperty("code").GetString());
         string listing = (await node.AskAsync("GET", "/keys?values=true")).Text;
-        Assert.Contains("\"type\":\"string\",\"count\":8388609}", listing, StringComparison.Ordinal);
+        Assert.Contains("\"type\":\"string\",\"count\":14680065}", listing, StringComparison.Ordinal);
     }
 
     /// <summary>No reply holds the longer one, so it is read in pieces.</summary>
@@ -107,7 +107,7 @@ public sealed class LongStringValueTests
         Assert.Equal("equal=1", (await TransferRig.RunAsync(file.ToArray(), ["import", "-", "--json", "--verify", .. at])).Counts);
     }
 
-    private static ApiSettings ByDefault(ApiSettings settings) => settings with { UpgradedLimit = new(StoreLimits.MaxValueBytes) };
+    private static ApiSettings ByDefault(ApiSettings settings) => settings with { UpgradedValueBytes = StoreLimits.MaxValueBytes };
 
     private static JsonElement Json(RawAnswer answer) => JsonDocument.Parse(answer.Text).RootElement;
 

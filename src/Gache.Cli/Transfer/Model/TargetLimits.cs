@@ -34,7 +34,7 @@ internal sealed class TargetLimits(long maxValueBytes)
     {
         if (FaultOfName(key.Database, key.Name) is { } fault) throw new BadKeyException(fault);
         bool isString = key.Type == KeyType.String;
-        long maxBytes = isString && maxValueBytes == StoreLimits.MaxValueBytes ? StoreLimits.MaxStringBytes : maxValueBytes;
+        long maxBytes = isString && maxValueBytes >= StoreLimits.ReleasedMaxValueBytes ? StoreLimits.MaxStringBytes : maxValueBytes;
         long stringBytes = 0;
         foreach (KeyItem item in key.Items)
         {

@@ -69,7 +69,8 @@ public static class DumpedValue
 
     private static IEnumerable<RdbItem> PiecesOf(Collection items)
     {
-        int length = (int)items.Count, step = length <= StoreLimits.MaxValueBytes ? StoreLimits.MaxValueBytes : PieceBytes;
+        int length = (int)items.Count;
+        int step = length <= StoreLimits.ReleasedMaxValueBytes ? StoreLimits.ReleasedMaxValueBytes : PieceBytes;
         for (int start = 0; start == 0 || start < length; start += step)
         {
             byte[] bytes = new byte[Math.Min(step, length - start)];

@@ -178,11 +178,11 @@ internal readonly ref struct Hash
         var hash = new PackedValue(changed.Written);
         bool fits = true;
         if (HashConversion.IsDue(context, packed, hash)) HashConversion.Convert(context, key, hash);
-        else if (fits = changed.Length <= StoreLimits.MaxValueBytes) context.Keys.Put(key, changed.Written, Expiry.Keep);
+        else if (fits = changed.Length <= StoreLimits.ReleasedMaxValueBytes) context.Keys.Put(key, changed.Written, Expiry.Keep);
         else context.Keys.Spend(2L * changed.Length); // the value was copied all the same
         return fits || context.Fail(new(
             ErrorKind.ValueTooLarge,
-            $"ERR this hash is one value of at most {StoreLimits.MaxValueBytes} bytes, because it is too large to be converted: "
+            $"ERR this hash is one value of at most {StoreLimits.ReleasedMaxValueBytes} bytes, because it is too large to be converted: "
             + "remove fields first"));
     }
 }

@@ -46,7 +46,7 @@ internal readonly ref struct StoredList
     {
         long bytes = 0;
         for (int i = 0; i < count; i++) bytes += PackedValue.ItemHeadBytes + elementAt(i).Length;
-        if (context.Stored.HoldsItems && !context.IsSmall(count, (int)Math.Min(bytes, StoreLimits.MaxValueBytes)))
+        if (context.Stored.HoldsItems && !context.IsSmall(count, (int)Math.Min(bytes, StoreLimits.ReleasedMaxValueBytes)))
         {
             if (context.Keys.Create(key, ValueKind.List, Expiry.Never) is not { } created) return false;
             Span<byte> place = stackalloc byte[ListPlaces.MaxWholeBytes];
@@ -54,7 +54,7 @@ internal readonly ref struct StoredList
             return Recount(created);
         }
 
-        if (bytes > StoreLimits.MaxValueBytes) context.Stored.Refuse(CommandEnd.TooLarge);
+        if (bytes > StoreLimits.ReleasedMaxValueBytes) context.Stored.Refuse(CommandEnd.TooLarge);
         if (context.Keys.IsRefused) return false;
         ByteWriter draft = BeginPacked();
         for (int i = 0; i < count; i++) draft.WriteBlob(elementAt(i));
@@ -260,7 +260,7 @@ internal readonly ref struct StoredList
     private bool TryStore(ByteWriter draft, long count, Expiry expiry)
     {
         int bytes = draft.Length - PackedValue.HeadBytes;
-        int maxBytes = context.Stored.HoldsItems ? StoreLimits.MaxValueBytes : context.MaxValueBytes;
+        int maxBytes = context.Stored.HoldsItems ? StoreLimits.ReleasedMaxValueBytes : context.MaxValueBytes;
         bool fits = true;
         if (count == 0) context.Keys.Remove(key);
         else if (ShouldConvert(count, bytes)) Convert(new PackedValue(draft.Written), expiry);

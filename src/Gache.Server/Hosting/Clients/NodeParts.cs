@@ -18,7 +18,6 @@ namespace Gache.Server.Hosting.Clients;
 internal sealed class NodeParts
 {
     private readonly ApiSettings settings;
-    private readonly UpgradedValueLimit? valueLimit;
     private volatile IShard? shard;
     private volatile Func<NodeWatches>? watches;
 
@@ -28,11 +27,12 @@ internal sealed class NodeParts
     /// <param name="log">Takes the lines about requests and rights.</param>
     public NodeParts(ApiSettings settings, RequestTimer timer, ILogger log)
     {
-        (this.settings, Timer, Log, valueLimit) = (settings, timer, log, settings.UpgradedLimit);
+        (this.settings, Timer, Log) = (settings, timer, log);
         Router = new Router(settings.Time, Router.ToThreadPool, settings.ForwardTimeout)
         {
             LeaderTimeout = settings.LeaderTimeout, MaxValueBytes = () => settings.MaxValueBytes,
         };
+        settings.Levels.Map = () => Router.Cluster?.Map;
         AllNodes = new AllNodes(Router, settings.AdvertisedApi);
         Router.OtherShards = new OtherShardWrites(Router, AllNodes, () => Shard);
         Top = new NodeTop(settings.AdvertisedApi, Router, () => Shard);
@@ -67,7 +67,7 @@ internal sealed class NodeParts
         get => shard;
         set
         {
-            valueLimit?.Shard = value;
+            settings.Levels.Shard = value;
             shard = value;
         }
     }
