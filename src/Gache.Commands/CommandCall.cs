@@ -130,7 +130,7 @@ public sealed class CommandCall
     /// <returns>True if a watched key had changed, or if a single command has changed one.</returns>
     public bool Execute(CommandContext context)
     {
-        int storedBytes = context.Stored.TakesLargestValues ? StoreLimits.MaxValueBytes : StoreLimits.ReleasedMaxValueBytes;
+        int storedBytes = context.Stored.HasRaisedLimits ? StoreLimits.MaxValueBytes : StoreLimits.ReleasedMaxValueBytes;
         (context.MaxValueBytes, context.Reply.IsVersion3) = (Math.Min(Options.MaxValueBytes, storedBytes), Options.IsVersion3);
         (context.MaxReplyBytes, context.Rights, context.Kinds) = (Options.MaxReplyBytes, Options.Rights ?? KeyRights.None, null);
         bool hasWatchedChanged = HasWatchedChanged(context.Stored);

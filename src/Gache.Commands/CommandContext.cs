@@ -131,7 +131,7 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     {
         if (length <= MaxValueBytes) return true;
         bool mayRise = AllowsLongStrings
-            && !(MaxValueBytes < StoreLimits.ReleasedMaxValueBytes ? stored.TakesLargeCommands : stored.TakesLargestValues);
+            && !(MaxValueBytes < StoreLimits.ReleasedMaxValueBytes ? stored.TakesLargeCommands : stored.HasRaisedLimits);
         return Fail(CommandErrors.ValueTooLarge(MaxValueBytes).FollowedBy(mayRise ? CommandErrors.LargerAfterUpgrade : ""));
     }
 

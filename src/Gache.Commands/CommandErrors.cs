@@ -39,9 +39,16 @@ public static class CommandErrors
         new(ErrorKind.WrongCount, $"ERR wrong number of arguments for '{command.ToLowerInvariant()}' command");
 
     /// <summary>Returns the error for a key that no database can hold; null if its length is right.</summary>
-    public static RespError? OfKey(int database, int length) => length > Databases.MaxNameBytes(database)
-        ? new(ErrorKind.NameLength, $"ERR a key has at most {Databases.MaxNameBytes(database)} bytes")
-        : null;
+    /// <param name="database">The database.</param>
+    /// <param name="length">The length of the name.</param>
+    /// <param name="takesLongKeys">True from feature level 5 on.</param>
+    public static RespError? OfKey(int database, int length, bool takesLongKeys)
+    {
+        int most = Databases.MaxNameBytes(database, takesLongKeys);
+        if (length <= most) return null;
+        string hint = takesLongKeys ? "" : $", and {StoreLimits.MaxLongNameBytes} after 'gache cluster upgrade'";
+        return new(ErrorKind.NameLength, $"ERR a key has at most {most} bytes{hint}");
+    }
 
     /// <summary>Returns the error for a caller without a right.</summary>
     /// <param name="what">"key" or "channel".</param>

@@ -46,7 +46,7 @@ public static class Imports
         if (!row.Takes(args.Count)) return row.WrongCount;
         foreach (int i in row.Keys.In(args))
         {
-            if (CommandErrors.OfKey(context.Keys.Database, args[i].Length) is { } wrong) return wrong;
+            if (CommandErrors.OfKey(context.Keys.Database, args[i].Length, context.Stored.HasRaisedLimits) is { } wrong) return wrong;
             if (!context.Allows(KeyAccess.ReadWrite, args.Span(i))) return "gache keeps its own data under this prefix";
         }
 

@@ -18,7 +18,7 @@ public sealed record LogOptions
     public int MaxBatchEntries { get; init; } = 1024;
 
     /// <summary>The maximum payload of an entry in bytes: a value of 14 MiB with its key and head. At most 15 MiB.</summary>
-    public int MaxEntryBytes { get; init; } = (14 << 20) + (64 << 10);
+    public int MaxEntryBytes { get; init; } = (14 << 20) + (128 << 10);
 
     /// <summary>The maximum size of an encoded configuration in bytes.</summary>
     public int MaxConfigurationBytes { get; init; } = 64 << 10;

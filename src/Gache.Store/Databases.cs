@@ -34,7 +34,10 @@ public static class Databases
     }
 
     /// <summary>Returns the length of the longest name in a database, in bytes.</summary>
-    public static int MaxNameBytes(int database) => StoreLimits.MaxKeyBytes - Prefixes[database].Length;
+    /// <param name="database">The database.</param>
+    /// <param name="takesLongKeys">True for Redis clients from feature level 5 on.</param>
+    public static int MaxNameBytes(int database, bool takesLongKeys = false) =>
+        takesLongKeys ? StoreLimits.MaxLongNameBytes : StoreLimits.MaxKeyBytes - Prefixes[database].Length;
 
     /// <summary>Returns the key that the store has for a name.</summary>
     public static ReadOnlyMemory<byte> KeyOf(int database, ReadOnlyMemory<byte> name) =>

@@ -59,9 +59,10 @@ public sealed partial class KeyValueStore
     private int ExpireFieldsIn(int slot, bool isDated, PassedTime now, int most)
     {
         int changed = 0;
-        Span<byte> key = stackalloc byte[StoreLimits.MaxKeyBytes];
-        while (changed < most && table.Dues.TryFirst(DueKeys.HashesOf(slot), isDated, out ulong at, key, out int length) && now.Ends(at))
-            changed += ExpireFields(slot, key[..length], now, most - changed);
+        Span<byte> buffer = stackalloc byte[StoreLimits.MaxKeyBytes];
+        int hashes = DueKeys.HashesOf(slot);
+        while (changed < most && table.Dues.TryFirst(hashes, isDated, out ulong at, buffer, out Span<byte> key) && now.Ends(at))
+            changed += ExpireFields(slot, key, now, most - changed);
 
         return changed;
     }

@@ -215,15 +215,14 @@ public sealed partial class KeyValueStore
     [SkipLocalsInit]
     private (ScanEnd End, ScanPosition Next, int Deleted) DeleteRange(DeleteRangeCommand command)
     {
-        Span<byte> after = stackalloc byte[StoreLimits.MaxKeyBytes]; // the last visited key of the slot
+        Span<byte> buffer = stackalloc byte[StoreLimits.MaxKeyBytes];
         int slotsLeft = command.MaxSlots;
         int left = command.MaxKeys; // expired keys count too, because deleting them is work as well
         int deleted = 0;
         bool isFlush = Databases.IsPrefix(command.Prefix.Span); // Redis has no notification for that
         int slot = command.From.Slot;
-        int afterLength = command.From.After.Length;
-        command.From.After.Span.CopyTo(after);
-        for (; slot <= command.LastSlot; slot++, afterLength = 0)
+        scoped ReadOnlySpan<byte> after = command.From.After.Span; // the last visited key of the slot
+        for (; slot <= command.LastSlot; slot++, after = default)
         {
             if (!ownership.IsServed(slot)) return (ScanEnd.NotServed, new ScanPosition(slot, default), deleted);
             if (table.Blocks.IsEmpty(slot)) continue;
@@ -232,25 +231,24 @@ public sealed partial class KeyValueStore
             var cursor = default(BlockCursor);
             while (true)
             {
-                SeekNext(ref cursor, slot, command.Prefix.Span, after[..afterLength]);
+                SeekNext(ref cursor, slot, command.Prefix.Span, after);
                 if (!FindMatch(ref cursor, slot, command.Prefix.Span)) break;
                 if (left-- == 0)
                 {
                     if (table.Dues.Version != scheduledVersion) ScheduleChanged(slot);
-                    return (ScanEnd.Bound, new ScanPosition(slot, after[..afterLength].ToArray()), deleted);
+                    return (ScanEnd.Bound, new ScanPosition(slot, after.ToArray()), deleted);
                 }
 
                 BlockRecord record = cursor.Record;
                 bool isOver = record.MayExpire && IsOver(slot, record);
-                afterLength = record.Key.Length;
-                record.Key.CopyTo(after);
+                after = LongKeys.Copy(record.Key, buffer);
                 if (isOver)
                 {
-                    Expire(slot, after[..afterLength], isByFields: !IsOver(slot, record.Due));
+                    Expire(slot, after, isByFields: !IsOver(slot, record.Due));
                     continue;
                 }
 
-                Write(slot, new CommandView(CommandKind.Delete, 0, after[..afterLength], default), notifies: !isFlush);
+                Write(slot, new CommandView(CommandKind.Delete, 0, after, default), notifies: !isFlush);
                 deleted++;
             }
 

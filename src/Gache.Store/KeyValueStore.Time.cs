@@ -185,9 +185,12 @@ public sealed partial class KeyValueStore
     {
         ulong now = SlotTime(slot);
         int expired = 0;
-        Span<byte> key = stackalloc byte[StoreLimits.MaxKeyBytes];
-        for (; expired < most && table.Dues.TryFirst(slot, isDated: false, out ulong at, key, out int length) && at <= now; expired++)
-            Expire(slot, key[..length]);
+        Span<byte> buffer = stackalloc byte[StoreLimits.MaxKeyBytes];
+        while (expired < most && table.Dues.TryFirst(slot, isDated: false, out ulong at, buffer, out Span<byte> key) && at <= now)
+        {
+            Expire(slot, key);
+            expired++;
+        }
 
         return expired + ExpireDatedKeys(slot, most - expired);
     }
@@ -197,9 +200,9 @@ public sealed partial class KeyValueStore
         if (clocks.PassedDate == 0) return 0;
         ulong now = Dates.Encode(clocks.PassedDate);
         int expired = 0;
-        Span<byte> key = stackalloc byte[StoreLimits.MaxKeyBytes];
-        for (; expired < most && table.Dues.TryFirst(slot, isDated: true, out ulong at, key, out int length) && at <= now; expired++)
-            Expire(slot, key[..length]);
+        Span<byte> buffer = stackalloc byte[StoreLimits.MaxKeyBytes];
+        for (; expired < most && table.Dues.TryFirst(slot, isDated: true, out ulong at, buffer, out Span<byte> key) && at <= now; expired++)
+            Expire(slot, key);
 
         return expired;
     }

@@ -3,8 +3,14 @@ namespace Gache.Store;
 /// <summary>The limits that the store's formats depend on. They are checked before a command is proposed, never when it is applied (P5).</summary>
 public static class StoreLimits
 {
-    /// <summary>The longest key, in bytes. A key has at least one byte.</summary>
+    /// <summary>The longest key below feature level 5 and over HTTP, and the longest prefix, in bytes. A key has at least one.</summary>
     public const int MaxKeyBytes = 2_048;
+
+    /// <summary>The longest name of a key for Redis clients from feature level 5 on, in bytes. Formats hold a length in two bytes.</summary>
+    public const int MaxLongNameBytes = 65_000;
+
+    /// <summary>The same with the prefix of a database.</summary>
+    public const int MaxLongKeyBytes = MaxLongNameBytes + 10;
 
     /// <summary>The longest topic of a message, in bytes: its kind, and a channel of 2,000 bytes.</summary>
     public const int MaxTopicBytes = 2_001;

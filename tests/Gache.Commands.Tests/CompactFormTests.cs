@@ -33,6 +33,7 @@ public sealed class CompactFormTests : IDisposable
         "-9223372036854775808", "9223372036854775808", "\u0001", "m", "m1m1", new('x', 127)];
 
     private readonly TestKeys released = new(), latest = new();
+    private string padding = ""; // makes the keys of the latest store long
 
     public CompactFormTests()
     {
@@ -53,6 +54,7 @@ public sealed class CompactFormTests : IDisposable
     {
         var random = new Random(seed);
         int names = seed % 3 == 0 ? 40 : 900;
+        padding = seed % 6 == 2 ? new string('~', 2_045 + random.Next(3) * 500) : "";
         HashSet<string> forms = [];
         for (int step = 0; step < 4_000; step++)
         {
@@ -63,7 +65,7 @@ public sealed class CompactFormTests : IDisposable
 
             if (lines.Length > 1) Assert.Equal(AskInOneCall(released, lines), AskInOneCall(latest, lines));
             if (step % 50 == 0) foreach (TestKeys keys in (TestKeys[])[released, latest]) keys.Pass(200, 1);
-            if (step % 20 == 0) forms.UnionWith("szh".Select(type => $"{type} {latest.Ask($"OBJECT ENCODING {{a}}{type}0")}"));
+            if (step % 20 == 0) forms.UnionWith("szh".Select(type => $"{type} {Ask(latest, ["OBJECT", "ENCODING", $"{{a}}{type}0"])}"));
             if (step % 500 == 0) AssertSameThroughSnapshotAndDump();
         }
 
@@ -245,16 +247,23 @@ public sealed class CompactFormTests : IDisposable
     }
 
     /// <summary>Sorts the replies whose order is free.</summary>
-    private static string Ask(TestKeys keys, string[] line) => line[0] is "SMEMBERS" or "SINTER" or "SUNION" or "SDIFF" or "SSCAN"
-        ? string.Join(' ', keys.Ask(line).Split(' ').Order(StringComparer.Ordinal))
-        : keys.Ask(line);
-
-    private static string AskInOneCall(TestKeys keys, string[][] lines)
+    private string Ask(TestKeys keys, string[] line)
     {
-        (CommandEnd end, string reply) = keys.Run([.. lines.Select(RandomLines.ArgsOf)]);
-        Assert.Equal(CommandEnd.Done, end);
-        return string.Join(' ', reply.Split("\r\n").Order(StringComparer.Ordinal));
+        string reply = keys.Ask(Padded(keys, line)).Replace("~", "", StringComparison.Ordinal);
+        bool isOfSet = line[0] is "SMEMBERS" or "SINTER" or "SUNION" or "SDIFF" or "SSCAN";
+        return isOfSet ? string.Join(' ', reply.Split(' ').Order(StringComparer.Ordinal)) : reply;
     }
+
+    private string AskInOneCall(TestKeys keys, string[][] lines)
+    {
+        (CommandEnd end, string reply) = keys.Run([.. lines.Select(line => RandomLines.ArgsOf(Padded(keys, line)))]);
+        Assert.Equal(CommandEnd.Done, end);
+        string[] parts = reply.Replace("~", "", StringComparison.Ordinal).Split("\r\n");
+        return string.Join(' ', parts.Where(static part => !part.StartsWith('$')).Order(StringComparer.Ordinal));
+    }
+
+    private string[] Padded(TestKeys keys, string[] line) =>
+        [.. line.Select(word => keys == latest && word.StartsWith('{') ? word.Insert(3, padding) : word)];
 
     private void Upgrade() => latest.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
 
@@ -274,7 +283,7 @@ public sealed class CompactFormTests : IDisposable
             string[] line = read.Split(' ');
             string script = "redis.call('DEL', 'copy') local all = redis.call('DUMP', KEYS[1]) "
                 + "return all and redis.call('RESTORE', 'copy', 0, all)";
-            latest.Ask("EVAL", script, "1", line[1]);
+            Ask(latest, ["EVAL", script, "1", line[1]]);
             Assert.Equal(Ask(released, line), Ask(latest, [line[0], "copy", .. line[2..]]));
         }
     }

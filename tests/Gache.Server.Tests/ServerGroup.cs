@@ -64,6 +64,9 @@ internal sealed class ServerGroup : IAsyncDisposable
         return output.ToString();
     }
 
+    /// <summary>Stops all nodes. They keep their folders.</summary>
+    public Task StopAllAsync() => Task.WhenAll(runs.Select(static run => run.StopAsync()));
+
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(runs.Select(static run => run.DisposeAsync().AsTask()));

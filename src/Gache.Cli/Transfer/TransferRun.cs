@@ -117,7 +117,10 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     private static TargetLimits LimitsOf(RespSession gache)
     {
         RespValue setting = gache.Run(new RespCommand(null, "CONFIG", "GET", "proto-max-bulk-len"));
-        return new TargetLimits(setting["proto-max-bulk-len"].ParseNumber() ?? StoreLimits.MaxValueBytes);
+        RespValue keys = gache.Run(new RespCommand(null, "CONFIG", "GET", "max-key-len")); // a released version has no such setting
+        return new TargetLimits(
+            setting["proto-max-bulk-len"].ParseNumber() ?? StoreLimits.MaxValueBytes,
+            takesLongKeys: keys["max-key-len"].ParseNumber() > StoreLimits.MaxKeyBytes);
     }
 
     private string DescribeRemoval(RespEndpoint from, RespEndpoint to) =>

@@ -217,7 +217,7 @@ internal sealed class ScriptRun
         if (!row.Takes(args.Count)) return "ERR Wrong number of args calling Redis command from script";
         if (!mayWrite && (row.AccessWith(args) & KeyAccess.Write) != 0) return "ERR Write commands are not allowed from read-only scripts.";
         foreach (int i in row.Keys.In(args))
-            if (CommandErrors.OfKey(context.Keys.Database, args.Span(i).Length) is { } error) return error;
+            if (CommandErrors.OfKey(context.Keys.Database, args.Span(i).Length, context.Stored.HasRaisedLimits) is { } error) return error;
 
         return null;
     }

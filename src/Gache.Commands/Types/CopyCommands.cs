@@ -78,7 +78,7 @@ internal static class CopyCommands
     {
         string? error = CommandErrors.OfDatabase(number, out int database);
         keys = context.Keys.In(database);
-        return error ?? CommandErrors.OfKey(database, name.Length);
+        return error ?? CommandErrors.OfKey(database, name.Length, context.Stored.HasRaisedLimits);
     }
 
     private static void Copy(CommandContext context, in RespArgs args)

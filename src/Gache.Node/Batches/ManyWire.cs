@@ -214,7 +214,7 @@ internal static class ManyWire
         {
             bool isCommand = reader.ReadBoolean();
             byte[] what = reader.ReadBlob().ToArray();
-            if (!reader.IsValid || (isCommand ? !Command.IsOfClient(what) : what.Length is 0 or > StoreLimits.MaxKeyBytes)) return null;
+            if (!reader.IsValid || (isCommand ? !Command.IsOfClient(what) : what.Length is 0 or > StoreLimits.MaxLongKeyBytes)) return null;
             steps.Add(isCommand ? StepOf(permit, what) : new ShardOperation(permit, null, what));
         }
 
@@ -264,7 +264,7 @@ internal static class ManyWire
         {
             byte flags = reader.ReadByte();
             byte[] key = reader.ReadBlob().ToArray();
-            if (!reader.IsValid || flags > (JoinedFlag | SkipsValueFlag) || key.Length is 0 or > StoreLimits.MaxKeyBytes) return null;
+            if (!reader.IsValid || flags > (JoinedFlag | SkipsValueFlag) || key.Length is 0 or > StoreLimits.MaxLongKeyBytes) return null;
             reads.Add(new ShardOperation(permit, null, key) { IsJoined = (flags & JoinedFlag) != 0, SkipsValue = (flags & SkipsValueFlag) != 0 });
         }
 

@@ -40,7 +40,7 @@ internal static class OrderedWire
             && reader.Remaining == 0
             && maxKeys is > 0 and <= ScanQuery.MaxKeysOfPage
             && maxBytes <= ScanQuery.MaxBytesOfPage
-            && Math.Max(prefix.Length, Math.Max(after.Length, until.Length)) <= StoreLimits.MaxKeyBytes;
+            && Math.Max(prefix.Length, Math.Max(after.Length, until.Length)) <= StoreLimits.MaxLongKeyBytes;
         if (!isGood) return null;
         return new(prefix, after, slots, maxKeys, (int)maxBytes) { Until = until, WithValues = withValues, WithExpiry = withExpiry };
     }
@@ -64,7 +64,7 @@ internal static class OrderedWire
         var reader = new ByteReader(bytes.Span);
         if (reader.ReadByte() == ManyWire.IsRefusal) return ManyWire.ReadRefusal(ref reader) is { } refusal ? new(null, refusal) : null;
         byte[] through = reader.ReadBlob().ToArray();
-        if (through.Length > StoreLimits.MaxKeyBytes || ManyWire.ReadKeys(ref reader, bytes) is not { } keys) return null;
+        if (through.Length > StoreLimits.MaxLongKeyBytes || ManyWire.ReadKeys(ref reader, bytes) is not { } keys) return null;
         if (!SlotSet.TryReadFrom(ref reader, out SlotSet slots) || reader.Remaining != 0) return null;
         return new(new OrderedPage(Array.ConvertAll(keys, Copy), slots, through), null);
     }

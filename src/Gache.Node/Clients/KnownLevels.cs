@@ -4,7 +4,7 @@ using Gache.Store.Commands;
 
 namespace Gache.Node.Clients;
 
-/// <summary>The feature levels that limit the size of values, as far as this node knows them.</summary>
+/// <summary>The feature levels that limit the size of keys and values, as far as this node knows them.</summary>
 /// <remarks>An unknown level counts as the latest, because a node that starts must not refuse a value that it took before.</remarks>
 internal sealed class KnownLevels
 {
@@ -16,7 +16,7 @@ internal sealed class KnownLevels
     /// <summary>Returns the map of all shards; null if the node knows no others.</summary>
     public Func<SlotMap?> Map { get; set; } = static () => null;
 
-    /// <summary>True if a shard is below level 5. Its nodes may run a version that cannot read the larger values of other shards.</summary>
+    /// <summary>True if a shard is below level 5. Its nodes may run a version that cannot read what other shards store.</summary>
     public bool IsAnyBelowFifth => IsOwnBelow(FeatureLevels.Fifth) || Map()?.LowestLevel < FeatureLevels.Fifth;
 
     /// <summary>Returns true if this node's shard is below a level.</summary>

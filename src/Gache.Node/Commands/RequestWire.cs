@@ -290,7 +290,7 @@ internal static class RequestWire
         return (int)Math.Min(count == ushort.MaxValue ? reader.ReadUInt32() : count, (reader.Remaining / 12) + 1);
     }
 
-    private static bool IsKey(int length) => length is > 0 and <= StoreLimits.MaxKeyBytes;
+    private static bool IsKey(int length) => length is > 0 and <= StoreLimits.MaxLongKeyBytes;
 
     private static CommandCall? ReadCall(ref ByteReader reader, ReadOnlyMemory<byte> bytes, in KnownScripts scripts, int maxReplyBytes)
     {
@@ -342,7 +342,7 @@ internal static class RequestWire
         if (!reader.IsValid || places.Length == 0 || database >= Databases.Count) return null;
         if (CommandTable.Find(args.Span(0)) is not { } row || !row.Takes(args.Count)) return null;
         foreach (int i in row.Keys.In(args))
-            if (CommandErrors.OfKey(database, places[i].Length) is not null) return null;
+            if (CommandErrors.OfKey(database, places[i].Length, takesLongKeys: true) is not null) return null;
 
         return new Invocation(row, args) { Database = database };
     }

@@ -1,4 +1,6 @@
 using System.Buffers.Text;
+using System.IO.Hashing;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Scans;
@@ -9,13 +11,14 @@ namespace Gache.Node.Scans;
 /// Where a scan continues, as clients receive it: base64url of a version (1 byte), slot, last key, and checksum (4 bytes). Clients must not
 /// interpret it. A cursor of a listing in key order has a version of its own, and its slot is 0.
 /// </summary>
+/// <remarks>No URL holds a long key. So a cursor has only its beginning and its hash, and <see cref="ExpandAsync"/> searches for it.</remarks>
 internal static class ScanCursor
 {
     private const byte BySlot = 1;
     private const byte ByKey = 2;
 
     /// <summary>The most characters of a cursor.</summary>
-    public const int MaxLength = (1 + 2 + 2 + StoreLimits.MaxKeyBytes + 4 + 2) / 3 * 4;
+    public const int MaxLength = (1 + 2 + 2 + StoreLimits.MaxKeyBytes + sizeof(ulong) + 4 + 2) / 3 * 4;
 
     /// <summary>Encodes a position.</summary>
     public static string Encode(ScanPosition position) => Encode(position, BySlot);
@@ -23,8 +26,39 @@ internal static class ScanCursor
     /// <summary>Encodes the key after which a listing in key order continues. An empty one stands for the beginning.</summary>
     public static string EncodeInKeyOrder(ReadOnlyMemory<byte> after) => Encode(new ScanPosition(0, after), ByKey);
 
+    /// <summary>Finds the long key that a cursor stands for. If that key is gone, the keys with its beginning come again.</summary>
+    /// <param name="position">A result of <see cref="Parse"/>.</param>
+    /// <param name="prefix">The prefix of the listing. The caller has the right to it.</param>
+    /// <param name="isInKeyOrder">True if the cursor names no slot.</param>
+    /// <param name="pages">Reads keys.</param>
+    /// <param name="gone">Cancelled when nobody waits any more.</param>
+    public static async ValueTask<(ScanPosition? Position, RequestFailure? Stop)> ExpandAsync(
+        ScanPosition? position, byte[] prefix, bool isInKeyOrder, KeyPages pages, CancellationToken gone)
+    {
+        if (position is not { After.Length: > StoreLimits.MaxKeyBytes } given) return (position, null);
+        ReadOnlyMemory<byte> beginning = given.After[..StoreLimits.MaxKeyBytes];
+        SlotSpan span = isInKeyOrder ? SlotSpan.Of(beginning.ToArray()) : new SlotSpan(given.Slot, given.Slot);
+        var bounds = new PageBounds(span.Last, ScanQuery.MaxKeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false);
+        for (ScanPosition from = span.Begin(null); beginning.Span.StartsWith(prefix) && !gone.IsCancellationRequested;)
+        {
+            var merge = new ScanMerge(from, span.Last, bounds.MaxKeys, bounds.MaxBytes);
+            if (await pages.ReadAsync(merge, beginning, bounds, gone).ConfigureAwait(false) is { } stop) return (null, stop);
+            foreach (ScannedKey key in merge.Keys)
+                if (Shorten(key.Key).Span.SequenceEqual(given.After.Span)) return (given with { After = key.Key }, null);
+
+            if (merge.IsComplete) break;
+            from = merge.Position;
+        }
+
+        return (given with { After = beginning }, null);
+    }
+
+    private static ReadOnlyMemory<byte> Shorten(ReadOnlyMemory<byte> key) =>
+        key.Length <= StoreLimits.MaxKeyBytes ? key : (byte[])[.. key.Span[..StoreLimits.MaxKeyBytes], .. XxHash3.Hash(key.Span)];
+
     private static string Encode(ScanPosition position, byte version)
     {
+        position = position with { After = Shorten(position.After) };
         var writer = new ByteWriter(64);
         writer.WriteByte(version);
         position.WriteTo(writer);

@@ -103,7 +103,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
                 : null;
             if (error is null && (!command!.IsOnKeys || session.Queue is not null)) return;
             Invocation invocation = session.InvocationOf(command!, args);
-            Permit? permit = (error ??= unknown) is null ? RedisLogin.Authorize(grant, invocation, out error) : null;
+            Permit? permit = (error ??= unknown) is null ? RedisLogin.Authorize(grant, invocation, host.Settings.Levels, out error) : null;
             error ??= session.MovedTo(invocation);
             if (error is null && command!.Script != ScriptArgument.None)
             {

@@ -28,7 +28,9 @@ internal static class NodeAnswer
         (long began, int errors) = (session.Host.Timer.Now, reply.Errors);
         Invocation invocation = session.InvocationOf(command, args);
         RespError? error = session.Login.Identify(out Grant grant);
-        Permit? permit = error is null || command.IsForAll ? RedisLogin.Authorize(grant, invocation, out error) : null;
+        Permit? permit = error is null || command.IsForAll
+            ? RedisLogin.Authorize(grant, invocation, session.Host.Settings.Levels, out error)
+            : null;
         bool isMoved = error is null && (error = session.MovedTo(invocation)) is not null; // the client then watches elsewhere
         if (error is null && session.Queue is null && command.LoginOf?.Invoke(args) is { } login)
             error = await session.Login.LogInAsync(login.Name, login.Secret).ConfigureAwait(false);

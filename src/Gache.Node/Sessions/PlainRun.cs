@@ -71,7 +71,7 @@ internal sealed class PlainRun(SessionHost host)
         foreach (ref readonly RespArgs args in NextOf(session)[..count])
         {
             Invocation command = InvocationOf(args);
-            if (!command.Row.Takes(args.Count) || RedisLogin.Authorize(grant, command, out _) != Permit) break;
+            if (!command.Row.Takes(args.Count) || RedisLogin.Authorize(grant, command, host.Settings.Levels, out _) != Permit) break;
             if (Count == 0 && session.MovedTo(command) is not null) break; // the others are for the same shard
             if ((watches && session.Watch.MissingKeysOf(command) is not null) || !TryAdd(command)) break;
         }

@@ -1,9 +1,11 @@
 using System.Net;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
+using Gache.Store;
 
 namespace Gache.Node.Sessions;
 
@@ -100,7 +102,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
     public void LogOut() => login = null;
 
     /// <summary>Returns the permit for a command, or the error.</summary>
-    public static Permit? Authorize(Grant grant, in Invocation invocation, out RespError? error)
+    public static Permit? Authorize(Grant grant, in Invocation invocation, KnownLevels levels, out RespError? error)
     {
         (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
         bool isTooLong = args.Count > MaxUnmeteredArguments
@@ -115,7 +117,8 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
         foreach (int i in keys.In(args))
         {
             ReadOnlySpan<byte> key = args.Span(i);
-            error = CommandErrors.OfKey(invocation.Database, key.Length);
+            bool isLong = key.Length > Databases.MaxNameBytes(invocation.Database);
+            error = isLong ? CommandErrors.OfKey(invocation.Database, key.Length, takesLongKeys: !levels.IsAnyBelowFifth) : null;
             if (error is not null) return null;
             if (command.AccessByPlace is not null) needs = (Rights)command.AccessToKey(args, i);
             if (grant.For(needs, key) is { } given)

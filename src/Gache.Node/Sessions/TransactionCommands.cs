@@ -85,7 +85,7 @@ internal static class TransactionCommands
 
         session.Login.Identify(out Grant grant);
         Invocation watch = session.InvocationOf(session.Host.Rows.Find("WATCH"u8)!, args);
-        if (RedisLogin.Authorize(grant, watch, out RespError? error) is { } permit)
+        if (RedisLogin.Authorize(grant, watch, session.Host.Settings.Levels, out RespError? error) is { } permit)
         {
             // A key that is watched already goes along. So the shard refuses keys that no transaction could compare together.
             var call = new CommandCall([watch], [.. session.Watch.All.Take(1)]) { Options = session.Options };
@@ -153,7 +153,8 @@ internal static class TransactionCommands
         error = session.Login.Identify(out grant);
         Permit? permit = null;
         foreach (Invocation command in queue.Calls)
-            if (error is null && RedisLogin.Authorize(grant, command, out error) is { } given) permit ??= given;
+            if (error is null && RedisLogin.Authorize(grant, command, session.Host.Settings.Levels, out error) is { } given)
+                permit ??= given;
 
         foreach (WatchedKey watched in session.Watch.All) // the answer tells whether they have changed
         {

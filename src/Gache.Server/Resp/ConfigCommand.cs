@@ -4,6 +4,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Channels;
 using Gache.Node.Sessions;
+using Gache.Store;
 using Gache.Store.Settings;
 
 namespace Gache.Server.Resp;
@@ -59,6 +60,7 @@ internal static class ConfigCommand
         yield return ("busy-reply-threshold", Text((long)values.MaxCommandTime.TotalMilliseconds));
         yield return ("lua-time-limit", Text((long)values.MaxCommandTime.TotalMilliseconds));
         yield return ("proto-max-bulk-len", Text(server.Settings.MaxValueBytes));
+        yield return ("max-key-len", Text(Databases.MaxNameBytes(0, takesLongKeys: !server.Settings.Levels.IsAnyBelowFifth)));
         yield return ("slowlog-log-slower-than", Text(values.SlowLogMicroseconds));
         yield return ("slowlog-max-len", Text(values.SlowLogLength));
         yield return ("tracking-table-max-keys", Text(values.MaxTrackedKeys));

@@ -33,7 +33,8 @@ internal sealed class KeyListing
     {
         (this.session, server, this.pattern) = (session, session.Server, pattern);
         ReadOnlySpan<byte> ofDatabase = Databases.PrefixOf(session.Database);
-        (prefix, hiddenBytes) = ([.. ofDatabase, .. Glob.BeginningOf(pattern)], ofDatabase.Length);
+        byte[] beginning = [.. ofDatabase, .. Glob.BeginningOf(pattern)];
+        (prefix, hiddenBytes) = (beginning[..Math.Min(beginning.Length, StoreLimits.MaxKeyBytes)], ofDatabase.Length);
     }
 
     /// <summary>The type that the keys must have; null for any.</summary>
@@ -90,7 +91,6 @@ internal sealed class KeyListing
     {
         var empty = new Page([], ScanPosition.End, IsOfPeer: false);
         if (session.Login.Identify(out Grant grant) is { } unknown) return (empty, unknown);
-        if (prefix.Length > StoreLimits.MaxKeyBytes) return (empty, null); // no key is that long
         if (grant.ForAll(Rights.Read, prefix.AsSpan(hiddenBytes)) is not { } permit)
             return (empty, RedisErrors.Of(Refused.OfKeys(grant, Rights.Read)));
 

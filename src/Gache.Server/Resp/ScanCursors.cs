@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
@@ -32,6 +33,7 @@ internal sealed class ScanCursors
         ulong slot = (ulong)position.Slot << NumberBits;
         if (position.After.IsEmpty && position.Slot > 0) return slot;
         ulong number = NumberOf(position.After.Span);
+        if (position.After.Length > StoreLimits.MaxKeyBytes) return slot | number; // so many long keys would take too much memory
         lock (gate)
         {
             if (keys.TryAdd(number, position.After.ToArray()))

@@ -92,7 +92,8 @@ internal static class SubscribeCommands
         RespArgs args = session.Arrived[at];
         if (!command.Takes(args.Count) || (arguments += args.Count) > RedisLogin.MaxUnmeteredArguments) return false;
         Invocation invocation = session.InvocationOf(command, args);
-        if (session.Login.Identify(out Grant grant) is not null || RedisLogin.Authorize(grant, invocation, out _) is null) return false;
+        if (session.Login.Identify(out Grant grant) is not null) return false;
+        if (RedisLogin.Authorize(grant, invocation, session.Host.Settings.Levels, out _) is null) return false;
         if (session.MovedTo(invocation) is not null) return false;
         (TopicKind kind, bool subscribes) = MeaningOf(command);
         if (!subscribes)

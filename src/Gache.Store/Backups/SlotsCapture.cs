@@ -20,7 +20,7 @@ internal sealed class SlotsCapture
     private readonly Queue<CopiedSlots> left; // the first one is being written
     private readonly SlotSet unwritten = new(); // those of them that have records
     private readonly ByteWriter records = new(1 << 14);
-    private readonly byte[] lastKey = new byte[StoreLimits.MaxKeyBytes];
+    private readonly byte[] lastKey = new byte[StoreLimits.MaxLongKeyBytes];
     private int lastKeyLength;
     private int tree = -1; // -1 between two slots
     private bool isFirst;

@@ -20,6 +20,7 @@ internal sealed unsafe partial class BlockForest
         int i = path.IndexAt(0);
         int length = draft.LengthIn(path.Slot, 0);
         int grown = length - leaf[i].Length;
+        LongKeys.Discard(leaf[i]);
         if (leaf.Used + grown > BlockSizes.MaxBytes)
         {
             leaf.Remove(i);
@@ -29,7 +30,7 @@ internal sealed unsafe partial class BlockForest
         // The block must have the room before the record grows. After the record shrank, the block may become smaller.
         if (grown > 0) leaf = Grow(ref path, 0, leaf.Used + grown);
         BlockRecord record = leaf.Resize(i, length);
-        record.Write(draft);
+        record.Write(draft, LongKeys);
         return grown < 0 ? Shrink(ref path, 0)[i] : record;
     }
 
@@ -39,7 +40,7 @@ internal sealed unsafe partial class BlockForest
         Block leaf = blocks.Allocate(path.Slot, 0, Block.HeadBytes + Block.IndexBytes + length);
         roots[path.Slot] = (nint)leaf.Address;
         BlockRecord record = leaf.Insert(0, length, path.Fingerprint);
-        record.Write(draft);
+        record.Write(draft, LongKeys);
         return record;
     }
 
@@ -50,7 +51,7 @@ internal sealed unsafe partial class BlockForest
         if (needed > BlockSizes.MaxBytes) return Split(ref path, level, i, draft, fingerprint);
 
         BlockRecord record = Grow(ref path, level, needed).Insert(i, length, fingerprint);
-        record.Write(draft);
+        record.Write(draft, LongKeys);
         return record;
     }
 
@@ -86,9 +87,8 @@ internal sealed unsafe partial class BlockForest
             blocks.Discard(full);
         }
 
-        record.Write(draft);
-        Span<byte> separator = stackalloc byte[MaxKeyBytes];
-        separator = separator[..TakeSeparator(left, right, separator)];
+        record.Write(draft, LongKeys);
+        Span<byte> separator = TakeSeparator(left, right, stackalloc byte[MaxKeyBytes]);
         Replace(ref path, level, left);
         AddSibling(ref path, left, right, separator);
         return record;
@@ -132,30 +132,25 @@ internal sealed unsafe partial class BlockForest
     }
 
     /// <summary>
-    /// Writes the separator for the parent and returns its length. For leaves it is the shortest key that separates them, for inner blocks the first key of the right
+    /// Copies the separator for the parent, into the buffer if it fits. For leaves it is the shortest key that separates them, for inner blocks the first key of the right
     /// one.
     /// </summary>
-    private static int TakeSeparator(Block left, Block right, Span<byte> separator)
+    private Span<byte> TakeSeparator(Block left, Block right, Span<byte> buffer)
     {
         ReadOnlySpan<byte> first = right.First.Key;
-        if (right.Level == 0)
-        {
-            int length = left.Last.Key.CommonPrefixLength(first) + 1;
-            first[..length].CopyTo(separator);
-            return length;
-        }
+        if (right.Level == 0) return LongKeys.Copy(first[..(left.Last.Key.CommonPrefixLength(first) + 1)], buffer);
 
-        first.CopyTo(separator);
-        int taken = first.Length;
+        Span<byte> separator = LongKeys.Copy(first, buffer);
         ClearFirstSeparator(right);
-        return taken;
+        return separator;
     }
 
     /// <summary>Removes the first child's separator to save space. Nothing ever reads it.</summary>
-    private static void ClearFirstSeparator(Block inner)
+    private void ClearFirstSeparator(Block inner)
     {
+        LongKeys.Discard(inner.First);
         RecordDraft entry = EntryFor(default, new Block(inner.First.Child), stackalloc long[1]);
-        inner.Resize(0, entry.LengthIn(inner.Slot, inner.Level)).Write(entry);
+        inner.Resize(0, entry.LengthIn(inner.Slot, inner.Level)).Write(entry, LongKeys);
     }
 
     private void GrowRoot(int slot, Block left, Block right, ReadOnlySpan<byte> separator)
@@ -165,8 +160,8 @@ internal sealed unsafe partial class BlockForest
         int level = left.Level + 1;
         (int firstBytes, int secondBytes) = (first.LengthIn(slot, level), second.LengthIn(slot, level));
         Block root = blocks.Allocate(slot, level, Block.HeadBytes + (2 * Block.IndexBytes) + firstBytes + secondBytes);
-        root.Insert(0, firstBytes, 0).Write(first);
-        root.Insert(1, secondBytes, 0).Write(second);
+        root.Insert(0, firstBytes, 0).Write(first, LongKeys);
+        root.Insert(1, secondBytes, 0).Write(second, LongKeys);
         roots[slot] = (nint)root.Address;
     }
 }

@@ -31,8 +31,7 @@ internal sealed unsafe partial class BlockForest
         }
 
         path.Set(0, last, last.Count - 1);
-        Span<byte> separator = stackalloc byte[MaxKeyBytes];
-        separator = separator[..TakeSeparator(last, leaf, separator)];
+        Span<byte> separator = TakeSeparator(last, leaf, stackalloc byte[MaxKeyBytes]);
         CountOnPath(in path, leaf.Count, fromLevel: 2);
         AddSibling(ref path, last, leaf, separator);
         Settle();

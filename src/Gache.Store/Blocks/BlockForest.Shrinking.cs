@@ -12,6 +12,7 @@ internal sealed unsafe partial class BlockForest
     public void Remove(ref BlockPath path, bool mayReturn = false)
     {
         CountOnPath(in path, -1);
+        LongKeys.Discard(path.Record);
         path.Leaf.Remove(path.IndexAt(0));
         Shrunk(ref path, 0, keepsSize: mayReturn);
     }
@@ -33,6 +34,7 @@ internal sealed unsafe partial class BlockForest
     private void RemoveChild(ref BlockPath path, int level, int i)
     {
         Block parent = path.BlockAt(level);
+        LongKeys.Discard(parent[i]);
         parent.Remove(i);
         if (i == 0 && parent.Count > 0) ClearFirstSeparator(parent);
         Shrunk(ref path, level);
@@ -64,7 +66,7 @@ internal sealed unsafe partial class BlockForest
         var left = new Block(parent[i].Child);
         var right = new Block(parent[i + 1].Child);
         ReadOnlySpan<byte> separator = parent[i + 1].Key;
-        int needed = left.Used + right.Used - Block.HeadBytes + (level > 0 ? separator.Length : 0);
+        int needed = left.Used + right.Used - Block.HeadBytes + (level > 0 ? BlockRecord.BytesOf(separator.Length) : 0);
         if (needed > MergedBytesMax) return false;
 
         Block merged = blocks.Allocate(path.Slot, level, needed);
@@ -75,7 +77,7 @@ internal sealed unsafe partial class BlockForest
         {
             // The first child of the right block is not the first one any more, so it needs its separator again.
             RecordDraft restored = EntryFor(separator, new Block(merged[seam].Child), stackalloc long[1]);
-            merged.Resize(seam, restored.LengthIn(path.Slot, level)).Write(restored);
+            merged.Resize(seam, restored.LengthIn(path.Slot, level)).Write(restored, LongKeys);
         }
 
         BlockRecord entry = parent[i];

@@ -11,14 +11,17 @@ namespace Gache.Store.Blocks;
 /// </remarks>
 internal sealed unsafe partial class BlockForest(NativeLedger ledger)
 {
-    /// <summary>The longest key, in bytes: a time, followed by a key of the store.</summary>
+    /// <summary>The longest key that a block holds, in bytes: a time, and a key that is not long. The checksum depends on it (P5).</summary>
     public const int MaxKeyBytes = sizeof(ulong) + StoreLimits.MaxKeyBytes;
 
     private readonly nint[] roots = new nint[Trees.Count];
     private readonly BlockAllocator blocks = new(ledger);
 
-    /// <summary>The size of the blocks, in bytes, without large values.</summary>
-    public long UsedBytes => blocks.UsedBytes;
+    /// <summary>The keys that no block can hold.</summary>
+    public LongKeys LongKeys { get; } = new(ledger);
+
+    /// <summary>The size of the blocks and the long keys, in bytes, without large values.</summary>
+    public long UsedBytes => blocks.UsedBytes + LongKeys.UsedBytes;
 
     /// <summary>Finds the record of a key.</summary>
     public bool TryFind(int slot, ReadOnlySpan<byte> key, out BlockRecord record)
@@ -64,13 +67,18 @@ internal sealed unsafe partial class BlockForest(NativeLedger ledger)
     }
 
     /// <summary>Ends a change and moves blocks into the places of freed ones. All records and paths that were read before become invalid.</summary>
-    public void Settle() => blocks.Settle(this);
+    public void Settle()
+    {
+        blocks.Settle(this);
+        LongKeys.Settle();
+    }
 
     /// <summary>Removes all keys and frees the blocks. Large values are not released.</summary>
     public void Clear()
     {
         Array.Clear(roots);
         blocks.Clear();
+        LongKeys.Clear();
     }
 
     /// <summary>Corrects the parent's reference to a block that the allocator moved.</summary>

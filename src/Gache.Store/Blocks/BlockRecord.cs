@@ -11,6 +11,8 @@ namespace Gache.Store.Blocks;
 /// </summary>
 /// <remarks>
 /// In an inner block the child's address takes the place of the revision, and the value is empty or <see cref="Below"/>.
+/// A key above <see cref="BlockForest.MaxKeyBytes"/> has a mark in place of its length. The record holds its first 8 bytes, and the address
+/// of its copy in <see cref="LongKeys"/>.
 /// All items have one revision, so their leaves leave it out. A record is valid until <see cref="BlockForest.Settle"/>.
 /// </remarks>
 /// <param name="at">The first byte.</param>
@@ -46,6 +48,10 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     public const ushort HeadFlag = 0x1000;
 
     private const ushort KeyLengthMask = 0x0FFF;
+    private const ushort LongKeyMark = KeyLengthMask;
+
+    /// <summary>The bytes that a long key takes in its record.</summary>
+    private const int LongKeyBytes = 2 * sizeof(ulong);
 
     public byte* Address => at;
 
@@ -58,7 +64,7 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     public bool Expires => (Flags & ExpiresFlag) != 0;
 
     /// <summary>The time at which the record expires, in its slot's time in milliseconds, or 0 if it never does.</summary>
-    public ulong Due => Expires ? Unsafe.ReadUnaligned<ulong>(at + headBytes + KeyLength) : 0;
+    public ulong Due => Expires ? Unsafe.ReadUnaligned<ulong>(at + headBytes + BytesOfKey) : 0;
 
     public bool IsHead => (Flags & HeadFlag) != 0;
 
@@ -67,7 +73,19 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
 
     public bool IsAbsent => (Flags & AbsentFlag) != 0;
 
-    public ReadOnlySpan<byte> Key => new(at + headBytes, KeyLength);
+    public ReadOnlySpan<byte> Key
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => HasLongKey ? LongKeys.At(LongKey) : new(at + headBytes, KeyLength);
+    }
+
+    public bool HasLongKey => KeyLength == LongKeyMark;
+
+    /// <summary>The address of a long key.</summary>
+    public nint LongKey => Unsafe.ReadUnaligned<nint>(at + headBytes + sizeof(ulong));
+
+    /// <summary>The bytes of key and value that are outside the block.</summary>
+    public int OutsideBytes => IsLarge ? Large.Length + (HasLongKey ? 2 * Key.Length : 0) : 0; // a large value has the key, too
 
     /// <summary>The first eight bytes of the key as a big-endian number. Zeros fill up a shorter key.</summary>
     public ulong KeyBeginning
@@ -114,7 +132,9 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
 
     private bool HasRevision => headBytes == HeadBytes;
 
-    private int TailOffset => headBytes + KeyLength + (Expires ? sizeof(ulong) : 0);
+    private int TailOffset => headBytes + BytesOfKey + (Expires ? sizeof(ulong) : 0);
+
+    private int BytesOfKey => HasLongKey ? LongKeyBytes : KeyLength;
 
     private int KeyLength
     {
@@ -133,24 +153,32 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
         if (HasRevision && !IsLarge) return XxHash128.HashToUInt128(new ReadOnlySpan<byte>(at, length), slot);
 
         // The checksum is a format (P5), in which each record has a revision.
-        Span<byte> image = stackalloc byte[MaxBytes + sizeof(ulong)];
+        Span<byte> image = stackalloc byte[MaxBytes + (2 * sizeof(ulong))];
         Unsafe.WriteUnaligned(ref image[0], Unsafe.ReadUnaligned<ushort>(at));
         Unsafe.WriteUnaligned(ref image[sizeof(ushort)], Revision);
         new ReadOnlySpan<byte>(at + headBytes, length - headBytes).CopyTo(image[HeadBytes..]);
         int end = HeadBytes + length - headBytes;
         if (!IsLarge) return XxHash128.HashToUInt128(image[..end], slot);
 
-        // Addresses differ between replicas, so use the checksum of the value instead.
+        // Addresses differ between replicas, so use the checksums of a long key and of the value instead.
+        if (HasLongKey) Unsafe.WriteUnaligned(ref image[HeadBytes], XxHash128.HashToUInt128(Key));
         Unsafe.WriteUnaligned(ref image[end - sizeof(ulong)], Large.Checksum);
         return XxHash128.HashToUInt128(image[..(end + sizeof(ulong))], slot);
     }
 
-    public void Write(in RecordDraft draft)
+    /// <summary>Returns the bytes that a key of this length takes in a record.</summary>
+    public static int BytesOf(int keyLength) => keyLength > BlockForest.MaxKeyBytes ? LongKeyBytes : keyLength;
+
+    /// <summary>Writes the record. A long key gets a copy in <paramref name="longKeys"/>.</summary>
+    public void Write(in RecordDraft draft, LongKeys longKeys)
     {
-        Unsafe.WriteUnaligned(at, (ushort)(draft.Key.Length | draft.Flags));
+        int keyBytes = BytesOf(draft.Key.Length);
+        bool isLong = keyBytes < draft.Key.Length;
+        Unsafe.WriteUnaligned(at, (ushort)((isLong ? LongKeyMark : keyBytes) | draft.Flags));
         if (HasRevision) Unsafe.WriteUnaligned(at + sizeof(ushort), draft.Revision);
-        draft.Key.CopyTo(new Span<byte>(at + headBytes, draft.Key.Length));
-        byte* behind = at + headBytes + draft.Key.Length;
+        draft.Key[..keyBytes].CopyTo(new Span<byte>(at + headBytes, keyBytes));
+        if (isLong) Unsafe.WriteUnaligned(at + headBytes + sizeof(ulong), longKeys.Add(draft.Key));
+        byte* behind = at + headBytes + keyBytes;
         if (draft.Due != 0)
         {
             Unsafe.WriteUnaligned(behind, draft.Due);

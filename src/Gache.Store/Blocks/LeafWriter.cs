@@ -30,7 +30,7 @@ internal sealed unsafe class LeafWriter(BlockForest forest) : IDisposable
         if (count > 0 && (of != slot || Block.HeadBytes + (Block.IndexBytes * (count + 1)) + bytes + length > BlockSizes.MaxBytes)) EndLeaf();
         slot = of;
         var record = new BlockRecord(records + bytes, length, BlockRecord.HeadBytesIn(of, 0));
-        record.Write(draft);
+        record.Write(draft, forest.LongKeys);
         bytes += length;
         fingerprints[count] = (byte)Crc32C.Compute(draft.Key);
         ends[count++] = (ushort)bytes;

@@ -26,5 +26,5 @@ internal readonly ref struct RecordDraft
 
     /// <summary>Returns the length of the record in the blocks of a tree that have this level.</summary>
     public int LengthIn(int tree, int level) =>
-        BlockRecord.HeadBytesIn(tree, level) + Key.Length + (Due == 0 ? 0 : sizeof(ulong)) + Tail.Length;
+        BlockRecord.HeadBytesIn(tree, level) + BlockRecord.BytesOf(Key.Length) + (Due == 0 ? 0 : sizeof(ulong)) + Tail.Length;
 }

@@ -119,7 +119,7 @@ public static class Command
         if (format == FormatWithOptions) return TryParseWithOptions(command, kind, time, out view);
         if (command.Length < KeyOffset) return false;
         int keyLength = BinaryPrimitives.ReadUInt16LittleEndian(command[HeadBytes..]);
-        if (keyLength is 0 or > StoreLimits.MaxKeyBytes || command.Length < KeyOffset + keyLength) return false;
+        if (keyLength is 0 or > StoreLimits.MaxLongKeyBytes || command.Length < KeyOffset + keyLength) return false;
 
         ReadOnlySpan<byte> value = command[(KeyOffset + keyLength)..];
         if (value.Length > MaxValueOf(kind)) return false;
@@ -135,7 +135,7 @@ public static class Command
         int keyLength = BinaryPrimitives.ReadUInt16LittleEndian(command[HeadBytes..]);
         int optionsLength = BinaryPrimitives.ReadUInt16LittleEndian(command[KeyOffset..]);
         int valueOffset = KeyOffsetWithOptions + keyLength + optionsLength;
-        if (keyLength is 0 or > StoreLimits.MaxKeyBytes || optionsLength == 0 || command.Length < valueOffset) return false;
+        if (keyLength is 0 or > StoreLimits.MaxLongKeyBytes || optionsLength == 0 || command.Length < valueOffset) return false;
 
         ReadOnlySpan<byte> options = command.Slice(KeyOffsetWithOptions + keyLength, optionsLength);
         ReadOnlySpan<byte> value = command[valueOffset..];
@@ -223,7 +223,7 @@ public static class Command
     private static byte[] Encode(CommandKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         ArgumentOutOfRangeException.ThrowIfZero(key.Length, nameof(key));
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, StoreLimits.MaxKeyBytes, nameof(key));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(key.Length, StoreLimits.MaxLongKeyBytes, nameof(key));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(value.Length, StoreLimits.MaxValueBytes, nameof(value));
 
         byte[] command = GC.AllocateUninitializedArray<byte>(KeyOffset + key.Length + value.Length);

@@ -15,14 +15,14 @@ public readonly struct CommandDraft
 
     /// <summary>Creates a command with room for a key and a value.</summary>
     /// <param name="kind">The kind: set, put, delete, add or touch.</param>
-    /// <param name="keyLength">The key's length: 1 to <see cref="StoreLimits.MaxKeyBytes"/> bytes.</param>
+    /// <param name="keyLength">The key's length: 1 to <see cref="StoreLimits.MaxLongKeyBytes"/> bytes.</param>
     /// <param name="valueLength">The value's length: 0 to <see cref="StoreLimits.MaxValueBytes"/> bytes. It must be 0 for all kinds except set and put.</param>
     /// <param name="options">The options of the write, or null for none.</param>
     /// <exception cref="ArgumentOutOfRangeException">A length is outside the limits of <see cref="StoreLimits"/>.</exception>
     public CommandDraft(CommandKind kind, int keyLength, int valueLength, WriteOptions? options = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(keyLength, 1);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(keyLength, StoreLimits.MaxKeyBytes);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(keyLength, StoreLimits.MaxLongKeyBytes);
         ArgumentOutOfRangeException.ThrowIfNegative(valueLength);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(valueLength, kind.HasValue() ? StoreLimits.MaxValueBytes : 0);
 

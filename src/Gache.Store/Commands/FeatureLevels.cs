@@ -24,7 +24,7 @@ public static class FeatureLevels
     /// <summary>Adds groups of entries, settings, the expiry of fields, and the release of kept answers by numbered writes.</summary>
     public const uint Fourth = 4;
 
-    /// <summary>Adds size, spares and zones, links between slots, bundles, any settings, compact items, and values above 8 MiB.</summary>
+    /// <summary>Adds size, spares and zones, links between slots, bundles, any settings, compact items, larger keys and values.</summary>
     public const uint Fifth = 5;
 
     /// <summary>The latest level that this version can apply.</summary>
@@ -33,7 +33,7 @@ public static class FeatureLevels
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
     {
-        _ when command.Length > StoreLimits.ReleasedMaxValueBytes && HasLargestValue(command) => Fifth,
+        _ when command.Length > StoreLimits.MaxKeyBytes && IsOverReleasedLimits(command) => Fifth,
         _ when Command.IsNumbered(command) => Fourth,
         CommandKind.Adopt => Second,
         CommandKind.Txn when TxnCommand.SpansSlots(command) => Third,
@@ -67,8 +67,10 @@ public static class FeatureLevels
         return command;
     }
 
-    private static bool HasLargestValue(ReadOnlySpan<byte> command) => ((CommandKind)command[0]).IsOfKey()
-        && Command.TryParse(command, out CommandView view) && view.Value.Length > StoreLimits.ReleasedMaxValueBytes;
+    private static bool IsOverReleasedLimits(ReadOnlySpan<byte> command) => (CommandKind)command[0] == CommandKind.DeleteRange
+        ? DeleteRangeCommand.Parse(command[Command.HeadBytes..])?.From.After.Length > StoreLimits.MaxKeyBytes
+        : ((CommandKind)command[0]).IsOfKey() && Command.TryParse(command, out CommandView view)
+            && (view.Key.Length > StoreLimits.MaxKeyBytes || view.Value.Length > StoreLimits.ReleasedMaxValueBytes);
 
     /// <summary>Reads the level from the body of such a command. Returns 0 if the body is invalid.</summary>
     internal static uint Parse(ReadOnlySpan<byte> body) => body.Length == sizeof(uint) ? BinaryPrimitives.ReadUInt32LittleEndian(body) : 0;

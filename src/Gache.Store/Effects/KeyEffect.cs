@@ -76,9 +76,9 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
 
     private bool FitsItsKind => Kind switch
     {
-        EffectKind.Put or EffectKind.Remove or EffectKind.SetDue => Key.Length <= StoreLimits.MaxKeyBytes,
-        EffectKind.PutHead => Key.Length <= StoreLimits.MaxKeyBytes && CollectionHead.IsOne(Value),
-        EffectKind.EditHead => Key.Length <= StoreLimits.MaxKeyBytes && CompactEdit.AreSome(Value),
+        EffectKind.Put or EffectKind.Remove or EffectKind.SetDue => Key.Length <= StoreLimits.MaxLongKeyBytes,
+        EffectKind.PutHead => Key.Length <= StoreLimits.MaxLongKeyBytes && CollectionHead.IsOne(Value),
+        EffectKind.EditHead => Key.Length <= StoreLimits.MaxLongKeyBytes && CompactEdit.AreSome(Value),
         EffectKind.Publish => Key.Length <= StoreLimits.MaxTopicBytes,
         EffectKind.PutItem or EffectKind.SetItemDue => ItemKeys.IsOfItem(Key),
         EffectKind.RemoveItems => ItemKeys.IsOfItem(Key) && Count > 0,

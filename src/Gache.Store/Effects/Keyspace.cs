@@ -33,8 +33,8 @@ public abstract class Keyspace
     /// <summary>True from feature level 5 on. Then small collections and the entries of streams have compact forms.</summary>
     public virtual bool TakesCompactItems => false;
 
-    /// <summary>True from feature level 5 on. Then a value may have <see cref="StoreLimits.MaxValueBytes"/>.</summary>
-    public bool TakesLargestValues => TakesCompactItems;
+    /// <summary>True from feature level 5 on. Then keys may be long, and a value may have more than 8 MiB.</summary>
+    public bool HasRaisedLimits => TakesCompactItems;
 
     /// <summary>The keyspace notifications that are on. Only a <see cref="Rehearsal"/> has any.</summary>
     public KeyEvents Events { get; protected set; }
@@ -52,7 +52,7 @@ public abstract class Keyspace
     public virtual ulong NextMicrosecond() => Date * 1_000;
 
     /// <summary>Returns the present state of a key. Its value is valid until the next change of any key.</summary>
-    /// <param name="key">1 to 2,048 bytes. They must not change before the request is answered; the same holds for all methods.</param>
+    /// <param name="key">A stored key. Its bytes must not change before the request is answered; the same holds for all methods.</param>
     public abstract StoredKey Find(ReadOnlyMemory<byte> key);
 
     /// <summary>Sets a key.</summary>

@@ -66,7 +66,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public long CommandsAcrossSlots { get; private set; }
 
     /// <summary>The size of the largest entry that a rehearsal makes.</summary>
-    public int MaxEntryBytes => TakesLargestValues ? maxEntryBytes : Math.Min(maxEntryBytes, StoreLimits.ReleasedMaxEntryBytes);
+    public int MaxEntryBytes => HasRaisedLimits ? maxEntryBytes : Math.Min(maxEntryBytes, StoreLimits.ReleasedMaxEntryBytes);
 
     /// <summary>The most bytes that <see cref="AddReceipt"/> takes now.</summary>
     public int ReceiptCapacity => Math.Min(MaxReceiptBytes, MaxEntryBytes - EntryBytes - EffectsEntry.ReceiptHeadBytes);
@@ -74,7 +74,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <inheritdoc/>
     public override bool IsFull => base.IsFull || parts.Count > 0 || EntryBytes >= Math.Min(EnoughBytes, MaxEntryBytes / 2);
 
-    private int MaxStoredBytes => TakesLargestValues ? StoreLimits.MaxStoredBytes : StoreLimits.ReleasedMaxValueBytes;
+    private int MaxStoredBytes => HasRaisedLimits ? StoreLimits.MaxStoredBytes : StoreLimits.ReleasedMaxValueBytes;
 
     private int EntryBytes => EffectsEntry.EmptyBytes + receipts.Length + effects.Length;
 
@@ -223,7 +223,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         return !isOver;
     }
 
-    private static int SizeOf(BlockRecord record) => record.IsLarge ? record.Length + record.Large.Length : record.Length;
+    private static int SizeOf(BlockRecord record) => record.Length + record.OutsideBytes;
 
     private ulong DueOf(int slot, ReadOnlyMemory<byte> key, Expiry expiry) => expiry.Kind switch
     {

@@ -99,7 +99,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     public void StateReplaced() => MayExist = hasLapMetKeys = true;
 
     private static long BytesOf(BlockRecord record) =>
-        record.Length + (record.IsLarge ? record.Large.Length : 0) + (record.IsHead ? CollectionHead.Parse(record.Value).ItemBytes : 0);
+        record.Length + record.OutsideBytes + (record.IsHead ? CollectionHead.Parse(record.Value).ItemBytes : 0);
 
     private void MoveHand() => hand = hand.Prefix + 1 < keys.Prefixes.Length ? (hand.Slot, hand.Prefix + 1, []) : (hand.Slot + 1, 0, []);
 

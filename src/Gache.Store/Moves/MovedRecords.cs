@@ -47,7 +47,7 @@ internal static class MovedRecords
         if (records.Length < HeadBytes) return false;
         int keyLength = BinaryPrimitives.ReadUInt16LittleEndian(records), flags = records[2];
         uint valueLength = BinaryPrimitives.ReadUInt32LittleEndian(records[11..]);
-        if (keyLength is 0 or > StoreLimits.MaxKeyBytes || valueLength > StoreLimits.MaxStoredBytes) return false;
+        if (keyLength is 0 or > StoreLimits.MaxLongKeyBytes || valueLength > StoreLimits.MaxStoredBytes) return false;
         bool expires = (flags & ExpiresFlag) != 0, isRemoved = (flags & RemovedFlag) != 0;
         int keyAt = HeadBytes + (expires ? sizeof(ulong) : 0);
         if (records.Length < keyAt + keyLength + (int)valueLength) return false;

@@ -116,10 +116,9 @@ public sealed class SlotExport : IDisposable
     {
         bool isStillToCome = changedTree > tree || (changedTree == tree && key.SequenceCompareTo(last) > 0);
         if (isStillToCome || HasFailed) return;
-        Span<byte> named = stackalloc byte[1 + StoreLimits.MaxKeyBytes];
+        Span<byte> named = LongKeys.BufferFor(1 + key.Length, stackalloc byte[1 + StoreLimits.MaxKeyBytes]);
         named[0] = (byte)(changedTree / Slot.Count);
         key.CopyTo(named[1..]);
-        named = named[..(1 + key.Length)];
         if (changed.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(named)) return;
         byte[] kept = named.ToArray();
         changed.Add(kept);

@@ -31,6 +31,7 @@ public sealed class SizeSlice
 
     internal void Add(ReadOnlySpan<byte> key, long bytes, CollectionSize size)
     {
+        key = key[..Math.Min(key.Length, StoreLimits.MaxKeyBytes)]; // a report has no space for a long key
         sizes.Add((keys.Length, key.Length, bytes, size.IsString ? default : size));
         keys.WriteBytes(key);
     }

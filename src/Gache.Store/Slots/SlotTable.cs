@@ -232,9 +232,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
             int tree = slot;
             while (counts[tree] == 0) tree += Slot.Count;
             Blocks.TryFirst(tree, out BlockRecord record);
-            ReadOnlySpan<byte> first = record.Key;
-            first.CopyTo(key);
-            Remove(tree, key[..first.Length]);
+            Remove(tree, LongKeys.Copy(record.Key, key));
         }
     }
 
@@ -289,7 +287,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static long BytesOf(BlockRecord record) => record.Length + Block.IndexBytes + (record.IsLarge ? record.Large.Length : 0);
+    private static long BytesOf(BlockRecord record) => record.Length + Block.IndexBytes + record.OutsideBytes;
 
     private static bool IsReserved(int tree, ReadOnlySpan<byte> key) => ReservedKeys.IsReserved(key) && Trees.IsOfKeys(tree);
 

@@ -15,7 +15,7 @@ public sealed class SnapshotCapture
     /// <summary>The default limit for kept old records, in bytes.</summary>
     public const long DefaultPreimageBytesMax = 64 * 1024 * 1024;
 
-    /// <summary>The smallest chunk. It can hold any record whose value is not large.</summary>
+    /// <summary>The smallest chunk. It can hold any record whose value is not large, and a key of half its size.</summary>
     public const int MinChunkBytes = 8 * 1024;
 
     /// <summary>The chunk size of snapshot files.</summary>
@@ -27,7 +27,7 @@ public sealed class SnapshotCapture
     private readonly NativeLedger ledger;
     private readonly Preimages preimages;
     private readonly long preimageBytesMax;
-    private readonly byte[] lastKey = new byte[StoreLimits.MaxKeyBytes];
+    private readonly byte[] lastKey = new byte[StoreLimits.MaxLongKeyBytes];
     private int lastKeyLength;
     private int slot;
     private uint chunks;
@@ -152,7 +152,9 @@ public sealed class SnapshotCapture
 
     private bool TryWrite(ref ChunkWriter writer, BlockRecord record)
     {
-        if (!writer.TryAppend(slot, record, out int written)) return false;
+        bool fits = writer.TryAppend(slot, record, out int written);
+        Primitives.Invariant.Holds(fits || !writer.IsEmpty, "a chunk is too small for a key");
+        if (!fits) return false;
 
         if (record.IsLarge && written < record.Large.Length)
         {

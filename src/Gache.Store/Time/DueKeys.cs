@@ -36,18 +36,15 @@ internal sealed class DueKeys(NativeLedger ledger)
     /// <param name="slot">The slot.</param>
     /// <param name="isDated">True to look only at keys that expire at a date.</param>
     /// <param name="due">The time at which the key expires, in the slot's time.</param>
-    /// <param name="key">The buffer for the key: at least <see cref="StoreLimits.MaxKeyBytes"/> bytes.</param>
-    /// <param name="keyLength">The key's length in bytes.</param>
+    /// <param name="buffer">Gets a copy of the key, unless that is longer.</param>
+    /// <param name="key">The copy.</param>
     /// <returns>False if no key of the slot expires.</returns>
-    public bool TryFirst(int slot, bool isDated, out ulong due, Span<byte> key, out int keyLength)
+    public bool TryFirst(int slot, bool isDated, out ulong due, Span<byte> buffer, out Span<byte> key)
     {
-        (due, keyLength) = (0, 0);
-        if (!TryFirst(slot, isDated, out BlockRecord first)) return false;
-        due = BinaryPrimitives.ReadUInt64BigEndian(first.Key);
-        ReadOnlySpan<byte> found = first.Key[sizeof(ulong)..];
-        found.CopyTo(key);
-        keyLength = found.Length;
-        return true;
+        bool isFound = TryFirst(slot, isDated, out BlockRecord first);
+        due = isFound ? BinaryPrimitives.ReadUInt64BigEndian(first.Key) : 0;
+        key = isFound ? LongKeys.Copy(first.Key[sizeof(ulong)..], buffer) : default;
+        return isFound;
     }
 
     /// <summary>Returns the time at which the first key of a slot expires, or null if none does.</summary>
@@ -105,8 +102,9 @@ internal sealed class DueKeys(NativeLedger ledger)
 
     private static Span<byte> Name(Span<byte> named, ulong due, ReadOnlySpan<byte> key)
     {
+        named = LongKeys.BufferFor(sizeof(ulong) + key.Length, named);
         BinaryPrimitives.WriteUInt64BigEndian(named, due);
         key.CopyTo(named[sizeof(ulong)..]);
-        return named[..(sizeof(ulong) + key.Length)];
+        return named;
     }
 }

@@ -125,7 +125,7 @@ public sealed class ProtocolTests
         Assert.Equal("-ERR a value has at most 1000 bytes here (--max-value)", await client.AskAsync("SET", "k", new string('x', 1_001)));
         Assert.Equal("-ERR a value has at most 1000 bytes here (--max-value)", await client.AskLineAsync("APPEND k x"));
         Assert.StartsWith("-ERR a command has at most", await client.AskAsync("SET", "k", new string('x', ManyLimits.MaxBatchBytes)), StringComparison.Ordinal);
-        Assert.Equal("-ERR a key has at most 2048 bytes", await client.AskAsync("GET", new string('k', 2_049)));
+        Assert.Equal("-ERR a key has at most 65000 bytes", await client.AskAsync("GET", new string('k', 65_001)));
         Assert.Equal(":1000", await client.AskLineAsync("STRLEN k"));
     }
 

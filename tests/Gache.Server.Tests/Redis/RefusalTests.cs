@@ -33,7 +33,7 @@ public sealed partial class RefusalTests
             ("value-too-large", [$"RPUSH l {Large}"]),
             ("value-too-large", ["MULTI", "SET k v", $"APPEND k {Large}", "EXEC"]),
             ("value-too-large", [$"EVAL return(redis.call('SET','k',ARGV[1])) 0 {Large}"]),
-            ("name-length", [$"GET {new string('k', 3_000)}"]),
+            ("name-length", [$"GET {new string('k', 65_001)}"]),
             ("flush", ["FLUSHDB"]),
             ("flush", ["FLUSHALL"]),
             ("too-much-work", ["EVAL while(1)do\tend 0"]),

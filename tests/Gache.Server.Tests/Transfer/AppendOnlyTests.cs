@@ -69,7 +69,7 @@ public sealed class AppendOnlyTests : IDisposable
     public async Task Databases_long_keys_patterns_and_functions_end_as_in_Redis()
     {
         await using TransferRig rig = await TransferRig.StartRealAsync();
-        string name = new('k', 3_000);
+        string name = new('k', 65_001);
         string file = Rdb("aof-preamble", "a", "w1") + Encode(
             "RPUSH l 1", "SORT l GET w* GET # STORE sorted", $"SET {name} 5", $"RENAME {name} short", $"RPUSH {name} x", $"LPOP {name}",
             "COPY a copy DB 3", "MOVE l 3", "SWAPDB 0 20", "SET flushed 1", "FLUSHDB", "SWAPDB 20 1", $"SET {name}2 1",

@@ -177,7 +177,7 @@ public sealed class ExportAndImportTests
     {
         await using TransferRig rig = await TransferRig.StartAsync(change: static settings => settings with { MaxValueBytes = 100 });
         string file = $$$"""
-            {"key":"{{{new string('k', 2_049)}}}","value":"long"}
+            {"key":"{{{new string('k', 65_001)}}}","value":"long"}
             {"key":"far","db":16,"value":"1"}
             {"key":"\u0000gache/access","value":"reserved"}
             {"key":"large\u001b[2J","type":"list","value":["a","{{{new string('v', 101)}}}"]}

@@ -2,6 +2,7 @@ using System.Text;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Cli.Transfer.Follow;
+using Gache.Cli.Transfer.Model;
 using Gache.EndToEnd.Harness;
 using Gache.Server.Tests.Redis;
 using Xunit;
@@ -139,7 +140,7 @@ public sealed class FollowTests
         void Lose(int first, int count)
         {
             foreach (int i in Enumerable.Range(first, count))
-                note.Lost.Filter(SourceCommand.Removal(0, Encoding.ASCII.GetBytes($"{i,1000}"), "it is too large"), []);
+                note.Lost.Filter(SourceCommand.Removal(0, Encoding.ASCII.GetBytes($"{i,1000}"), "too large"), TargetLimits.Highest, []);
         }
 
         (int, int) Reread() => ImportNote.Parse(note.Encode()) is { } read ? (read.Positions.Count, read.Lost.All.Count()) : (-1, -1);

@@ -43,7 +43,7 @@ internal sealed class ExpiringKeys(RedisWorld redis, SeededRandom random, Leader
 
     private async Task SetAsync(RedisSocket connection)
     {
-        string name = redis.NewKey();
+        string name = redis.NewKeyOfAnyLength();
         long ttl = random.Chance(0.6) ? 5 + random.Next(30) : 100 + random.Next(4_000);
         long? date = random.Chance(0.5) ? DateAt(connection.Machine) + ttl : null;
         (long began, bool isUpgraded) = (FastestClock, redis.IsUpgraded);

@@ -74,8 +74,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
     public bool IsUpgraded => World.Shards.TrueForAll(static shard => shard.Leader?.Run?.Store?.FeatureLevel >= FeatureLevels.Third);
 
     /// <summary>True if all shards have feature level 4.</summary>
-    public bool TakesLargeCommands => World.Shards.TrueForAll(
-        shard => World.Machines.Exists(machine => machine.Shard == shard && machine.Run?.Store?.FeatureLevel >= FeatureLevels.Fourth));
+    public bool TakesLargeCommands => HasLevel(FeatureLevels.Fourth);
 
     /// <inheritdoc/>
     public ICallHandler Enter(SimulatedNode node) => nodes[node.Machine] = RedisPart.Of(World, node, random.Fork());
@@ -118,10 +117,17 @@ internal sealed class RedisWorld : IServerPart, IDisposable
     /// <summary>Returns a key that was never used, with this tag or in a random slot.</summary>
     public string NewKey(string? tag = null) => $"{tag ?? NewTag()}r{++keys}";
 
+    /// <summary>Returns a new key. Each eighth is too long for a block, if all shards have feature level 5.</summary>
+    public string NewKeyOfAnyLength() => keys % 8 == 0 && HasLevel(FeatureLevels.Fifth) ? $"{NewKey()}{new string('k', 2_100)}" : NewKey();
+
     /// <summary>Returns a value that is sometimes long. A few long ones fill a rehearsal, and so cut pipelines.</summary>
     /// <remarks>A full entry has no space for the replies of a receipt, so values are short if clients must see no failover.</remarks>
     public string NewValue() =>
         new((char)('a' + random.Next(26)), losses is null && random.Chance(0.7) ? random.Next(1_500, RedisPart.Options.MaxValueBytes) : 3);
+
+    /// <summary>Returns true if a member of each shard has reached a feature level.</summary>
+    public bool HasLevel(uint level) => World.Shards.TrueForAll(
+        shard => World.Machines.Exists(machine => machine.Shard == shard && machine.Run?.Store?.FeatureLevel >= level));
 
     /// <summary>Returns the next position in the order of all events.</summary>
     public long NextPlace() => ++places;

@@ -11,7 +11,10 @@ namespace Gache.Store.Tests.Blocks;
 public sealed class ForestAgainstModelTests
 {
     // The lengths give blocks of two records and of two hundred in the same tree.
-    private static readonly Gen<byte[]> Keys = Gen.Select(Gen.OneOf(Gen.Int[1, 8], Gen.Int[1, 300], Gen.Int[1_500, 2_046]), Gen.Byte[0, 2], Gen.Byte)
+    private static readonly Gen<int> Lengths =
+        Gen.OneOf(Gen.Int[1, 8], Gen.Int[1, 300], Gen.Int[1_500, 2_046], Gen.Int[2_046, 2_060], Gen.Int[2_060, 6_000]);
+
+    private static readonly Gen<byte[]> Keys = Gen.Select(Lengths, Gen.Byte[0, 2], Gen.Byte)
         .Select((length, filling, last) =>
         {
             byte[] key = new byte[length + 1];
@@ -22,7 +25,7 @@ public sealed class ForestAgainstModelTests
 
     private static readonly Gen<(bool IsRemoval, byte[] Key, int ValueBytes)[]> Changes =
         Gen.Select(Gen.Int[0, 9], Keys, Gen.OneOf(Gen.Int[0, 40], Gen.Int[0, BlockRecord.InlineBytesMax]))
-            .Select((kind, key, valueBytes) => (kind < 4, key, Math.Min(valueBytes, BlockRecord.InlineBytesMax - key.Length)))
+            .Select((kind, key, valueBytes) => (kind < 4, key, Math.Clamp(BlockRecord.InlineBytesMax - key.Length, 0, valueBytes)))
             .Array[0, 600];
 
     [Fact]

@@ -29,6 +29,7 @@ internal static unsafe class ForestStructure
     {
         blocks++;
         bytes += block.Capacity;
+        for (int i = 0; i < block.Count; i++) bytes += block[i].HasLongKey ? sizeof(int) + block[i].Key.Length : 0;
         Assert.Equal(slot, block.Slot);
         Assert.Equal(level, block.Level);
         Assert.InRange(block.Count, 1, BlockSizes.MaxBytes / BlockRecord.HeadBytes);

@@ -84,7 +84,7 @@ public sealed class CommandTests
     public void Commands_over_the_limits_are_not_encoded()
     {
         Assert.Throws<ArgumentOutOfRangeException>(() => Command.EncodeSet([], []));
-        Assert.Throws<ArgumentOutOfRangeException>(() => Command.EncodeDelete(new byte[StoreLimits.MaxKeyBytes + 1]));
+        Assert.Throws<ArgumentOutOfRangeException>(() => Command.EncodeDelete(new byte[StoreLimits.MaxLongKeyBytes + 1]));
         Assert.Throws<ArgumentOutOfRangeException>(() => Command.EncodePut("key"u8, new byte[StoreLimits.MaxValueBytes + 1]));
         Assert.True(Command.TryParse(Command.EncodePut(new byte[StoreLimits.MaxKeyBytes], new byte[StoreLimits.MaxValueBytes]), out _));
     }

@@ -51,6 +51,7 @@ internal sealed class FollowRun : IDisposable
         primaries = start.FindPrimaries(from, clock);
         shards = start.TakeOver(primaries, mayRemove);
         foreach (SourcePrimary primary in primaries) primary.InheritSamples(shards[0].Note.Samples);
+        foreach (TargetShard shard in shards) shard.Limits = limits;
         writer = new ChangeWriter(target, shards, selection, limits, report, KeepAlive);
         foreach (TargetShard shard in shards) shard.OnLoss = NameLoss;
     }

@@ -1,6 +1,7 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Cli.Transfer.Servers;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Follow;
 
@@ -30,8 +31,11 @@ internal sealed class LostKeyCopier(RespSession source, TargetLimits limits, Tim
             shard.Commit();
         }
 
-        IEnumerable<LostKey> tooLong = shards.SelectMany(static shard => shard.Note.Lost.All).Where(static key => key.Name is null);
-        foreach (IGrouping<int, LostKey> ofDatabase in tooLong.GroupBy(static key => key.Database)) Search(ofDatabase.Key, [.. ofDatabase]);
+        IEnumerable<(LostKey Key, TargetShard Shard)> unnamed =
+            shards.SelectMany(static shard => shard.Note.Lost.All.Where(static key => key.Name is null).Select(key => (key, shard)));
+        foreach (IGrouping<int, (LostKey Key, TargetShard Shard)> ofDatabase in unnamed.GroupBy(static one => one.Key.Database))
+            Search(ofDatabase.Key, ofDatabase.DistinctBy(static one => one.Key).ToDictionary());
+
         string more = problems.Count > MaxNamedKeys ? $"; and {problems.Count - MaxNamedKeys} more" : "";
         return string.Join("; ", problems.Take(MaxNamedKeys)).ReplaceLineEndings(" ") + more;
     }
@@ -60,16 +64,18 @@ internal sealed class LostKeyCopier(RespSession source, TargetLimits limits, Tim
         }
     }
 
-    /// <summary>A note has only the digest of a long name. So a scan must tell whether such a key exists.</summary>
-    private void Search(int database, HashSet<LostKey> keys)
+    /// <summary>A note has only the digest of a long name. So a scan must find such a key.</summary>
+    private void Search(int database, Dictionary<LostKey, TargetShard> keys)
     {
         using IEnumerator<KeyPage> pages = new KeyScanner(source).Scan(new KeySelection([], database)).GetEnumerator();
         while (keys.Count > 0 && MoveNext())
         {
             foreach (byte[] name in pages.Current.Names)
             {
-                if (TargetLimits.FaultOfName(database, name) is { } fault && keys.Remove(LostKey.Of(database, name)))
-                    problems.Add($"{LostKey.Of(database, name).Describe()}: {fault}");
+                if (name.Length <= StoreLimits.MaxKeyBytes || !keys.Remove(LostKey.Of(database, name), out TargetShard? shard)) continue;
+                if (limits.FaultOfName(database, name) is { } fault) problems.Add($"{LostKey.Of(database, name).Describe()}: {fault}");
+                else Copy(shard, database, [name]);
+                shard.Commit();
             }
 
             keepAlive();
@@ -83,7 +89,7 @@ internal sealed class LostKeyCopier(RespSession source, TargetLimits limits, Tim
             }
             catch (TransferException failure)
             {
-                problems.AddRange(keys.Select(key => $"{key.Describe()}: it is too long, and {failure.Message}"));
+                problems.AddRange(keys.Keys.Select(key => $"{key.Describe()}: its name is long, and {failure.Message}"));
                 return false;
             }
         }

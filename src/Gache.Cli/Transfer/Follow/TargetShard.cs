@@ -37,6 +37,9 @@ internal sealed class TargetShard
             : throw new TransferException($"{session.Name} does not name the slots of its shards");
     }
 
+    /// <summary>Tells which names the shard cannot have. Their removals are left out.</summary>
+    public TargetLimits Limits { get; set; } = TargetLimits.Highest;
+
     /// <summary>The slots that the shard served when it was found.</summary>
     public SlotSet Slots { get; }
 
@@ -106,7 +109,7 @@ internal sealed class TargetShard
         List<int> origins = [];
         for (int i = 0; i < batch.Count; i++)
         {
-            Note.Lost.Filter(batch[i], passed);
+            Note.Lost.Filter(batch[i], Limits, passed);
             while (origins.Count < passed.Count) origins.Add(i);
         }
 

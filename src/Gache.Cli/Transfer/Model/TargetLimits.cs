@@ -4,7 +4,8 @@ namespace Gache.Cli.Transfer.Model;
 
 /// <summary>Finds the keys that gache cannot store, so that a dry run names the same ones as an import.</summary>
 /// <param name="maxValueBytes">The cluster's <c>--max-value</c>.</param>
-internal sealed class TargetLimits(long maxValueBytes)
+/// <param name="takesLongKeys">True if all its shards have feature level 5.</param>
+internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
 {
     /// <summary>The reason why gache cannot store a string for which <see cref="PackedValue.Is"/> holds.</summary>
     public const string PackedString = "the string has the form in which gache packs a hash or a list";
@@ -12,21 +13,24 @@ internal sealed class TargetLimits(long maxValueBytes)
     /// <summary>A script passes fewer than 8,000 arguments to a command.</summary>
     private const int MaxEntryFields = 3_990;
 
+    /// <summary>The limits of a node with ample memory, at the latest feature level.</summary>
+    public static TargetLimits Highest { get; } = new(StoreLimits.MaxValueBytes, takesLongKeys: true);
+
     /// <summary>Returns the key with items that throw a <see cref="BadKeyException"/> where the key breaks a limit.</summary>
     public SourceKey Check(SourceKey key) => key with { Items = CheckedItems(key) };
 
     /// <summary>Returns why gache can have no key with this name, or null.</summary>
-    public static string? FaultOfName(int database, byte[] name) => database switch
+    public string? FaultOfName(int database, byte[] name) => database switch
     {
         < 0 or >= Databases.Count => $"gache has only the databases 0 to {Databases.Count - 1}",
-        _ when name.Length > Databases.MaxNameBytes(database) =>
-            $"the key has {name.Length} bytes, and gache takes at most {Databases.MaxNameBytes(database)}",
+        _ when name.Length > Databases.MaxNameBytes(database, takesLongKeys) =>
+            $"the key has {name.Length} bytes, and gache takes at most {Databases.MaxNameBytes(database, takesLongKeys)}",
         0 when ReservedKeys.IsReserved(name) => "gache keeps its own data under this prefix",
         _ => null,
     };
 
     /// <summary>Returns why an argument of this length can be neither a key nor a value, or null.</summary>
-    public string? FaultOfArgument(int bytes) => bytes > Math.Max(maxValueBytes, StoreLimits.MaxKeyBytes)
+    public string? FaultOfArgument(int bytes) => bytes > Math.Max(maxValueBytes, Databases.MaxNameBytes(0, takesLongKeys))
         ? $"a value has {bytes} bytes, and the cluster takes at most {maxValueBytes} at once"
         : null;
 

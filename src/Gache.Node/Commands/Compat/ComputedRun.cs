@@ -99,7 +99,8 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
 
     /// <summary>Returns true if the keys of a call do not fit into one call of reads. A transaction has lower limits of its own.</summary>
     private static bool IsTooLarge(CommandCall call) =>
-        call.Bytes > ManyLimits.MaxJoinedBytes || (!call.IsTransaction && call.Keys().Skip(ManyLimits.MaxJoinedReads).Any());
+        call.Bytes > ManyLimits.MaxJoinedBytes || (!call.IsTransaction && call.Keys().Skip(ManyLimits.MaxJoinedReads).Any())
+        || call.Keys().Any(static key => key.Length > StoreLimits.MaxKeyBytes); // a node that starts does not know its level yet
 
     /// <summary>Returns the largest reply. Its values and the reply itself must both fit into one budget.</summary>
     private static int MaxReplyBytesOf(CommandCall call, BudgetShare share) =>

@@ -41,9 +41,12 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
         HalfClose.EndsRequest(context);
         CancellationToken gone = context.RequestAborted;
         SlotSpan span = SlotSpan.Of(query.Prefix);
-        ScanPosition from = HiddenKeys.Contains(query.Prefix, permit, shard) ? ScanPosition.End : span.Begin(query.From);
+        var pages = new KeyPages(permit, work, places, shard, router.Cluster is not null);
+        (ScanPosition? cursor, RequestFailure? stop) =
+            await ScanCursor.ExpandAsync(query.From, query.StoredPrefix, isInKeyOrder: false, pages, gone).ConfigureAwait(false);
+        if (stop is not null) cursor = query.From!.Value with { After = default }; // only a dry run will see those keys again
+        ScanPosition from = HiddenKeys.Contains(query.Prefix, permit, shard) ? ScanPosition.End : span.Begin(cursor);
         var deletion = new PrefixDeletion(permit, work, places, shard, query.Prefix, from, span.Last) { IsDryRun = query.IsDryRun };
-        RequestFailure? stop = null;
         for (int steps = 0; steps < ManyLimits.MaxSlices && stop is null && !deletion.IsComplete && !gone.IsCancellationRequested; steps++)
             stop = await deletion.ContinueAsync(gone).ConfigureAwait(false);
 

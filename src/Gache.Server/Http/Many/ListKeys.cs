@@ -39,9 +39,13 @@ internal sealed class ListKeys(
         CancellationToken gone = context.RequestAborted;
         string? watch = query.From is null ? await PointAsync(permit, query.StoredPrefix, gone).ConfigureAwait(false) : null;
         using var share = new BudgetShare(answers);
-        Listed listed = query.IsInKeyOrder
-            ? await ReadInKeyOrderAsync(permit, shard, query, share, gone).ConfigureAwait(false)
-            : await ReadBySlotAsync(permit, shard, query, share, gone).ConfigureAwait(false);
+        var pages = new KeyPages(permit, work, places, shard, router.Cluster is not null);
+        (ScanPosition? from, RequestFailure? unread) =
+            await ScanCursor.ExpandAsync(query.From, query.StoredPrefix, query.IsInKeyOrder, pages, gone).ConfigureAwait(false);
+        query = query with { From = from };
+        Listed listed = unread is not null ? new Listed([], null, unread)
+            : query.IsInKeyOrder ? await ReadInKeyOrderAsync(permit, shard, query, share, gone).ConfigureAwait(false)
+            : await ReadBySlotAsync(permit, shard, query, pages, share, gone).ConfigureAwait(false);
         if (gone.IsCancellationRequested) return;
         if (listed.Stop is { } stop)
         {
@@ -55,10 +59,10 @@ internal sealed class ListKeys(
             await clients.SendAsync(context, body.WrittenMemory, answers).ConfigureAwait(false);
     }
 
-    private ValueTask<Listed> ReadBySlotAsync(Permit permit, IShard shard, ManyQuery query, BudgetShare share, CancellationToken gone)
+    private ValueTask<Listed> ReadBySlotAsync(
+        Permit permit, IShard shard, ManyQuery query, KeyPages pages, BudgetShare share, CancellationToken gone)
     {
         SlotSpan span = SlotSpan.Of(query.StoredPrefix);
-        var pages = new KeyPages(permit, work, places, shard, router.Cluster is not null);
         ScanPosition from = HiddenKeys.Contains(query.Prefix, permit, shard) ? ScanPosition.End : span.Begin(query.From);
         var merge = new ScanMerge(from, span.Last, query.Limit, ScanQuery.MaxBytesOfPage);
         var bounds = new PageBounds(span.Last, query.Limit, ScanQuery.MaxBytesOfPage, query.WithValues, query.WithExpiry);

@@ -56,11 +56,10 @@ internal sealed class EventSink(
         using var json = new Utf8JsonWriter(writer, Json);
         int told = 0;
         bool isTaken = true;
-        while (isTaken && Append(batch, json, out (ulong Revision, int Slot)? large, out UnreadChange? unread))
+        while (isTaken && Append(batch, json, out LargeChange? large))
         {
             told++;
-            if (large is { } open) isTaken = await AppendPiecesAsync(batch, json, batch.Value, open).ConfigureAwait(false);
-            if (unread is not null) isTaken = await ReadAndAppendAsync(batch, json, unread).ConfigureAwait(false);
+            if (large is not null) isTaken = await AppendLargeAsync(batch, json, large).ConfigureAwait(false);
 
             // Flush between small changes, too: their ids are long if a cluster's slots are scattered.
             if (isTaken) isTaken = await FlushIfEnoughAsync(batch).ConfigureAwait(false);
@@ -70,10 +69,10 @@ internal sealed class EventSink(
         return isTaken && await FlushAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Writes a change. If its value is large, writes only what comes before it. If it must be read, writes nothing.</summary>
-    private bool Append(WatchBatch batch, Utf8JsonWriter json, out (ulong Revision, int Slot)? large, out UnreadChange? unread)
+    /// <summary>Writes a change, unless its key or value is large or must be read. Returns false if there is none.</summary>
+    private bool Append(WatchBatch batch, Utf8JsonWriter json, out LargeChange? large)
     {
-        (large, unread) = (null, null);
+        large = null;
         WatchedChange change;
         string? cursor;
         do
@@ -82,23 +81,21 @@ internal sealed class EventSink(
         }
         while (isHidden?.Invoke(NameOf(change.Key)) is true);
 
-        if (WithValues && change.Collection is { HasPackedForm: true } size)
+        CollectionSize? size = change.Collection ?? CollectionSize.Of(new PackedValue(change.Value));
+        bool hasValue = WithValues && change is { Kind: KeyChangeKind.Put, Collection: null };
+        bool isUnread = WithValues && change.Collection is { HasPackedForm: true };
+        if (isUnread || change.Key.Length > StoreLimits.MaxKeyBytes || (hasValue && change.Value.Length > PieceBytes))
         {
-            unread = new UnreadChange(cursor, change.Key.ToArray(), size, change.Revision, change.Slot);
+            large = new LargeChange(cursor, change.Kind, change.Key.ToArray(), size, change.Revision, change.Slot, hasValue, isUnread);
             return true;
         }
 
-        AppendBeginning(json, cursor, change.Kind, change.Key);
-        if (change.Collection is not { IsString: true }) JsonSize.Write(json, change.Collection, change.Value);
-        if (WithValues && change is { Kind: KeyChangeKind.Put, Collection: null })
+        AppendBeginning(json, cursor, change.Kind);
+        JsonBytes.Write(json, NameOf(change.Key));
+        if (size is { IsString: false } collection) JsonSize.Write(json, collection);
+        if (hasValue)
         {
             json.WritePropertyName(ValueName);
-            if (change.Value.Length > PieceBytes)
-            {
-                large = (change.Revision, change.Slot);
-                return true;
-            }
-
             JsonBytes.Write(json, change.Value);
         }
 
@@ -106,47 +103,55 @@ internal sealed class EventSink(
         return true;
     }
 
-    /// <summary>Writes the change of a key with a head. If its value cannot be read now, the watch ends before this change.</summary>
-    private async ValueTask<bool> ReadAndAppendAsync(WatchBatch batch, Utf8JsonWriter json, UnreadChange change)
+    /// <summary>Writes a change in pieces. If the value of a head cannot be read now, the watch ends before this change.</summary>
+    private async ValueTask<bool> AppendLargeAsync(WatchBatch batch, Utf8JsonWriter json, LargeChange change)
     {
-        using WatchedValues.Content? content = await read(change.Key, change.Revision).ConfigureAwait(false);
-        batch.NoteTaken(); // the client was not the slow one
-        bool isAllowed = holds is null || await holds().ConfigureAwait(false);
-        if (content is null || !isAllowed)
+        using WatchedValues.Content? content = change.IsUnread ? await read(change.Key, change.Revision).ConfigureAwait(false) : null;
+        if (change.IsUnread)
         {
-            await CloseAsync(isAllowed ? WatchEnd.Unheard : WatchEnd.AccessChanged, cursor: "").ConfigureAwait(false);
-            return false;
+            batch.NoteTaken(); // the client was not the slow one
+            bool isAllowed = holds is null || await holds().ConfigureAwait(false);
+            if (content is null || !isAllowed)
+            {
+                await CloseAsync(isAllowed ? WatchEnd.Unheard : WatchEnd.AccessChanged, cursor: "").ConfigureAwait(false);
+                return false;
+            }
         }
 
-        AppendBeginning(json, change.Cursor, KeyChangeKind.Put, change.Key);
-        ReadOnlyMemory<byte> value = content.ValueOf(change.Size.Kind);
-        if (!change.Size.IsString || value.IsEmpty) JsonSize.Write(json, change.Size);
-        if (!value.IsEmpty)
+        ReadOnlyMemory<byte> value = content?.ValueOf(change.Size!.Value.Kind) ?? (change.HasValue ? batch.Value : default);
+        AppendBeginning(json, change.Cursor, change.Kind);
+        if (!await AppendPiecesAsync(batch, json, change.Key.AsMemory(^NameOf(change.Key).Length..)).ConfigureAwait(false)) return false;
+        if (change.Size is { } size && (!size.IsString || (change.IsUnread && value.IsEmpty))) JsonSize.Write(json, size);
+        if (change.HasValue || !value.IsEmpty)
         {
             json.WritePropertyName(ValueName);
-            return await AppendPiecesAsync(batch, json, value, (change.Revision, change.Slot)).ConfigureAwait(false);
+            if (!await AppendPiecesAsync(batch, json, value).ConfigureAwait(false)) return false;
         }
 
         AppendEnd(json, change.Revision, change.Slot);
         return true;
     }
 
-    private void AppendBeginning(Utf8JsonWriter json, string cursor, KeyChangeKind kind, ReadOnlySpan<byte> key)
+    private void AppendBeginning(Utf8JsonWriter json, string cursor, KeyChangeKind kind)
     {
         Head(cursor, kind switch { KeyChangeKind.Put => "put"u8, KeyChangeKind.Delete => "delete"u8, _ => "expire"u8 });
         Write("data: "u8);
         json.Reset();
         json.WriteStartObject();
         json.WritePropertyName(KeyName);
-        JsonBytes.Write(json, NameOf(key));
     }
 
     private ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> key) => Database == 0 ? key : Databases.NameOf(key);
 
-    /// <summary>Writes a large value and the rest of its event, as fast as the client takes it. The whole text is never in memory at once.</summary>
-    private async ValueTask<bool> AppendPiecesAsync(
-        WatchBatch batch, Utf8JsonWriter json, ReadOnlyMemory<byte> left, (ulong Revision, int Slot) end)
+    /// <summary>Writes a key or a value as fast as the client takes it. The whole text is never in memory at once.</summary>
+    private async ValueTask<bool> AppendPiecesAsync(WatchBatch batch, Utf8JsonWriter json, ReadOnlyMemory<byte> left)
     {
+        if (left.Length <= PieceBytes)
+        {
+            JsonBytes.Write(json, left.Span);
+            return true;
+        }
+
         bool isText = Utf8.IsValid(left.Span);
         if (!isText)
         {
@@ -166,7 +171,6 @@ internal sealed class EventSink(
         }
 
         if (!isText) json.WriteEndObject();
-        AppendEnd(json, end.Revision, end.Slot);
         return true;
     }
 
@@ -264,5 +268,7 @@ internal sealed class EventSink(
         }
     }
 
-    private sealed record UnreadChange(string Cursor, byte[] Key, CollectionSize Size, ulong Revision, int Slot);
+    /// <summary>A change that waits for the client. Its value is the batch's if it has one, or must be read if it is unread.</summary>
+    private sealed record LargeChange(
+        string Cursor, KeyChangeKind Kind, byte[] Key, CollectionSize? Size, ulong Revision, int Slot, bool HasValue, bool IsUnread);
 }

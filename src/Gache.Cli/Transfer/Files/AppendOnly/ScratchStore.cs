@@ -37,7 +37,7 @@ internal sealed class ScratchStore : IDisposable
     public void Load(SourceKey key)
     {
         IEnumerable<KeyPart> parts = KeyPart.Split(
-            new TargetLimits(StoreLimits.MaxValueBytes).Check(key), (_, reason) => Run(SourceCommand.Removal(0, key.Name, reason)));
+            TargetLimits.Highest.Check(key), (_, reason) => Run(SourceCommand.Removal(0, key.Name, reason)));
         foreach (SourceCommand command in parts.SelectMany(SourceCommand.Writing)) Run(command);
     }
 
@@ -52,7 +52,7 @@ internal sealed class ScratchStore : IDisposable
         }
 
         passed.Clear();
-        lost.Filter(command, passed);
+        lost.Filter(command, TargetLimits.Highest, passed);
         string? error = null;
         foreach (SourceCommand one in passed) error ??= one.SetsPackedString ? TargetLimits.PackedString : Execute(one);
         if (error is null || command.IsRemoval) return;
