@@ -2,24 +2,23 @@ using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Replication.Reads;
 using Gache.Store;
-using Gache.Store.Items;
 
 namespace Gache.Cluster.Watches;
 
-/// <summary>Reads changes for a node of an earlier version, which knows some keys with a head only as one value.</summary>
+/// <summary>Reads changes for a node of an earlier version, which does not know all kinds of changes.</summary>
 /// <remarks>See DESIGN.md, "Collections".</remarks>
 internal static class ReleasedChanges
 {
     private static readonly ReadTerms Packed = new() { Level = ReadLevel.Stale, MaxPackedBytes = StoreLimits.ReleasedMaxValueBytes };
 
-    /// <summary>Reads the changes before the next one of an unknown head, or that one alone.</summary>
+    /// <summary>Reads the changes before the next unknown one, or that one alone.</summary>
     /// <param name="options">Has the replica.</param>
     /// <param name="read">Reads the history, up to a number of bytes but at least one change.</param>
     /// <param name="maxBytes">The bytes that the node asks for.</param>
-    /// <param name="known">The heads that the node knows.</param>
+    /// <param name="known">The changes that the node knows.</param>
     /// <returns>Null if there is no answer now.</returns>
     public static async Task<HistoryAnswer?> ReadAsync(
-        WatchesOptions options, Func<int, HistoryAnswer?> read, int maxBytes, KnownHeads known)
+        WatchesOptions options, Func<int, HistoryAnswer?> read, int maxBytes, KnownChanges known)
     {
         HistoryAnswer? answer = read(maxBytes);
         if (answer is null || BytesBeforeUnknown(answer.Changes, known) is not { } before) return answer;
@@ -28,8 +27,7 @@ internal static class ReleasedChanges
         if (again > 0 || options.Replica() is not { } replica) return null; // the history has changed between the reads
 
         ReadOnlyMemory<byte> key = First(answer).Key.ToArray();
-        CollectionSize size = First(answer).Collection!.Value;
-        if (!size.HasPackedForm) return Lost(answer);
+        if (First(answer).Collection is not { HasPackedForm: true } size) return Lost(answer);
         using ReadAnswer now = await replica.ReadAsync(key, Packed, CancellationToken.None).ConfigureAwait(false);
         await options.ElsewhereAsync().ConfigureAwait(false);
         if (now.Refusal is { } refusal) return refusal.Code == RefusalCode.NotServed ? Lost(answer) : null;
@@ -37,14 +35,22 @@ internal static class ReleasedChanges
         return now.Value.IsEmpty ? Lost(answer) : answer with { Changes = First(answer).EncodeWith(now.Value.Span) };
     }
 
-    private static int? BytesBeforeUnknown(ReadOnlyMemory<byte> changes, KnownHeads known)
+    private static int? BytesBeforeUnknown(ReadOnlyMemory<byte> changes, KnownChanges known)
     {
         ReadOnlyMemory<byte> rest = changes;
         for (int at = 0; WatchedChange.TryTake(ref rest, out WatchedChange change); at = changes.Length - rest.Length)
-            if (change.Collection is { } size && (size.IsString || known == KnownHeads.None)) return at;
+            if (known < NeededFor(change)) return at;
 
         return null;
     }
+
+    private static KnownChanges NeededFor(in WatchedChange change) => change switch
+    {
+        { Collection.IsString: true } => KnownChanges.StringsWithItems,
+        { Collection: not null } => KnownChanges.Collections,
+        { Value.Length: > StoreLimits.ReleasedMaxValueBytes } => KnownChanges.All,
+        _ => KnownChanges.Values,
+    };
 
     private static WatchedChange First(HistoryAnswer answer)
     {
@@ -63,15 +69,18 @@ internal static class ReleasedChanges
     };
 }
 
-/// <summary>The heads whose changes a node can read. It would silently drop any other change, and those behind it.</summary>
-internal enum KnownHeads
+/// <summary>The changes that a node can read. It would silently drop any other change, and those behind it.</summary>
+internal enum KnownChanges
 {
-    /// <summary>The node knows only values.</summary>
-    None,
+    /// <summary>The node knows only values of up to 8 MiB.</summary>
+    Values,
 
     /// <summary>The node knows feature level 3.</summary>
-    OfCollections,
+    Collections,
 
-    /// <summary>The node also knows strings that have items.</summary>
+    /// <summary>The node knows feature level 4.</summary>
+    StringsWithItems,
+
+    /// <summary>The node also reads longer values and messages.</summary>
     All,
 }

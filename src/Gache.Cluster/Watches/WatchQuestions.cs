@@ -73,7 +73,7 @@ internal sealed class WatchQuestions(WatchesOptions options, WatchedReplica repl
         HistoryAnswer? read = null;
         if (WatchWire.TryReadRead(body.Span, out ShardId shard, out WatchFilter filter, out var places, out int bytes, out var known))
         {
-            read = known == KnownHeads.All ? replica.Read(shard, filter, places, bytes)
+            read = known == KnownChanges.All ? replica.Read(shard, filter, places, bytes)
                 : await ReleasedChanges.ReadAsync(options, most => replica.Read(shard, filter, places, most), bytes, known)
                     .ConfigureAwait(false);
         }

@@ -24,6 +24,11 @@ internal static class WatchWire
     /// <summary>In the same place: the caller also knows changes of strings that have items.</summary>
     private const uint KnowsStringsFlag = 1u << 30;
 
+    /// <summary>In the same place: the caller also reads values above 8 MiB.</summary>
+    private const uint KnowsLongValuesFlag = 1u << 29;
+
+    private const uint KnowsAllFlags = KnowsCollectionsFlag | KnowsStringsFlag | KnowsLongValuesFlag;
+
     /// <summary>In the same place: the filter is <see cref="WatchFilter.WithoutEvents"/>. To earlier versions that is all keys.</summary>
     private const uint WithoutEventsFlag = 1u << 27;
 
@@ -73,7 +78,7 @@ internal static class WatchWire
         writer.WriteBoolean(filter.IsPrefix);
         writer.WriteUInt16((ushort)filter.Bytes.Length);
         writer.WriteBytes(filter.Bytes.Span);
-        uint flags = KnowsCollectionsFlag | KnowsStringsFlag | (filter == WatchFilter.WithoutEvents ? WithoutEventsFlag : 0);
+        uint flags = KnowsAllFlags | (filter == WatchFilter.WithoutEvents ? WithoutEventsFlag : 0);
         writer.WriteUInt32(maxBytes == 0 ? 0 : (uint)maxBytes | flags);
         WriteRuns(writer, places);
         return writer.Written.ToArray();
@@ -81,17 +86,18 @@ internal static class WatchWire
 
     public static bool TryReadRead(
         ReadOnlySpan<byte> body, out ShardId shard, out WatchFilter filter, out List<SlotPlace> places, out int maxBytes,
-        out KnownHeads known)
+        out KnownChanges known)
     {
         var reader = new ByteReader(body);
         shard = new ShardId(reader.ReadUInt128());
         bool isPrefix = reader.ReadBoolean();
         ReadOnlySpan<byte> key = reader.ReadBytes(reader.ReadUInt16());
         uint asked = reader.ReadUInt32();
-        maxBytes = (int)Math.Min(asked & ~(KnowsCollectionsFlag | KnowsStringsFlag | WithoutEventsFlag), WatchBounds.MaxInFlightBytes);
-        known = (asked & KnowsStringsFlag) != 0 ? KnownHeads.All
-            : (asked & KnowsCollectionsFlag) != 0 ? KnownHeads.OfCollections
-            : KnownHeads.None;
+        maxBytes = (int)Math.Min(asked & ~(KnowsAllFlags | WithoutEventsFlag), WatchBounds.MaxInFlightBytes);
+        known = (asked & KnowsLongValuesFlag) != 0 ? KnownChanges.All
+            : (asked & KnowsStringsFlag) != 0 ? KnownChanges.StringsWithItems
+            : (asked & KnowsCollectionsFlag) != 0 ? KnownChanges.Collections
+            : KnownChanges.Values;
         filter = isPrefix ? WatchFilter.OfPrefix(key) : WatchFilter.OfKey(key);
         if ((asked & WithoutEventsFlag) != 0) filter = WatchFilter.WithoutEvents;
         places = [];

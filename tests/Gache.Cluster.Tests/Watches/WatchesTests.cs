@@ -2,6 +2,7 @@ using Gache.Cluster.Calls;
 using Gache.Cluster.Watches;
 using Gache.Replication.History;
 using Gache.Simulation.Watching;
+using Gache.Store;
 using Gache.Store.Commands;
 using Xunit;
 
@@ -346,6 +347,29 @@ public sealed class WatchesTests
         shard.Pass(TimeSpan.FromSeconds(1));
         Assert.Equal(["k"], near.Told);
         Assert.Equal(["k"], far.Told);
+    }
+
+    [Fact]
+    public void A_released_node_learns_that_it_misses_a_value_that_it_cannot_read()
+    {
+        WatchingNode leader = shard.Add();
+        leader.Leads = true;
+        leader.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
+        leader.Apply(Command.EncodeSet("k"u8, new byte[StoreLimits.ReleasedMaxValueBytes + 1]));
+        byte[] question = WatchWire.AskRead(leader.Status.Shard, WatchFilter.OfPrefix([]), [new SlotPlace(0, 16_383, 1, 0)], 1);
+        Assert.True(Answer().Changes.Length > StoreLimits.ReleasedMaxValueBytes);
+
+        question[16 + 1 + 2 + 3] = 0xC0; // the flags that 0.2.0 sends, behind the shard and the filter
+        Assert.True(Answer().Changes.IsEmpty);
+        Assert.Equal(PieceFate.Compacted, Assert.Single(Answer().Pieces).Fate);
+
+        HistoryAnswer Answer()
+        {
+            byte[] body = [];
+            Assert.True(leader.Watches.TryHandle(CallKind.WatchRead, question, answer => body = answer.ToArray()));
+            shard.Settle();
+            return WatchWire.ReadOf(new CallResult(CallOutcome.Answered, body, ""))!;
+        }
     }
 
     private static void Fill(WatchingNode node)
