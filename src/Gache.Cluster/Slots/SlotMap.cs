@@ -31,6 +31,7 @@ public sealed class SlotMap
         ArgumentNullException.ThrowIfNull(view);
         Revision = view.Nodes.Select(node => node.Record.Revisions + 1).DefaultIfEmpty().Max() * RecoveryRaise.RevisionsASecond;
         var known = new HashSet<ShardId>();
+        var levels = new Dictionary<ShardId, uint>();
         var leadingTerms = new Dictionary<ShardId, ulong>();
         // If both shards are alive, the recovered one gives way by itself once it knows. A dead one cannot, and must not hide a shard that serves.
         HashSet<ShardId> led = [.. view.Nodes.Where(node => node is { IsAlive: true, Record.Role: NodeRole.Leader }).Select(node => node.Record.Shard)];
@@ -49,6 +50,8 @@ public sealed class SlotMap
             NodeRecord record = node.Record;
             if (record.Shard.IsNone || successors.ContainsKey(record.Shard)) continue;
             known.Add(record.Shard);
+            if (record.Slots.Count > 0 || led.Contains(record.Shard)) // a node that starts does not know its level yet
+                levels[record.Shard] = Math.Max(levels.GetValueOrDefault(record.Shard), record.FeatureLevel);
             foreach (SlotRange range in record.Slots) claims.Add((range, record.Shard));
 
             if (!node.IsAlive || record.Role != NodeRole.Leader || leadingTerms.GetValueOrDefault(record.Shard) > record.Term) continue;
@@ -67,10 +70,10 @@ public sealed class SlotMap
         }
 
         shards = [.. known];
-        LowestLevel = leaders.Values.Min(static leader => (uint?)leader.FeatureLevel);
+        LowestLevel = levels.Count > 0 ? levels.Values.Min() : null;
     }
 
-    /// <summary>The lowest feature level that a leader announces; null if no leader is known.</summary>
+    /// <summary>The lowest feature level of any shard, also of one that has no leader now; null if no shard is known.</summary>
     public uint? LowestLevel { get; }
 
     /// <summary>A revision that no shard has passed, as far as gossip knows.</summary>

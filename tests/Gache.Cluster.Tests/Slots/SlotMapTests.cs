@@ -85,6 +85,16 @@ public sealed class SlotMapTests
         return [.. ranges];
     }
 
+    [Fact]
+    public void The_level_of_a_shard_without_a_leader_counts_and_that_of_a_member_that_lags_or_starts_does_not()
+    {
+        static NodeView At(int node, int shard, uint level) =>
+            new(ViewOf(node, shard, [new SlotRange(shard, shard, 1)]).Record with { FeatureLevel = level }, null, IsAlive: true, default);
+        NodeView[] nodes = [At(1, 1, 5), At(2, 1, 3), At(3, 2, 4), ViewOf(4, 3, [])];
+
+        Assert.Equal(4u, new SlotMap(new GossipView(1, new ClusterId(1), [.. nodes])).LowestLevel);
+    }
+
     private static NodeView ViewOf(int node, int shard, SlotRange[] slots) => new(
         new NodeRecord { Node = new NodeId((UInt128)node), Shard = new ShardId((UInt128)shard), ApiAddress = "a:1", ClusterAddress = "a:2", Slots = slots }, null, IsAlive: true, default);
 }
