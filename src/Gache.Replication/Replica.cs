@@ -303,7 +303,7 @@ public sealed class Replica : ITransportEvents
     }
 
     /// <summary>Reads a key.</summary>
-    /// <param name="key">1 to 2,048 bytes. Do not change them until the answer is there.</param>
+    /// <param name="key">1 to <see cref="StoreLimits.MaxLongKeyBytes"/> bytes. Do not change them until the answer is there.</param>
     /// <param name="level">The promise of the read.</param>
     /// <returns>The answer; dispose it when the value has been sent. It completes on a thread that must not block.</returns>
     public ValueTask<ReadAnswer> ReadAsync(ReadOnlyMemory<byte> key, ReadLevel level)
@@ -327,7 +327,7 @@ public sealed class Replica : ITransportEvents
     }
 
     /// <summary>Reads as <see cref="ReadAsync(ReadOnlyMemory{byte}, ReadLevel)"/> does, once the terms are met.</summary>
-    /// <param name="key">1 to 2,048 bytes. Do not change them until the answer is there.</param>
+    /// <param name="key">1 to <see cref="StoreLimits.MaxLongKeyBytes"/> bytes. Do not change them until the answer is there.</param>
     /// <param name="terms">The condition or revision that the read waits for.</param>
     /// <param name="gone">Cancelled when the client has gone.</param>
     public async ValueTask<ReadAnswer> ReadAsync(ReadOnlyMemory<byte> key, ReadTerms terms, CancellationToken gone)

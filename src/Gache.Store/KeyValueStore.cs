@@ -168,13 +168,13 @@ public sealed partial class KeyValueStore : IDisposable
     }
 
     /// <summary>Reads a key.</summary>
-    /// <param name="key">1 to 2,048 bytes.</param>
+    /// <param name="key">1 to <see cref="StoreLimits.MaxLongKeyBytes"/> bytes.</param>
     /// <param name="value">Valid until the store's next change.</param>
     public bool TryGet(ReadOnlySpan<byte> key, out ValueRef value) => TryGet(Slot.Of(key), key, out value);
 
     /// <summary>Reads a key whose slot the caller knows.</summary>
     /// <param name="slot">The key's slot.</param>
-    /// <param name="key">1 to 2,048 bytes.</param>
+    /// <param name="key">1 to <see cref="StoreLimits.MaxLongKeyBytes"/> bytes.</param>
     /// <param name="value">Valid until the store's next change.</param>
     public bool TryGet(int slot, ReadOnlySpan<byte> key, out ValueRef value)
     {

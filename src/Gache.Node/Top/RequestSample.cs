@@ -41,11 +41,12 @@ internal sealed class RequestSample(long began)
         Clients.Add(client, new TopFigures(Requests: 1));
     }
 
-    /// <summary>Counts a use of a key.</summary>
+    /// <summary>Counts a use of a key. Long keys count by their beginning, which bounds the memory.</summary>
     public void CountKey(int database, ReadOnlyMemory<byte> name, bool isWrite)
     {
         if (name.Length > Databases.MaxNameBytes(database) || ReservedKeys.IsReserved(name.Span)) return;
-        Keys.Add(Databases.KeyOf(database, name).Span, new TopFigures(Requests: 1, Writes: isWrite ? 1 : 0));
+        ReadOnlySpan<byte> key = Databases.KeyOf(database, name).Span;
+        Keys.Add(key[..Math.Min(key.Length, StoreLimits.MaxKeyBytes)], new TopFigures(Requests: 1, Writes: isWrite ? 1 : 0));
     }
 
     /// <summary>Counts the keys of a command. A script has none: the commands that it calls are counted where it runs.</summary>

@@ -64,7 +64,7 @@ public sealed class KeyReads
     public bool SkipsValueAt(int index) => skipsValue[index];
 
     /// <summary>Adds a key.</summary>
-    /// <param name="key">1 to 2,048 bytes. Do not change them until the answer is there.</param>
+    /// <param name="key">1 to <see cref="StoreLimits.MaxLongKeyBytes"/> bytes. Do not change them until the answer is there.</param>
     /// <param name="slot">The key's slot.</param>
     /// <param name="skipValue">True if the answer needs no value, only the revision and the expiry.</param>
     public void Add(ReadOnlyMemory<byte> key, int slot, bool skipValue = false)

@@ -1,5 +1,4 @@
 using System.IO.Hashing;
-using Gache.Store;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
@@ -16,12 +15,14 @@ internal sealed class ScanCursors
     /// <summary>The keys that are remembered.</summary>
     public const int Most = 10_000;
 
+    private const int MostBytes = 16 << 20;
     private const int NumberBits = 39;
     private const ulong NumberMask = (1ul << NumberBits) - 1;
 
     private readonly Lock gate = new();
     private readonly Dictionary<ulong, ReadOnlyMemory<byte>> keys = [];
-    private readonly Queue<ulong> latest = new();
+    private readonly Queue<(ulong Number, int Bytes)> latest = new();
+    private int bytes;
 
     /// <summary>Returns the number of a key; never 0.</summary>
     public static ulong NumberOf(ReadOnlySpan<byte> key) => Math.Max(1, XxHash3.HashToUInt64(key) & NumberMask);
@@ -33,13 +34,18 @@ internal sealed class ScanCursors
         ulong slot = (ulong)position.Slot << NumberBits;
         if (position.After.IsEmpty && position.Slot > 0) return slot;
         ulong number = NumberOf(position.After.Span);
-        if (position.After.Length > StoreLimits.MaxKeyBytes) return slot | number; // so many long keys would take too much memory
         lock (gate)
         {
             if (keys.TryAdd(number, position.After.ToArray()))
             {
-                latest.Enqueue(number);
-                if (latest.Count > Most) keys.Remove(latest.Dequeue());
+                latest.Enqueue((number, position.After.Length));
+                bytes += position.After.Length;
+                while (latest.Count > Most || bytes > MostBytes)
+                {
+                    (ulong oldest, int length) = latest.Dequeue();
+                    keys.Remove(oldest);
+                    bytes -= length;
+                }
             }
             else if (!keys[number].Span.SequenceEqual(position.After.Span))
             {

@@ -22,6 +22,7 @@ public sealed class SlotExport : IDisposable
     private const int RecordsASlice = 2_048;
     private const int FewKeys = 64;
     private const int ManyKeys = MaxChangedKeys / 8; // these are read again before the rest, so that a slow reader does not fail
+    private const int ManyBytes = MaxChangedBytes / 8;
 
     private readonly KeyValueStore store;
     private readonly SlotTable table;
@@ -68,7 +69,7 @@ public sealed class SlotExport : IDisposable
         ArgumentNullException.ThrowIfNull(records);
         if (HasFailed) return;
         int left = RecordsASlice;
-        while (!IsWalked && changed.Count < ManyKeys)
+        while (!IsWalked && changed.Count < ManyKeys && changedBytes < ManyBytes)
         {
             if (!Walk(records, maxBytes, ref left)) return;
             last = [];

@@ -1,3 +1,4 @@
+using System.Text;
 using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Primitives;
@@ -225,6 +226,18 @@ public sealed class CommandTests
         Assert.Equal(slot, other.Find(cursor, out unknown)!.Value.Slot);
         Assert.Equal(ScanCursors.NumberOf("{t}1"u8), unknown);
         Assert.True(other.Find(cursor, out _)!.Value.After.IsEmpty);
+    }
+
+    [Fact]
+    public void Of_long_keys_a_node_remembers_fewer()
+    {
+        var cursors = new ScanCursors();
+        int slot = Gache.Store.Slots.Slot.Of("{t}"u8);
+        ulong Add(int n) => cursors.Add(new ScanPosition(slot, Encoding.ASCII.GetBytes($"{{t}}{n}".PadRight(60_000))));
+        ulong[] given = [.. Enumerable.Range(0, 300).Select(Add)];
+
+        Assert.True(cursors.Find(given[0], out _)!.Value.After.IsEmpty);
+        Assert.Equal(60_000, cursors.Find(given[100], out _)!.Value.After.Length);
     }
 
     /// <summary>redis-py reads these fields as numbers, and fails if one is missing.</summary>
