@@ -133,7 +133,6 @@ public sealed class CiScriptTests
         const string Planted = "if [[ $* == *'Simulation.Tests --explicit only' ]]; then exec cat planted; fi";
         string building = $"if [[ $1 == restore ]]; then exit; elif [[ $1 == build ]]; then {build}; fi";
         ShellScript script = ShellScript.Copy(".ci/run", $"#!/bin/bash\n{building}\n{Planted}\n{dotnet}");
-        script.Write("gache", "#!/bin/bash\n", isExecutable: true);
         script.Write("planted", "Test run summary: Passed!\n  failed: 0\n  succeeded: 100\n");
         script.Write("tests/Gache.Outside/packages.txt", "");
         script.Write("outside", "Test run summary: Passed!\n  failed: 0\n  succeeded: 3\n");
