@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Security;
 using System.Net.Sockets;
 using Gache.Primitives.Keys;
@@ -152,13 +151,13 @@ public sealed class SecureTransportTests
     public Task A_client_without_a_certificate_learns_nothing() => StallMeter.ExchangeAsync(TransportTimes.Preamble, async () =>
     {
         using var node = new Peer(1, key: Key);
-        var clock = Stopwatch.StartNew();
         using var client = new TcpClient("127.0.0.1", node.Port);
         await using var tls = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null);
         await tls.AuthenticateAsClientAsync("localhost"); // in TLS 1.3 the client's part is over before the node has judged it
 
         Assert.Equal(0, await tls.ReadAsync(new byte[100], TestContext.Current.CancellationToken));
-        TimeLimitException.ThrowIfLonger(clock.Elapsed, TransportTimes.Preamble); // the log would give another reason
-        Peer.Until(() => node.Log.Lines.Any(log => log.Line.Contains("no certificate", StringComparison.Ordinal)), "the log says why");
+        bool Says(string why) => node.Log.Lines.Any(log => log.Line.Contains(why, StringComparison.Ordinal));
+        Peer.Until(() => Says("no certificate") || Says("in time"), "the log says why");
+        TimeLimitException.ThrowIf(!Says("no certificate"), "the node did not wait for the end of the handshake");
     });
 }
