@@ -32,7 +32,7 @@ public sealed class CommandTests : IDisposable
     [InlineData("--read-ratio", "127.0.0.1:1", "--read-ratio", "1.5")]
     [InlineData("--distribution", "127.0.0.1:1", "--distribution", "normal")]
     [InlineData("--distribution", "127.0.0.1:1", "--distribution", "1")]
-    [InlineData("--value-size", "127.0.0.1:1", "--value-size", "9MiB")]
+    [InlineData("--value-size", "127.0.0.1:1", "--value-size", "15MiB")]
     [InlineData("--value-size", "127.0.0.1:1", "--value-size", "1GB")]
     [InlineData("2 GiB", "127.0.0.1:1", "--value-size", "1MiB", "-c", "10000")]
     [InlineData("--connections", "127.0.0.1:1", "-c", "0")]

@@ -246,10 +246,14 @@ public sealed class CompactFormTests : IDisposable
         };
     }
 
+    /// <summary>Cuts an error before the key that it names, because it shows only the beginning of a long one.</summary>
+    private static string WithoutKey(string reply) => reply.StartsWith('-') ? reply.Split('{')[0] : reply;
+
     /// <summary>Sorts the replies whose order is free.</summary>
     private string Ask(TestKeys keys, string[] line)
     {
         string reply = keys.Ask(Padded(keys, line)).Replace("~", "", StringComparison.Ordinal);
+        if (reply.StartsWith('-')) return WithoutKey(reply);
         bool isOfSet = line[0] is "SMEMBERS" or "SINTER" or "SUNION" or "SDIFF" or "SSCAN";
         return isOfSet ? string.Join(' ', reply.Split(' ').Order(StringComparer.Ordinal)) : reply;
     }
@@ -259,7 +263,7 @@ public sealed class CompactFormTests : IDisposable
         (CommandEnd end, string reply) = keys.Run([.. lines.Select(line => RandomLines.ArgsOf(Padded(keys, line)))]);
         Assert.Equal(CommandEnd.Done, end);
         string[] parts = reply.Replace("~", "", StringComparison.Ordinal).Split("\r\n");
-        return string.Join(' ', parts.Where(static part => !part.StartsWith('$')).Order(StringComparer.Ordinal));
+        return string.Join(' ', parts.Where(static part => !part.StartsWith('$')).Select(WithoutKey).Order(StringComparer.Ordinal));
     }
 
     private string[] Padded(TestKeys keys, string[] line) =>

@@ -70,6 +70,7 @@ public sealed class ScriptBoundsTests
     {
         const int Fitting = StoredScripts.MaxBytes / Script.MaxBytes;
         using var store = new KeyValueStore();
+        store.Apply(1, Store.Commands.FeatureLevels.Encode(Store.Commands.FeatureLevels.Latest)); // earlier levels have small entries
         var keys = new Rehearsal(store, maxEntryBytes: int.MaxValue);
         keys.Begin(default);
         byte[][] hashes = [.. Enumerable.Range(0, Fitting + 2).Select(static i => Script.HashOf(Text(i)))];
