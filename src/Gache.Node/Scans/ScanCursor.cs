@@ -11,7 +11,7 @@ namespace Gache.Node.Scans;
 /// Where a scan continues, as clients receive it: base64url of a version (1 byte), slot, last key, and checksum (4 bytes). Clients must not
 /// interpret it. A cursor of a listing in key order has a version of its own, and its slot is 0.
 /// </summary>
-/// <remarks>No URL holds a long key. So a cursor has only its beginning and its hash, and <see cref="ExpandAsync"/> searches for it.</remarks>
+/// <remarks>No URL holds a long key. A cursor has its beginning and its hash, and <see cref="ExpandAsync"/> searches for it.</remarks>
 internal static class ScanCursor
 {
     private const byte BySlot = 1;

@@ -4,7 +4,7 @@ using Gache.Store.Memory;
 
 namespace Gache.Store.Blocks;
 
-/// <summary>The keys of one forest that are too long for its blocks. Each record owns a copy: its length (4 bytes), then its bytes.</summary>
+/// <summary>The keys of a forest that are too long for its blocks. Each record owns a copy: its length (4 bytes), then its bytes.</summary>
 internal sealed unsafe class LongKeys(NativeLedger ledger)
 {
     private readonly HashSet<nint> all = [];

@@ -30,9 +30,12 @@ internal sealed class LoneReplica : ITransport, IBackground
     /// <param name="handOver">Runs the work that a step hands to other threads. Null runs it at once.</param>
     /// <param name="shard">Its shard id. The default is always the same id.</param>
     /// <param name="level">The feature level at which the shard begins.</param>
+    /// <param name="logSizes">The limits of its log. The default takes only small entries.</param>
     public LoneReplica(
-        byte[]? firstCommand = null, NodeId node = default, long maxStoreBytes = 1L << 30, Action<Action>? handOver = null, ShardId shard = default, uint level = FeatureLevels.Latest)
+        byte[]? firstCommand = null, NodeId node = default, long maxStoreBytes = 1L << 30, Action<Action>? handOver = null, ShardId shard = default, uint level = FeatureLevels.Latest,
+        LogOptions? logSizes = null)
     {
+        logSizes ??= LogSizes;
         var random = new Random(1);
         var disk = new SimulatedFileSystem(random);
         var data = new DataFolder(disk, "/data");
@@ -40,8 +43,8 @@ internal sealed class LoneReplica : ITransport, IBackground
         var same = ShardId.New(random);
         var who = new FolderIdentity(node.IsNone ? first : node, shard.IsNone ? same : shard, ClusterId.New(random));
         var alone = new Configuration([new Member(who.Node, "raft:1", "api:1")], [who.Node]);
-        ReplicaStart.Found(disk, data, who, alone, firstCommand, LogSizes, random, level);
-        start = ReplicaStart.Open(disk, data, who, LogSizes, new RaftOptions(), random);
+        ReplicaStart.Found(disk, data, who, alone, firstCommand, logSizes, random, level);
+        start = ReplicaStart.Open(disk, data, who, logSizes, new RaftOptions(), random);
         Replica = new Replica(new ReplicaParts
         {
             Identity = new PeerIdentity(who.Node, who.Shard, who.Cluster, 1, "raft:1", "api:1"), Core = start.Core, Log = start.Log, Submit = start.Log.Submit,

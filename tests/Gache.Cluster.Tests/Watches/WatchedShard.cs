@@ -5,6 +5,7 @@ using Gache.Cluster.Gossip.Records;
 using Gache.Cluster.Slots;
 using Gache.Cluster.Tests.Founding;
 using Gache.Cluster.Watches;
+using Gache.Log;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.History;
@@ -26,6 +27,9 @@ internal sealed class WatchedShard
     private ulong views;
 
     public List<WatchingNode> Nodes { get; } = [];
+
+    /// <summary>The limits of the logs of nodes that are added; null for small ones.</summary>
+    public LogOptions? Log { get; set; }
 
     /// <summary>The number of actions that were handed to other threads and have not run yet.</summary>
     public int Waiting => soon.Count;
@@ -115,7 +119,7 @@ internal sealed class WatchingNode : ICalls
         byte[]? found = own is null ? null : new SlotsCommand(CommandKind.Found, default, false, own).Encode();
 
         lone = hasReplica
-            ? new LoneReplica(found, node, maxStoreBytes, shard.RunSoon, own is null ? default : new ShardId(node.Value))
+            ? new LoneReplica(found, node, maxStoreBytes, shard.RunSoon, own is null ? default : new ShardId(node.Value), logSizes: shard.Log)
             : null;
         outside = ReplicaStatus.Outside(node, "it only routes", 1);
         Watches = new NodeWatches(new WatchesOptions

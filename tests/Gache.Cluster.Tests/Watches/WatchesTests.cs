@@ -1,5 +1,6 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Watches;
+using Gache.Log;
 using Gache.Replication.History;
 using Gache.Simulation.Watching;
 using Gache.Store;
@@ -352,9 +353,9 @@ public sealed class WatchesTests
     [Fact]
     public void A_released_node_learns_that_it_misses_a_value_that_it_cannot_read()
     {
+        shard.Log = new LogOptions();
         WatchingNode leader = shard.Add();
         leader.Leads = true;
-        leader.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
         leader.Apply(Command.EncodeSet("k"u8, new byte[StoreLimits.ReleasedMaxValueBytes + 1]));
         byte[] question = WatchWire.AskRead(leader.Status.Shard, WatchFilter.OfPrefix([]), [new SlotPlace(0, 16_383, 1, 0)], 1);
         Assert.True(Answer().Changes.Length > StoreLimits.ReleasedMaxValueBytes);
