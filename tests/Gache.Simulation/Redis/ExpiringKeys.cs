@@ -65,7 +65,7 @@ internal sealed class ExpiringKeys(RedisWorld redis, SeededRandom random, Leader
     {
         string exists = hasOtherField ? $"HEXISTS {name} f" : $"EXISTS {name}";
         return isField ? [$"HGET {name} f", exists, $"HSETEX {name} FXX KEEPTTL FIELDS 1 f w"]
-            : isSet ? [$"SISMEMBER {name} 0", exists, $"SMOVE {name} {name} 9"]
+            : isSet ? [$"SISMEMBER {name} 0", exists, $"SMOVE {name} {name} 8"]
             : [$"GET {name}", exists, $"SET {name} w XX KEEPTTL"];
     }
 
