@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using Gache.Primitives.Keys;
 using Gache.Replication.Transport;
 using Gache.Tests;
@@ -147,17 +148,20 @@ public sealed class SecureTransportTests
 
     private static ClusterKeys Rotating() => new(Key) { RenewAfter = TimeSpan.FromMilliseconds(100) };
 
+    /// <remarks>The node waits only a second. So the client uses neither the thread pool nor the system's authorities.</remarks>
     [Fact]
-    public Task A_client_without_a_certificate_learns_nothing() => StallMeter.ExchangeAsync(TransportTimes.Preamble, async () =>
+    public Task A_client_without_a_certificate_learns_nothing() => StallMeter.ExchangeAsync(TransportTimes.Preamble, () =>
     {
         using var node = new Peer(1, key: Key);
         using var client = new TcpClient("127.0.0.1", node.Port);
-        await using var tls = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null);
-        await tls.AuthenticateAsClientAsync("localhost"); // in TLS 1.3 the client's part is over before the node has judged it
+        using var tls = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null);
+        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        tls.AuthenticateAsClient(new SslClientAuthenticationOptions { TargetHost = "localhost", CertificateChainPolicy = policy });
 
-        Assert.Equal(0, await tls.ReadAsync(new byte[100], TestContext.Current.CancellationToken));
+        Assert.Equal(0, tls.Read(new byte[100])); // in TLS 1.3 the client's part is over before the node has judged it
         bool Says(string why) => node.Log.Lines.Any(log => log.Line.Contains(why, StringComparison.Ordinal));
         Peer.Until(() => Says("no certificate") || Says("in time"), "the log says why");
         TimeLimitException.ThrowIf(!Says("no certificate"), "the node did not wait for the end of the handshake");
+        return Task.CompletedTask;
     });
 }
