@@ -16,7 +16,7 @@ internal sealed class Repairs(StepState state, Silences silences, CatchUp catchU
 
     private readonly RaftCore core = state.Core;
     private readonly long replaceTicks = ReplicaOptions.InTicks(state.Options.ReplaceAfter);
-    private long fullTick; // when the shard last had as many voters as its size
+    private long fullTick; // when the shard last had enough voters; a lone one gains nothing by a second
 
     /// <summary>Returns true if the shard has fewer voters than it should.</summary>
     public static bool LacksVoters(Configuration present) => present.Voters.Length < Math.Max(present.Size, LeastVoters);
@@ -28,7 +28,7 @@ internal sealed class Repairs(StepState state, Silences silences, CatchUp catchU
     public (Configuration Next, string Reason)? Next()
     {
         Configuration present = core.Configuration;
-        if (present.Voters.Length >= present.Size) fullTick = state.NowTick;
+        if (!LacksVoters(present) || present is { Voters.Length: 1, Size: <= 1 }) fullTick = state.NowTick;
         if (state.Options.ReplaceAfter == TimeSpan.Zero || present.HeldUntil != 0) return null;
         foreach (Member member in present.Members)
         {
@@ -79,7 +79,7 @@ internal sealed class Repairs(StepState state, Silences silences, CatchUp catchU
         if (state.Since(fullTick) < replaceTicks || ChooseSpare(present.Voters, zone: null) is not { } spare) return null;
         return (
             present.ChangeVoters([.. present.Voters, spare.Id]),
-            $"the shard has only {present.Voters.Length} of its {present.Size} voters, so spare {Name(spare)} gets a vote");
+            $"the shard has too few voters ({present.Voters.Length}), so spare {Name(spare)} gets a vote");
     }
 
     /// <summary>Swaps a living voter and a spare if the shard then outlives the loss of any zone, as when a zone has returned.</summary>

@@ -160,6 +160,15 @@ public sealed class RepairTests : IDisposable
     }
 
     [Fact]
+    public void A_spare_that_joins_two_voters_gets_a_vote()
+    {
+        Assert.True(room.Answered(room.Leader.Replica.RemoveMemberAsync(Follower.Node)).IsDone);
+        Seat spare = AddSpare();
+        room.Tick(Later);
+        Assert.Equal((true, 3), (Present.IsVoter(spare.Node), Present.Size));
+    }
+
+    [Fact]
     public void With_zero_nobody_is_replaced_and_all_members_warn()
     {
         Use(Room.With(4, Options with { ReplaceAfter = TimeSpan.Zero }));
