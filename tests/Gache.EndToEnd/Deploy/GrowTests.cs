@@ -62,5 +62,5 @@ public sealed class GrowTests
     private static IEnumerable<DeployedNode> NodesOf(string words, int first, int count) =>
         from number in Enumerable.Range(first, count)
         let arguments = LineWith(words).Select(word => word == $"db{first}:7000" ? $"db{number}:7000" : word)
-        select new DeployedNode($"db{number}", [.. arguments, "--raft-dir", "/data"], []);
+        select new DeployedNode($"db{number}", [.. arguments, "--raft-dir", "/data", .. Shard.Steady], []);
 }

@@ -107,7 +107,7 @@ public sealed class HealingTests
     [Fact]
     public async Task A_member_that_flaps_gets_no_second_copy_of_the_data()
     {
-        const int Values = 20, ValueBytes = 100_000;
+        const int Values = 20, ValueBytes = 400_000;
         await using HealingCluster cluster = await HealingCluster.StartAsync(shards: 1, hasSpares: true);
         Node[] all = cluster.Running;
         Node flapping = all[1];

@@ -149,8 +149,14 @@ public sealed class SecureTransportTests
     private static ClusterKeys Rotating() => new(Key) { RenewAfter = TimeSpan.FromMilliseconds(100) };
 
     /// <remarks>The node waits only a second. So the client uses neither the thread pool nor the system's authorities.</remarks>
-    [Fact]
-    public Task A_client_without_a_certificate_learns_nothing() => StallMeter.ExchangeAsync(TransportTimes.Preamble, () =>
+    [Fact(DisableParallelization = true)] // the node gives the handshake one second
+    public Task A_client_without_a_certificate_learns_nothing()
+    {
+        Peer.WithPair(static (_, _) => { }, key: Key); // the first handshake of a process loads and compiles for longer than that
+        return ShakeHandsWithoutCertificateAsync();
+    }
+
+    private static Task ShakeHandsWithoutCertificateAsync() => StallMeter.ExchangeAsync(TransportTimes.Preamble, () =>
     {
         using var node = new Peer(1, key: Key);
         using var client = new TcpClient("127.0.0.1", node.Port);

@@ -70,8 +70,12 @@ public sealed class PlacementTests
         async Task<string[]> ReadyPagesAsync()
         {
             using var http = new HttpClient();
-            return await Task.WhenAll(Enumerable.Range(0, 2).Select(node =>
-                http.GetStringAsync(new Uri($"http://{group.Api(node)}/readyz"), TestContext.Current.CancellationToken)));
+            return await Task.WhenAll(Enumerable.Range(0, 2).Select(async node =>
+            {
+                CancellationToken cancel = TestContext.Current.CancellationToken;
+                using HttpResponseMessage page = await http.GetAsync(new Uri($"http://{group.Api(node)}/readyz"), cancel);
+                return await page.Content.ReadAsStringAsync(cancel);
+            }));
         }
 
         async Task<(int ExitCode, string Text)> TypeAsync(params string[] words)

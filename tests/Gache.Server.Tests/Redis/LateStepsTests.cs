@@ -33,7 +33,7 @@ public sealed class LateStepsTests
     [Fact]
     public async Task A_late_write_that_this_node_refuses_does_not_go_to_the_new_leader()
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMilliseconds(200) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = 2 * Patience });
         var queued = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         int tries = 0;
         node.Shard.RefusalOf = _ => Interlocked.Increment(ref tries) == 1 ? new Refusal(RefusalCode.NotLeader, "another node leads") : null;
@@ -52,7 +52,7 @@ public sealed class LateStepsTests
     [InlineData(false, true)]
     public async Task A_transaction_does_nothing_if_its_watch_was_refused(bool isLate, bool isRepeated)
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromSeconds(1) });
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = 2 * Patience });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint), other = await RespClient.OpenAsync(node.EndPoint);
         var reading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (isLate) node.Shard.GateOf = key => key == "k" ? reading.Task : null;
