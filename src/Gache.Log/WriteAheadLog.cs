@@ -1,4 +1,5 @@
 using Gache.Log.Files;
+using Gache.Log.Past;
 using Gache.Log.Recovery;
 using Gache.Log.Segments;
 using Gache.Primitives;
@@ -68,6 +69,9 @@ public sealed class WriteAheadLog : IDisposable
 
     /// <summary>The index of the last entry that is written, synced or not.</summary>
     public ulong LastIndex => index.LastIndex;
+
+    /// <summary>The folder beside that of the log, in which released segments may stay.</summary>
+    public PastFolder Past => folder.Past;
 
     /// <summary>Opens a log, or creates an empty one if the folder is missing or empty. Repairs an end that was never synced.</summary>
     /// <param name="files">The disk.</param>
@@ -170,6 +174,10 @@ public sealed class WriteAheadLog : IDisposable
     /// <exception cref="LogDamagedException">The bytes on disk are not what was written.</exception>
     /// <exception cref="FileFailedException">The disk failed.</exception>
     public bool TryRead(ulong first, ulong last, int maxBytes, List<Entry> into) => reader.TryRead(first, last, maxBytes, into);
+
+    /// <summary>Lists the segments, with those of the past. It may wait for the disk.</summary>
+    /// <exception cref="FileFailedException">The disk failed.</exception>
+    public KeptLog ListKept() => chain.List();
 
     /// <summary>Starts a check that reads everything synced again, to find out whether it is still readable.</summary>
     public LogCheck Check() => new(folder, chain, index);

@@ -31,7 +31,7 @@ public interface IFileSystem
     /// <exception cref="FileFailedException">The folder cannot be created.</exception>
     void CreateFolder(string folder);
 
-    /// <summary>Renames a file within its folder. Atomically replaces a file that has the new name.</summary>
+    /// <summary>Renames a file within its volume. Atomically replaces a file that has the new name.</summary>
     /// <exception cref="FileFailedException">The file cannot be renamed.</exception>
     void Rename(string from, string to);
 

@@ -1,4 +1,5 @@
 using Gache.Log.Files;
+using Gache.Log.Past;
 
 namespace Gache.Log.Segments;
 
@@ -159,6 +160,12 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
         }
     }
 
+    /// <summary>Lists all segments, while none is on its way into the past.</summary>
+    public KeptLog List()
+    {
+        lock (preparing) return new KeptLog(folder, [.. Numbers.Select(Describe)], Synced);
+    }
+
     public void Dispose()
     {
         lock (preparing)
@@ -167,6 +174,9 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
             spare?.Retire();
         }
     }
+
+    private KeptSegment Describe(ulong number) =>
+        new(folder.PathOf(number), number, index.FirstBehind(number - 1), index.FirstBehind(number), IsRetired: false);
 
     private bool WantsZeros(int bytesAhead)
     {
@@ -230,16 +240,18 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
         while (true)
         {
             Segment oldest;
+            KeptSegment described;
             lock (gate)
             {
                 oldest = chain[0];
                 if (oldest.Number > deletableUpTo) return;
+                described = Describe(oldest.Number);
                 chain.RemoveAt(0);
                 index.ForgetUpTo(oldest.Number);
             }
 
             oldest.Retire();
-            folder.Delete(oldest.Number);
+            folder.Retire(described);
         }
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.Log.Files;
+using Gache.Log.Past;
 using Gache.Primitives;
 
 namespace Gache.Log.Segments;
@@ -14,6 +15,10 @@ internal sealed class SegmentFolder(IFileSystem files, string folder, ShardId sh
     private const int Digits = 20; // of the largest 64-bit number, so that names sort as numbers
 
     public LogOptions Options => options;
+
+    public IFileSystem Files => files;
+
+    public PastFolder Past { get; } = new(files, Path.Combine(Path.GetDirectoryName(folder) ?? "", PastFolder.Name));
 
     public string PathOf(ulong number) => Path.Combine(folder, number.ToString("D20", CultureInfo.InvariantCulture) + Extension);
 
@@ -134,6 +139,13 @@ internal sealed class SegmentFolder(IFileSystem files, string folder, ShardId sh
     public void Delete(ulong number)
     {
         files.Delete(PathOf(number));
+        files.SyncFolder(folder);
+    }
+
+    /// <summary>Removes the oldest segment in the same way. It may stay in the past.</summary>
+    public void Retire(KeptSegment oldest)
+    {
+        Past.Retire(oldest.Path, oldest.RetiredName);
         files.SyncFolder(folder);
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.Log.Files;
+using Gache.Log.Past;
 using Gache.Primitives;
 using Gache.Raft.Log;
 
@@ -41,6 +42,9 @@ public sealed class SnapshotFolder
     /// <summary>True if the folder itself is there.</summary>
     public bool Exists => Files.Exists(folder);
 
+    /// <summary>Gets the snapshots that <see cref="DeleteOld"/> removes; null to delete them.</summary>
+    public PastFolder? Past { get; set; }
+
     internal IFileSystem Files { get; }
 
     /// <summary>Starts to write a snapshot.</summary>
@@ -65,15 +69,19 @@ public sealed class SnapshotFolder
 
     /// <summary>Returns all snapshots, the newest first. Does not check their content.</summary>
     /// <exception cref="FileFailedException">The disk failed.</exception>
-    public IReadOnlyList<SnapshotFile> List()
+    public IReadOnlyList<SnapshotFile> List() => Among(Files.List(folder).Select(name => Path.Combine(folder, name)));
+
+    /// <summary>Returns the snapshots among paths that are in ordinal order, the newest first.</summary>
+    public static IReadOnlyList<SnapshotFile> Among(IEnumerable<string> paths)
     {
         var found = new List<SnapshotFile>();
-        foreach (string name in Files.List(folder))
+        foreach (string path in paths)
         {
+            string name = Path.GetFileName(path);
             if (name.Length == (2 * Digits) + 1 + Extension.Length && name.EndsWith(Extension, StringComparison.Ordinal)
                 && TryParse(name.AsSpan(0, Digits), out ulong index) && TryParse(name.AsSpan(Digits + 1, Digits), out ulong term))
             {
-                found.Add(new SnapshotFile(Path.Combine(folder, name), index, term));
+                found.Add(new SnapshotFile(path, index, term));
             }
         }
 
@@ -126,7 +134,12 @@ public sealed class SnapshotFolder
             .. List().Where(snapshot => snapshot.Index <= markedIndex).Skip(keep).Select(snapshot => snapshot.Path),
             .. Files.List(folder).Where(name => name.EndsWith(DamagedExtension, StringComparison.Ordinal)).Select(name => Path.Combine(folder, name)),
         ];
-        foreach (string path in old) Files.Delete(path);
+        foreach (string path in old)
+        {
+            if (Past is null) Files.Delete(path);
+            else Past.Retire(path, Path.GetFileName(path));
+        }
+
         if (old.Length > 0) Files.SyncFolder(folder);
     }
 

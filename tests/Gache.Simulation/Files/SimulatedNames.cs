@@ -51,10 +51,10 @@ internal sealed class SimulatedNames
 
     public void Rename(string from, string to, SimulatedContent content)
     {
-        Invariant.Holds(FolderOf(from) == FolderOf(to), $"a rename from {from} to {to} leaves its folder");
+        Invariant.Holds(HasFolder(FolderOf(to)), $"a rename from {from} to {to} has no folder");
         seen.Remove(from);
         seen[to] = content;
-        changes.Add(new Change(FolderOf(to), from, to, content));
+        changes.Add(new Change(FolderOf(from), from, to, content));
     }
 
     public void Remove(string path)
