@@ -10,7 +10,7 @@ public static class MissingCommands
         ("gache loads no modules, so it has no JSON, search or vector commands",
             "MODULE VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VREM VSETATTR VSIM"),
         ("a database is a part of its keys, so two cannot be swapped: let clients SELECT the other one", "SWAPDB"),
-        ("use gache backup and restore", "SAVE BGSAVE BGREWRITEAOF LASTSAVE"),
+        ("use gache backup and restore", "SAVE BGSAVE BGREWRITEAOF"),
         ("use DUMP and RESTORE, or gache export --to", "MIGRATE"),
         ("a node answers it at its --sentinel-port", "SENTINEL"),
         ("nodes find each other, and a client may ask any of them", "REPLICAOF SLAVEOF FAILOVER"),

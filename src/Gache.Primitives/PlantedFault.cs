@@ -177,6 +177,9 @@ public enum PlantedFault
 
     /// <summary>A member says that a request was not executed, although its ring has lost receipts. The write runs twice.</summary>
     MissingReceiptTrusted,
+
+    /// <summary>No leader corrects the calendar. After an election or a jump of its clock, entries have wrong dates.</summary>
+    CalendarNeverCorrected,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

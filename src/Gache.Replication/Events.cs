@@ -90,4 +90,11 @@ internal static partial class Events
     [LoggerMessage(EventId = 192, Level = LogLevel.Warning,
         Message = "memory is short, but --evict needs feature level 3. Run gache cluster upgrade")]
     public static partial void CannotEvict(this ILogger log);
+
+    [LoggerMessage(EventId = 193, Level = LogLevel.Information,
+        Message = "{Deletion} began at {Date}. To get this shard's keys back: gache import --as-of {Place}")]
+    public static partial void DeletionBegan(this ILogger log, string deletion, string date, string place);
+
+    [LoggerMessage(EventId = 194, Level = LogLevel.Warning, Message = "this node cannot look after the files of --keep-log: {Why}")]
+    public static partial void PastFailed(this ILogger log, string why);
 }

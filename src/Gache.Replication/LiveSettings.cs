@@ -80,6 +80,10 @@ public sealed class LiveSettings(SettingValues given)
             .Aggregate(before, (all, option) => all.WithText(option.Id, option.Write(Given), date)));
     }
 
+    /// <summary>Records that a complete backup has ended. The other nodes learn it like any setting.</summary>
+    public void NoteBackup(DateTimeOffset now) =>
+        Merge(known.Cluster.With(SettingId.LastBackup, now.ToUnixTimeSeconds(), (ulong)Math.Max(0, now.ToUnixTimeMilliseconds())));
+
     /// <summary>Takes the settings of the replica's store. It is cheap while they stay the same.</summary>
     internal void NoteStored(ClusterSettings applied)
     {

@@ -12,6 +12,7 @@ using Gache.Replication.Health;
 using Gache.Replication.History;
 using Gache.Replication.Membership;
 using Gache.Replication.Node;
+using Gache.Replication.Past;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
@@ -78,6 +79,7 @@ public sealed class Replica : ITransportEvents
     private readonly SpaceWatch space;
     private readonly MissingFiles missing;
     private readonly KeptFiles files;
+    private readonly PastKeeper past;
     private readonly SnapshotTaker taker;
     private readonly SnapshotSender sender;
     private readonly SnapshotSchedule snapshots;
@@ -91,6 +93,7 @@ public sealed class Replica : ITransportEvents
     private readonly LevelSwitch levels;
     private readonly SettingsEntries settings;
     private readonly LinkEntries links;
+    private readonly CalendarEntries calendar;
     private readonly QuietTime quiet;
     private readonly StatusSource status;
 
@@ -131,6 +134,7 @@ public sealed class Replica : ITransportEvents
         levels = new LevelSwitch(state, members);
         settings = new SettingsEntries(state, levels);
         links = new LinkEntries(state);
+        calendar = new CalendarEntries(state);
         transfer = new LeadershipTransfer(state, writes, answers, waits);
         stall = new Stall(state, reads.Freshness);
         slow = new SlowLeader(state, stall, transfer, parts.Time);
@@ -150,7 +154,11 @@ public sealed class Replica : ITransportEvents
         supply = new FollowerSupply(state, parts.Snapshots, sender, taker, files, comparison);
         snapshots.NowTaken = supply.SnapshotTaken;
         snapshots.FirstNeeded = supply.FirstNeeded;
-        installer = new SnapshotInstaller(state, parts.Snapshots, new SnapshotIntake(parts.Snapshots, parts.Background, parts.FreeDiskBytes, Post), taker, snapshots, comparison, History, parts.Transport);
+        var intake = new SnapshotIntake(parts.Snapshots, parts.Background, parts.FreeDiskBytes, Post);
+        installer = new SnapshotInstaller(state, parts.Snapshots, intake, taker, snapshots, comparison, History, parts.Transport);
+        parts.Snapshots.Past = parts.Log.Past;
+        past = new PastKeeper(state, parts.Snapshots, space, files, parts.FreeDiskBytes);
+        intake.NoRoom += (_, _) => past.DropAll();
 
         proposer = new WriteProposer(state, writes, answers, waits, space, levels, parts.Pacer);
         overdueLoan = new OverdueLoan(state, loan);
@@ -161,10 +169,10 @@ public sealed class Replica : ITransportEvents
         receipts = new Receipts(
             parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, parts.Options.MaxReceiptBytes, answers.AfterStep);
         applier = new Applier(
-            state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, parts.RememberAdopted);
+            state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, past, parts.RememberAdopted);
         quiet = new QuietTime(state, expiry);
         status = new StatusSource(
-            state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads);
+            state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads, past);
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);
@@ -398,6 +406,11 @@ public sealed class Replica : ITransportEvents
         if (Enqueue(operation)) guard.Signal();
         return operation.Answer;
     }
+
+    /// <summary>Returns a reader of this replica's past. Any thread that may block can use it.</summary>
+    /// <param name="moment">The moment.</param>
+    /// <param name="appliedIndex">An index that this replica has applied. Later entries are not read.</param>
+    public PastReader OpenPast(PastMoment moment, ulong appliedIndex) => new(parts.Log, parts.Snapshots, moment, appliedIndex);
 
     /// <summary>Handles a request to join, or a member's changed address.</summary>
     public Task<JoinAnswer> JoinAsync(JoinRequest request) => Signal(requests.Join(request));
@@ -784,6 +797,7 @@ public sealed class Replica : ITransportEvents
         reads.Freshness.Tick(now);
         if (now / StatusEveryTicks == before / StatusEveryTicks) return;
         files.Tick(now);
+        past.Check();
         if (!state.IsLoading) state.Evictor?.Report();
         if (!state.IsLoading) links.Report();
         snapshots.Look(isNeededNow: supply.NeedSnapshotNow());
@@ -964,6 +978,7 @@ public sealed class Replica : ITransportEvents
     {
         if (!state.IsLeader || core.IsWriting || state.IsLoading || taker.IsFull || transfer.HoldsProposals) return NextProposal.AfterInput;
         if (rehearser.IsLongPending) return NextProposal.AfterApply;
+        calendar.ProposeIfDue();
         if (snapshots.WantsFixedIndex) snapshots.LeadToFixedIndex();
         if (!expiry.TryBeginTerm()) return NextProposal.AfterApply;
         settings.ProposeIfDue();

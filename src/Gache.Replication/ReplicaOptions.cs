@@ -1,4 +1,5 @@
 using Gache.Replication.History;
+using Gache.Replication.Past;
 using Gache.Store.Effects;
 using Gache.Store.Eviction;
 using Gache.Store.Snapshots;
@@ -22,6 +23,9 @@ public sealed record ReplicaOptions
 
     /// <summary>How long a member may be silent before this node, as the leader, replaces it. Zero for never.</summary>
     public TimeSpan ReplaceAfter { get; init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>The bounds of the kept past. With null none is kept, and as a leader this replica gives its entries no dates.</summary>
+    public PastRetention? Past { get; init; }
 
     /// <summary>How long a request waits for a leader.</summary>
     public TimeSpan LeaderWait { get; init; } = TimeSpan.FromSeconds(1);

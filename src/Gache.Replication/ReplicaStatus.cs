@@ -215,6 +215,12 @@ public sealed record ReplicaStatus
     /// <summary>The free disk space at the data folder when it was last checked, in bytes.</summary>
     public long FreeDiskBytes { get; init; }
 
+    /// <summary>The earliest moment that this replica can give, in milliseconds since 1970; 0 if it can give none.</summary>
+    public ulong EarliestDate { get; init; }
+
+    /// <summary>The size of the files that are kept only for that, in bytes.</summary>
+    public long PastBytes { get; init; }
+
     /// <summary>The checksum of the state at <see cref="ChecksumIndex"/>.</summary>
     public required UInt128 Checksum { get; init; }
 

@@ -4,6 +4,7 @@ using Gache.Raft.Membership;
 using Gache.Replication.Checksums;
 using Gache.Replication.Health;
 using Gache.Replication.Membership;
+using Gache.Replication.Past;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
@@ -22,7 +23,7 @@ namespace Gache.Replication;
 internal sealed class StatusSource(
     StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space,
     StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow, StoreLoan loan, OverdueLoan overdueLoan,
-    FollowerReads followerReads)
+    FollowerReads followerReads, PastKeeper past)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
 
@@ -125,6 +126,8 @@ internal sealed class StatusSource(
             KeptAnswers = space.Answers.Count,
             MaxKeptAnswers = space.Answers.Limit,
             FreeDiskBytes = space.FreeBytes,
+            EarliestDate = past.EarliestDate,
+            PastBytes = space.PastBytes,
             Checksum = comparison.Latest.Checksum,
             ChecksumIndex = comparison.Latest.Index,
             QueuedRequests = limits.Count,

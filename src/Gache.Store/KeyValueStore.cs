@@ -38,6 +38,9 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>The latest store time that was applied or received (<see cref="RaiseTime"/>), in milliseconds. A new leader continues from it.</summary>
     public ulong LatestTimeMilliseconds => time.Latest;
 
+    /// <summary>Says which date a store time has.</summary>
+    public StoreCalendar Calendar { get; private set; }
+
     /// <summary>The replicated feature level: it says which commands the log may contain (see <see cref="FeatureLevels"/>).</summary>
     public uint FeatureLevel { get; private set; } = FeatureLevels.First;
 
@@ -66,13 +69,14 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>About the length of a snapshot. Unlike the store, it has a revision in each item.</summary>
     public long SnapshotBytes => ContentBytes + (table.ItemCount * sizeof(ulong));
 
-    /// <summary>The checksum of the whole replicated state: records, revision counter, feature level, settings, links and slots.</summary>
+    /// <summary>The checksum of the replicated state: records, revision, feature level, settings, links, calendar and slots.</summary>
     public UInt128 Checksum
     {
         get
         {
             Span<byte> state = stackalloc byte[16 + sizeof(ulong) + sizeof(uint) + 16 + 16 + 16];
-            BinaryPrimitives.WriteUInt128LittleEndian(state, table.Checksum + ChecksumOfSettings + Links.Logged.Checksum);
+            UInt128 sum = table.Checksum + ChecksumOfSettings + Links.Logged.Checksum + Calendar.Checksum;
+            BinaryPrimitives.WriteUInt128LittleEndian(state, sum);
             BinaryPrimitives.WriteUInt64LittleEndian(state[16..], Revision);
             BinaryPrimitives.WriteUInt32LittleEndian(state[24..], FeatureLevel);
             bool isUntold = ownership.Checksum == 0 && grants.IsUntold && clocks.AreUntouched;
@@ -126,6 +130,7 @@ public sealed partial class KeyValueStore : IDisposable
         if (isInsideGroup) return ApplyEffects(command);
         if (ledger.Values.IsFragmented) ledger.Values.Compact(table); // first, while no code holds the address of a value
         if (clocks.PassedDate != 0) clocks.PassedDate = PassedDate;
+        if (view.Kind == CommandKind.Calendar) return ApplyCalendar(command); // it changes no key, so a rehearsal can follow it
         time.Apply(view.StoreTimeMilliseconds);
         if (view.Kind is CommandKind.Effects or CommandKind.EffectsPart) return ApplyEffects(command);
         if (view.Kind == CommandKind.Settings) return ApplySettings(view); // no key expires between an upgrade and its notifications
@@ -147,6 +152,13 @@ public sealed partial class KeyValueStore : IDisposable
     private ApplyResult ApplyTime()
     {
         DeleteExpiredFields();
+        return new ApplyResult(ApplyStatus.Done, Revision, false);
+    }
+
+    private ApplyResult ApplyCalendar(ReadOnlySpan<byte> command)
+    {
+        Calendar = Calendar.After(command, time.Applied);
+        time.Apply(Command.TimeOf(command));
         return new ApplyResult(ApplyStatus.Done, Revision, false);
     }
 
@@ -192,6 +204,9 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>Takes over the store time that a leader sent in a heartbeat. This time never goes back and changes no replicated state.</summary>
     public void RaiseTime(ulong milliseconds) => time.Hear(milliseconds);
 
+    /// <summary>Forgets the calendar. A new shard that begins with this state cannot tell what the old one held at any date.</summary>
+    public void ForgetCalendar() => Calendar = default;
+
     /// <summary>Starts a snapshot of the current state. The store can change while the snapshot is taken.</summary>
     /// <param name="preimageBytesMax">The limit for kept old records, in bytes; <see cref="SnapshotCapture.IsFull"/> is true from there on.</param>
     /// <returns>The capture. Complete or abandon it before the next one starts.</returns>
@@ -204,6 +219,7 @@ public sealed partial class KeyValueStore : IDisposable
         {
             Settings = encodedSettings,
             Links = Links.Logged.Encoded,
+            Calendar = Calendar,
         };
         table.Capture = new SnapshotCapture(head, table, ledger, preimageBytesMax);
         return table.Capture;
@@ -239,6 +255,7 @@ public sealed partial class KeyValueStore : IDisposable
         RestoreSlots(head.Slots);
         RestoreSettings(head.Settings.Span);
         Links.Logged.Restore(head.Links.Span);
+        Calendar = head.Calendar;
         time.Restore(head.StoreTimeMilliseconds);
         ScheduleAll();
         if (Checksum != expectedChecksum || Checksum != head.Checksum)
@@ -263,6 +280,7 @@ public sealed partial class KeyValueStore : IDisposable
         ResetSlots();
         RestoreSettings(default);
         Links.Logged.Restore(default);
+        ForgetCalendar();
         (AppliedIndex, isInsideGroup) = (0, false);
         Revision = 0;
         FeatureLevel = FeatureLevels.First;

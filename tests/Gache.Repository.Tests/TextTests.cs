@@ -54,11 +54,11 @@ public sealed class TextTests
     [Fact]
     public void Every_promise_has_a_line_and_every_test_named_in_it_exists()
     {
-        string page = Repository.Read("ARCHITECTURE.md");
-        string table = page[page.IndexOf("| promise | held by |", StringComparison.Ordinal)..page.IndexOf("## Dependencies", StringComparison.Ordinal)];
+        string page = Repository.Read("tests/README.md");
+        string table = page[page.IndexOf("| promise | held by |", StringComparison.Ordinal)..];
         string sources = string.Concat(Repository.Files("*.cs", "tests").Select(file => $"{file}\n{Repository.Read(file)}"));
 
-        for (int promise = 1; promise <= 11; promise++) Assert.Contains($"| P{promise} |", table, StringComparison.Ordinal);
+        for (int promise = 1; promise <= 16; promise++) Assert.Contains($"| P{promise} |", table, StringComparison.Ordinal);
         string[] names = [.. table.Split('`').Where((_, i) => i % 2 == 1).SelectMany(name => name.StartsWith("Gache.", StringComparison.Ordinal) ? [name] : name.Split('.'))];
         Assert.True(names.Length > 20, table);
         Assert.DoesNotContain(names, name => !sources.Contains(name, StringComparison.Ordinal));

@@ -5,6 +5,7 @@ using Gache.Replication;
 using Gache.Replication.Membership;
 using Gache.Replication.Node;
 using Gache.Replication.Node.Founding;
+using Gache.Replication.Past;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
@@ -358,6 +359,8 @@ internal sealed class MemoryShard : IShard, IDisposable
     }
 
     public FolderReport Folder { get; set; } = new(Node, "127.0.0.1:8001", false, new ShardId(5), null);
+
+    public PastReader? OpenPast(Permit permit, PastMoment moment, ulong appliedIndex) => null;
 
     public FolderReport Report() => Folder;
 

@@ -57,6 +57,7 @@ public class PlantedFaultsTests
             : fault is PlantedFault.RemovedBeforeSuccessorCaughtUp or PlantedFault.RemovedWithoutSuccessor
             ? HealingSeedsTests.Options with { Planted = fault }
             : fault == PlantedFault.MissingReceiptTrusted ? RedisSeedsTests.OfLostReceipts with { Planted = fault }
+            : fault == PlantedFault.CalendarNeverCorrected ? PastSeedsTests.OfClocks with { Planted = fault }
             : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
             : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
         if (SeedVariables.One is ulong one)
@@ -97,7 +98,8 @@ public class PlantedFaultsTests
         PlantedFault.HandedToLostStays => 2,
         PlantedFault.RightsFromBeforePause => 49,
         PlantedFault.RecoveredSlotsTaken => 2,
-        PlantedFault.ImportDropsItems => 30,
+        PlantedFault.ImportDropsItems => 69,
+        PlantedFault.MissingReceiptTrusted => 2,
         PlantedFault.RenamedHeadDropped => 3,
         PlantedFault.LateReleaseErases => 17,
         PlantedFault.RehearsedBeforeApplied => 4,

@@ -85,6 +85,7 @@ public sealed class World
         ServerPart = this.options.ServerPart?.Invoke(this, random.Fork());
         if (IsCluster && this.options.HasDisasters) disasters = new Disasters(this, random.Fork(), this.options.Workload);
         if (HasDeaths) deaths = new Deaths(this, random.Fork());
+        if (ReplicaOptions.Past is not null) Past = new PastMoments(this, random.Fork());
         Network.Sent = SeeSent;
     }
 
@@ -147,6 +148,12 @@ public sealed class World
     /// <summary>The part of the server that runs above the replicas; null for none.</summary>
     internal IServerPart? ServerPart { get; }
 
+    /// <summary>Checks the past that members keep; null if they keep none.</summary>
+    internal PastMoments? Past { get; }
+
+    /// <summary>True if all machines have always shown the same date.</summary>
+    internal bool HaveClocksAgreed => clocks.TrueForAll(clock => clock.UtcNow == clocks[0].UtcNow);
+
     /// <inheritdoc cref="WorldOptions.Logged"/>
     internal Action<Entry>? Logged => options.Logged;
 
@@ -180,6 +187,7 @@ public sealed class World
             LoadedIn = LoadedIn, ReadsAtFollowers = ReadsAtFollowers,
             Judged = ServerPart?.Judged ?? 0,
             Deaths = deaths?.Count ?? 0,
+            PastMoments = Past?.Count ?? 0,
         };
     }
 
@@ -317,6 +325,7 @@ public sealed class World
         nemesis.Begin();
         disasters?.Begin();
         deaths?.Begin();
+        Past?.Begin();
         RunFor(options.Duration);
         nemesis.StopAndHeal();
         IsHealed = true;

@@ -34,6 +34,9 @@ public sealed record WorldReport(
     /// <summary>The number of machines that died for good, or for long.</summary>
     public int Deaths { get; init; }
 
+    /// <summary>The number of states that were replayed from the past of a member.</summary>
+    public int PastMoments { get; init; }
+
     /// <summary>The number of changes that watches reported.</summary>
     public int Watched { get; init; }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Runtime.InteropServices;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
+using Gache.Cli.Past;
 using Gache.Cli.Terminals;
 using Gache.Log;
 using Gache.Log.Files;
@@ -36,14 +37,20 @@ internal static class BackupCommand
         {
             file, verify,
         };
-        cluster.AddTo(command).WithExamples("gache backup nightly.gache", "gache backup --verify nightly.gache");
+        var past = new PastOptions(TimeProvider.System);
+        past.AddTo(command);
+        cluster.AddTo(command).WithExamples(
+            "gache backup nightly.gache", "gache backup --verify nightly.gache", "gache backup before.gache --as-of 10m");
         command.SetAction(parse => RunAsync(terminal, async stop =>
         {
             string name = parse.GetRequiredValue(file);
+            if (parse.GetValue(verify) && past.AreGiven(parse))
+                throw new BackupFailedException(ServerExitCode.Usage, "--verify only reads FILE: run it by itself, after the backup");
             if (parse.GetValue(verify)) return await BackupCheck.RunAsync(name, terminal.Errors, stop).ConfigureAwait(false);
             ClusterTarget target = await Task.Run(() => cluster.Read(parse, out ClusterTarget read) is { } fault // a FIFO may block
                 ? throw new BackupFailedException(ServerExitCode.Usage, fault)
                 : read).WaitAsync(stop).ConfigureAwait(false);
+            if (past.AreGiven(parse)) return await WritePastAsync(name, past, parse, target, terminal.Errors, stop).ConfigureAwait(false);
             using ClusterClient node = await ClusterClient.OpenAsync(target).WaitAsync(stop).ConfigureAwait(false);
             return await BackupRun.RunAsync(name, node.At, target.Login, terminal.Errors, stop).ConfigureAwait(false);
         }));
@@ -89,6 +96,32 @@ internal static class BackupCommand
                 terminal.Output, terminal.Errors, stop).ConfigureAwait(false);
         }));
         return command;
+    }
+
+    private static async Task<int> WritePastAsync(
+        string file, PastOptions past, ParseResult parse, ClusterTarget cluster, TextWriter errors, CancellationToken stop)
+    {
+        var progress = BackupProgress.Of(errors);
+        using BackupTarget target = await Task.Run(() => BackupTarget.Open(file)).WaitAsync(stop).ConfigureAwait(false);
+        try
+        {
+            long keys = await past.WriteAsync(parse, cluster, Tell, text => progress.Tell(() => text), Write, stop).ConfigureAwait(false);
+            target.Finish();
+            Tell($"{(file == Pipe ? "the backup" : file)} has the {BackupProgress.Number(keys)} keys of that moment");
+            return ServerExitCode.Stopped;
+        }
+        finally
+        {
+            progress.Clear();
+        }
+
+        ValueTask Write(ReadOnlyMemory<byte> bytes, long storeBytes) => target.WriteAsync(bytes, storeBytes, stop);
+
+        void Tell(string line)
+        {
+            progress.Clear();
+            errors.WriteLine(line);
+        }
     }
 
     private static async Task<int> RunAsync(Terminal terminal, Func<CancellationToken, Task<int>> run)

@@ -4,6 +4,7 @@ using Gache.Server.Hosting;
 using Gache.Server.Http.Backups;
 using Gache.Store.Backups;
 using Gache.Store.Commands;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 
 namespace Gache.Cli.Backups;
@@ -87,9 +88,12 @@ internal sealed class BackupRun
         }
 
         if (copied.Left.Count > 0) throw Incomplete();
-        backup!.WriteEnd();
+        IEnumerable<ClusterSettings> settings = points.Values.Select(static point => ClusterSettings.FromBase64(point.Settings));
+        backup!.WriteSettings(settings.Aggregate(ClusterSettings.None, static (all, one) => all.Merge(one)));
+        backup.WriteEnd();
         await FlushAsync(stop).ConfigureAwait(false);
         target.Finish();
+        await sources.ReportDoneAsync(stop).ConfigureAwait(false);
     }
 
     private BackupFailedException Incomplete() => new(

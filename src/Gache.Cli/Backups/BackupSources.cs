@@ -7,6 +7,7 @@ using Gache.Client;
 using Gache.Node.Json;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Replication.Past;
 using Gache.Server.Hosting;
 using Gache.Server.Http;
 using Gache.Server.Http.Backups;
@@ -20,7 +21,11 @@ namespace Gache.Cli.Backups;
 /// <param name="Leader">The API address of its leader; empty if it has none.</param>
 /// <param name="Members">The API addresses to copy from, the best first: followers, so that the leader is free for clients.</param>
 /// <param name="Slots">Its slots.</param>
-internal sealed record BackupSource(string Shard, string Leader, IReadOnlyList<string> Members, SlotSet Slots);
+internal sealed record BackupSource(string Shard, string Leader, IReadOnlyList<string> Members, SlotSet Slots)
+{
+    /// <summary>The API addresses of members without a vote. A spare may have a longer past than any voter.</summary>
+    public IReadOnlyList<string> Learners { get; init; } = [];
+}
 
 /// <summary>Finds the shards of a cluster, and asks their members for slots.</summary>
 /// <param name="at">The API address of a node.</param>
@@ -79,7 +84,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
             using HttpResponseMessage answer = await AskAsync(HttpMethod.Head, asked, $"shard={shard.Shard}", limit.Token)
                 .ConfigureAwait(false);
             if (answer.IsSuccessStatusCode && NumberOf(answer, Headers.Index) is { } index)
-                return new BackupPoint(index, NumberOf(answer, Headers.Ownership));
+                return new BackupPoint(index, NumberOf(answer, Headers.Ownership), TextOf(answer, Headers.Settings));
             if (answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden) // only the answer to GET names the right
                 (await OpenAsync(shard.Shard, asked, SlotSet.Of(0, 0), 0, limit.Token).ConfigureAwait(false))?.Dispose();
             IsTooOld = answer.StatusCode == HttpStatusCode.NotFound;
@@ -111,9 +116,35 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// <returns>The answer, of which only the head was read; null if the member refuses.</returns>
     /// <exception cref="HttpRequestException">It does not answer.</exception>
     /// <exception cref="BackupFailedException">The login is not valid, or lacks a right.</exception>
-    public async Task<HttpResponseMessage?> OpenAsync(string shard, string member, SlotSet wanted, ulong index, CancellationToken cancel)
+    public Task<HttpResponseMessage?> OpenAsync(string shard, string member, SlotSet wanted, ulong index, CancellationToken cancel) =>
+        OpenAsync(shard, member, $"slots={wanted}", index, cancel);
+
+    /// <summary>Asks a member for its past in the same way.</summary>
+    public Task<HttpResponseMessage?> OpenAsync(string shard, string member, PastMoment moment, ulong index, CancellationToken cancel) =>
+        OpenAsync(shard, member, BackupQuery.Write(moment), index, cancel);
+
+    /// <summary>Tells the first node that answers that a complete backup has ended. Earlier versions refuse that.</summary>
+    public async Task ReportDoneAsync(CancellationToken stop)
     {
-        string query = string.Create(CultureInfo.InvariantCulture, $"shard={shard}&slots={wanted}&min-index={index}");
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        limit.CancelAfter(LongestSilence);
+        foreach (string node in answersDirectly.Where(static one => one.Value).Select(static one => one.Key).Prepend(at))
+        {
+            try
+            {
+                (await SendOnceAsync(HttpMethod.Post, new Uri($"http://{node}/backup/done"), limit.Token).ConfigureAwait(false)).Dispose();
+                return;
+            }
+            catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
+            {
+                // The backup is good all the same. If no node hears of it, the alert for old backups fires.
+            }
+        }
+    }
+
+    private async Task<HttpResponseMessage?> OpenAsync(string shard, string member, string wanted, ulong index, CancellationToken cancel)
+    {
+        string query = string.Create(CultureInfo.InvariantCulture, $"shard={shard}&{wanted}&min-index={index}");
         HttpResponseMessage answer = await AskAsync(HttpMethod.Get, member, query, cancel).ConfigureAwait(false);
         if (answer.IsSuccessStatusCode) return answer;
         Trouble = $"{member} refuses: {DetailOf(await answer.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false)) ?? $"HTTP {(int)answer.StatusCode}"}";
@@ -257,24 +288,29 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     {
         string leader = shard.GetProperty("leader").GetString()!;
         _ = JoinText.ReadSlots(shard.GetProperty("slots"), out SlotSet? slots);
-        string[] members =
-        [
-            .. shard.GetProperty("members").EnumerateArray()
-                .Where(member => member.GetProperty("role").GetString() is "voter" or "leader" && member.GetProperty("reachable").ValueKind != JsonValueKind.False)
-                .Select(member => member.GetProperty("apiAddr").GetString()!).Where(address => address.Length > 0).OrderBy(address => address == leader),
-        ];
+        string[] members = [.. AddressesOf("voter", "leader").OrderBy(address => address == leader)];
         foreach (JsonElement member in shard.GetProperty("members").EnumerateArray())
         {
             if (member.TryGetProperty("storeBytes", out JsonElement bytes)) LargestStoreBytes = Math.Max(LargestStoreBytes, bytes.GetInt64());
         }
 
         foreach (string member in members.Except(known).ToArray()) known.Add(member);
-        return new BackupSource(shard.GetProperty("shard").GetString()!, leader, members, slots ?? new SlotSet());
+        return new BackupSource(shard.GetProperty("shard").GetString()!, leader, members, slots ?? new SlotSet())
+        {
+            Learners = [.. AddressesOf("learner")],
+        };
+
+        IEnumerable<string> AddressesOf(params string[] roles) => shard.GetProperty("members").EnumerateArray()
+            .Where(member => roles.Contains(member.GetProperty("role").GetString()!))
+            .Where(member => member.GetProperty("reachable").ValueKind != JsonValueKind.False)
+            .Select(member => member.GetProperty("apiAddr").GetString()!).Where(address => address.Length > 0);
     }
 
     private static ulong? NumberOf(HttpResponseMessage answer, string header) =>
-        answer.Headers.TryGetValues(header, out IEnumerable<string>? values)
-        && ulong.TryParse(values.First(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) ? number : null;
+        ulong.TryParse(TextOf(answer, header), NumberStyles.None, CultureInfo.InvariantCulture, out ulong number) ? number : null;
+
+    private static string? TextOf(HttpResponseMessage answer, string header) =>
+        answer.Headers.TryGetValues(header, out IEnumerable<string>? values) ? values.First() : null;
 
     private static string? DetailOf(byte[] problem) =>
         JsonText.Read(problem, otherwise: null, root => root.GetProperty("detail").GetString());

@@ -1,15 +1,21 @@
 using System.CommandLine;
+using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
+using Gache.Cli.Past;
 using Gache.Cli.Terminals;
 using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Follow;
+using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Server.Hosting;
 
 namespace Gache.Cli.Transfer;
 
 /// <summary>The command <c>gache import</c>.</summary>
 internal static class ImportCommand
 {
+    private const string OneSource = "--as-of reads the cluster's own past, and takes no FILE or --from. Put a time with spaces in quotes";
+
     /// <summary>Creates the command with its options.</summary>
     public static Command Create(Terminal terminal, TimeProvider clock)
     {
@@ -34,6 +40,8 @@ internal static class ImportCommand
         {
             file, from, leaseTtl, downtime,
         };
+        var past = new PastOptions(clock);
+        past.AddTo(command);
         var live = new LiveOptions();
         live.AddTo(command);
         var options = new TransferOptions();
@@ -41,6 +49,7 @@ internal static class ImportCommand
         command.WithExamples(
             "gache import dump.rdb",
             "gache import nightly.gache --prefix user:",
+            "gache import --as-of 14:02 --prefix order:",
             "gache import --from redis://old:6379 --dry-run",
             "gache import --from redis://old:6379 --follow",
             "gache import --finish",
@@ -54,6 +63,7 @@ internal static class ImportCommand
             string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
                 : live.FindConflict(parse, hasFile: path is not null, hasServer: url is not null) is { } conflict ? conflict
                 : finishes || aborts ? null
+                : past.AreGiven(parse) ? ((path ?? url) is null ? null : OneSource)
                 : (path is null) == (url is null) ? "give one source: a FILE, - for stdin, or --from redis://HOST:PORT"
                 : url is not null && parse.GetValue(downtime) ? KeyFile.DowntimeNeedsBackup
                 : null;
@@ -66,9 +76,34 @@ internal static class ImportCommand
                 if (parse.GetValue(live.Follow)) run.Follow(redis!, gache, confirm);
                 else if (confirm is not null) run.Mirror(redis!, gache, confirm);
                 else if (redis is not null) run.Move(redis, gache);
-                else run.Move(path!, terminal.InputBytes, parse.GetValue(leaseTtl), parse.GetValue(downtime), gache);
+                else if (path is not null) run.Move(path, terminal.InputBytes, parse.GetValue(leaseTtl), parse.GetValue(downtime), gache);
+                else MovePast(past, parse, options.Cluster!, run, parse.GetValue(downtime), gache);
             });
         });
         return command;
+    }
+
+    /// <summary>Writes a backup of the moment into a temporary file, and imports that.</summary>
+    private static void MovePast(
+        PastOptions past, ParseResult parse, ClusterTarget cluster, TransferRun run, bool countsDowntime, RespEndpoint gache)
+    {
+        TransferReport report = run.Report;
+        try
+        {
+            using FileStream backup = NamelessFile.CreateStream();
+            past.WriteAsync(parse, cluster, report.Tell, text => report.Progress = text, (bytes, _) => backup.WriteAsync(bytes), default)
+                .GetAwaiter().GetResult();
+            (backup.Position, report.Progress) = (0, null);
+            run.Move("-", backup, leaseTtl: null, countsDowntime, gache);
+        }
+        catch (BackupFailedException failure)
+        {
+            bool isUsage = failure.ExitCode == ServerExitCode.Usage;
+            throw new TransferException(failure.Message, isUsage ? ToolExitCode.Usage : ToolExitCode.Failed);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw new TransferException($"{failure.Message}. The folder that TMPDIR names needs space for a backup");
+        }
     }
 }

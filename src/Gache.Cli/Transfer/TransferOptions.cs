@@ -26,6 +26,9 @@ internal sealed class TransferOptions
     private readonly Option<string?> certificate = FileOption("--redis-cert", "your certificate and its chain, if Redis asks for one");
     private readonly Option<string?> privateKey = FileOption("--redis-key", "the private key of that certificate");
 
+    /// <summary>The cluster of the transfer that runs. Its login is read only once, because it may come from a pipe.</summary>
+    public ClusterTarget? Cluster { get; private set; }
+
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)
     {
@@ -53,6 +56,7 @@ internal sealed class TransferOptions
         Action<TransferRun, RespEndpoint, RespEndpoint?> transfer)
     {
         if (cluster.Read(parse, out ClusterTarget target) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
+        Cluster = target;
         TransferMode mode = writesFile ? TransferMode.Export
             : parse.GetValue(verify) ? TransferMode.Verify
             : parse.GetValue(dryRun) ? TransferMode.DryRun

@@ -71,6 +71,9 @@ internal sealed class TransferReport : IDisposable
     /// <summary>True if the target must end with no other keys than the source has.</summary>
     public bool IsMirror { get; set; }
 
+    /// <summary>How many of the skipped keys differ from those of the source; null if they are not compared.</summary>
+    public long? SkippedDifferent { get; set; }
+
     /// <summary>The text that is shown in place of the number of keys; null shows that number.</summary>
     public string? Progress { get; set; }
 
@@ -224,6 +227,9 @@ internal sealed class TransferReport : IDisposable
         {
             KeyOutcome.Copied when mode == TransferMode.Export => " exported",
             KeyOutcome.Copied or KeyOutcome.Replaced or KeyOutcome.Removed => $" {would}{NameOf(outcome)}",
+            KeyOutcome.Skipped when SkippedDifferent is 0 => " skipped as existing and equal",
+            KeyOutcome.Skipped when SkippedDifferent is { } different =>
+                $" skipped as existing, of which {Keys(different)} {(different == 1 ? "differs" : "differ")} (--overwrite replaces them)",
             KeyOutcome.Skipped => $" {would}skipped as existing (--overwrite replaces them)",
             KeyOutcome.Extra => " only in the target",
             KeyOutcome.Failed when mode == TransferMode.DryRun => " cannot be copied",
@@ -239,6 +245,7 @@ internal sealed class TransferReport : IDisposable
     private void WriteSummary(Utf8JsonWriter json, TransferException? stop)
     {
         foreach (KeyOutcome outcome in Outcomes()) json.WriteNumber(NameOf(outcome), this[outcome]);
+        if (SkippedDifferent is { } different) json.WriteNumber("skippedDifferent", different);
         if (mode == TransferMode.DryRun) json.WriteBoolean("dryRun", true);
         json.WriteNumber("seconds", Math.Round(clock.GetElapsedTime(began).TotalSeconds, 3));
         if (stop is not null) json.WriteString("error", stop.Message);

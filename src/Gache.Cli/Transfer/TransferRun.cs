@@ -16,6 +16,9 @@ namespace Gache.Cli.Transfer;
 /// <param name="clock">The clock for expiry and retries.</param>
 internal sealed class TransferRun(TransferMode mode, KeySelection selection, bool overwrites, TransferReport report, TimeProvider clock)
 {
+    /// <summary>Gets the outcomes.</summary>
+    public TransferReport Report => report;
+
     /// <summary>Writes the keys of a server as JSON lines.</summary>
     public void Export(RespEndpoint from, Action<ReadOnlySpan<byte>> write)
     {
@@ -100,7 +103,9 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
             CountsDowntime = countsDowntime,
             IsCompared = mode == TransferMode.Verify,
         };
-        Deliver(reader.Read(selection), null, target);
+        IEnumerable<SourceKey> keys = reader.Read(selection);
+        if (reader.IsBackup && mode == TransferMode.Copy) report.SkippedDifferent = 0;
+        Deliver(keys, null, target);
         ServerLibraries.Deliver(reader.Libraries, target, mode, overwrites, report);
     }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Log.Past;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Replication.Node.Founding;
@@ -87,6 +88,16 @@ public sealed class DataFolder
         IFile made = files.Create(path, 0);
         files.Delete(path);
         return made;
+    }
+
+    /// <summary>Deletes the past of the members that this node has been before. Nothing would bound it any more.</summary>
+    public void DeleteFormerPasts(NodeId present)
+    {
+        foreach (string name in files.ListFolders(folder).Where(name => NodeId.TryParse(name, out NodeId node) && node != present))
+        {
+            var past = new PastFolder(files, Path.Combine(folder, name, PastFolder.Name));
+            foreach (string path in past.List()) past.Delete(path);
+        }
     }
 
     /// <summary>Creates the folders of a node and syncs their names.</summary>

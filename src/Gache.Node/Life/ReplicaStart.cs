@@ -2,6 +2,8 @@ using System.Globalization;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Log.Snapshots;
+using Gache.Node.Life.Recovery;
+using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
@@ -115,6 +117,16 @@ public sealed record ReplicaStart(
 
     /// <summary>Damage in files that this start did not need. The next snapshot repairs it.</summary>
     public IReadOnlyList<LogDamage> Damages { get; private init; } = [];
+
+    /// <summary>Returns the last entry in a stopped member's log that is known to be committed, and whether it votes alone.</summary>
+    /// <remarks>The only voter commits all that it writes. Any other log may end with entries that a later leader has replaced.</remarks>
+    public static (ulong Index, bool IsAlone) FindCommitted(DataFolder folder, NodeId node, Recovered recovered)
+    {
+        var core = new RaftCore(node, StartOf(recovered), new RaftOptions(), new Random(0)); // it never runs
+        if (IsAlone(core)) return (core.LastIndex, true);
+        (ulong index, ulong term) = new RecoveryFiles(folder).ReadCommitted(node);
+        return (Math.Max(core.SnapshotIndex, core.TermAt(index) == term ? index : 0), false);
+    }
 
     private static bool IsAlone(RaftCore core) => core.Configuration is { IsJoint: false, Voters: [var only] } && only == core.Id;
 

@@ -23,6 +23,7 @@ internal sealed class RunningMember : IDisposable
         (this.options, Lineage, recoveries) = (options, lineage, new RecoveryFiles(folder));
         NodeId node = Who.Node;
         folder.KeepIdentity(Who);
+        if (options.Replica.Past is not null) folder.DeleteFormerPasts(node);
         start = ReplicaStart.OpenOrStaySilent(options.Files, folder, Who, options.Log, options.Raft, options.Random);
         RefuseUnreachable();
         (ulong committed, ulong committedTerm) = recoveries.ReadCommitted(node);

@@ -9,6 +9,7 @@ using Gache.Replication.Membership;
 using Gache.Replication.Node;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
+using Gache.Replication.Past;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
@@ -252,6 +253,9 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
             return new Inspected<T>(default, NotServing("this node is loading a snapshot or stopping. Ask another node"));
         }
     }
+
+    /// <inheritdoc/>
+    public PastReader? OpenPast(Permit permit, PastMoment moment, ulong appliedIndex) => Replica?.OpenPast(moment, appliedIndex);
 
     /// <inheritdoc/>
     public Task<JoinAnswer> JoinAsync(JoinRequest request)

@@ -208,6 +208,9 @@ internal sealed record NodeFill(ulong Keys, ulong StoreBytes)
     /// <summary>The free space in bytes where the data folder is; null if this node does not know it.</summary>
     public long? FreeDiskBytes { get; init; }
 
+    /// <summary>The earliest moment that it can give, in milliseconds since 1970; 0 if it can give none, or if that is unknown.</summary>
+    public ulong EarliestDate { get; init; }
+
     /// <summary>The version of the program; null if this node does not know it.</summary>
     public string? Version { get; init; }
 
@@ -221,6 +224,7 @@ internal sealed record NodeFill(ulong Keys, ulong StoreBytes)
     public static NodeFill Of(ReplicaStatus status, string version) => new((ulong)status.KeyCount, (ulong)status.StoreBytes)
     {
         MaxStoreBytes = (ulong)status.MaxStoreBytes, FreeDiskBytes = status.FreeDiskBytes, Version = version,
+        EarliestDate = status.EarliestDate,
         IsLate = status.IsLoading || status.AppliedIndex < status.ShardCommitIndexSecondAgo,
         IsImporting = status.Has(AlarmCode.ImportUnfinished),
     };

@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Log;
 using Gache.Replication.Checksums;
+using Gache.Replication.Past;
 using Gache.Replication.Proposals;
 using Gache.Replication.Requests;
 using Gache.Replication.Snapshots;
@@ -15,7 +16,8 @@ namespace Gache.Replication.Apply;
 /// <summary>Applies committed entries to the store. Owned by the step.</summary>
 internal sealed class Applier(
     StepState state, WriteQueue writes, WriteProposer proposer, Rehearser rehearser, Receipts receipts, Answers answers, StageTimes stages,
-    SnapshotSchedule snapshots, StateComparison comparison, SpaceWatch space, StoreLoan loan, Action<ShardId> rememberAdopted)
+    SnapshotSchedule snapshots, StateComparison comparison, SpaceWatch space, StoreLoan loan, PastKeeper past,
+    Action<ShardId> rememberAdopted)
 {
     // Entries are applied in slices, so that a long backlog never delays ticks and heartbeats.
     private const int MaxPerStep = 4_096;
@@ -165,6 +167,7 @@ internal sealed class Applier(
         state.Counters.Applied += (long)(entry.Index - before);
         if (entry.Kind == EntryKind.Command && AdoptCommand.IsOne(entry.Payload.Span)) NoteAdoption(entry);
         snapshots.Applied(entry.Index, bytes);
+        past.Applied(entry);
         space.Wrote(bytes);
         if (comparison.IsPoint(entry.Index))
         {

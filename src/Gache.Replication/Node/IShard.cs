@@ -3,6 +3,7 @@ using Gache.Primitives;
 using Gache.Replication.History;
 using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
+using Gache.Replication.Past;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
@@ -89,6 +90,9 @@ public interface IShard
     /// <summary>Runs a function on the state that is applied here, also at a follower (see <see cref="Replica.InspectAsync"/>). It also gets the store time, in milliseconds.</summary>
     /// <returns>The result, or the refusal that a stale read would get.</returns>
     Task<Inspected<T>> InspectOwnAsync<T>(Permit permit, Func<KeyValueStore, ulong, T> look);
+
+    /// <summary>Returns a reader of the past; see <see cref="Replica.OpenPast"/>. Null while there is no replica.</summary>
+    PastReader? OpenPast(Permit permit, PastMoment moment, ulong appliedIndex);
 
     /// <summary>Returns this node's report on its data folder, for a node that may found a shard. It is cheap.</summary>
     FolderReport Report();

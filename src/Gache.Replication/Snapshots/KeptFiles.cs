@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Log.Past;
 using Gache.Log.Snapshots;
 
 namespace Gache.Replication.Snapshots;
@@ -18,6 +19,7 @@ internal sealed class KeptFiles(
     private readonly List<Damage> damages = []; // one for each damaged file, which is reported once
     private long nextTick = checkEveryTicks / FirstAfter;
     private LogCheck? logCheck;
+    private IEnumerator<LogDamage?>? pastCheck;
     private Queue<SnapshotFile>? toCheck; // null while no check is under way
     private bool isBusy;
 
@@ -28,6 +30,9 @@ internal sealed class KeptFiles(
 
     /// <summary>The number of damaged files that were found since the process began.</summary>
     public int Found => damages.Count;
+
+    /// <summary>The last entry that a damaged segment may have lost; 0 if none is damaged. No replay can begin before it.</summary>
+    public ulong LogDamagedUpTo { get; private set; }
 
     /// <summary>Called for a snapshot that cannot be read and was set aside.</summary>
     public Action<SnapshotFile> Lost { get; set; } = static _ => { };
@@ -59,8 +64,11 @@ internal sealed class KeptFiles(
     }
 
     /// <summary>Records damage of the log.</summary>
-    public void Note(LogDamage damage) =>
+    public void Note(LogDamage damage)
+    {
+        if (SnapshotFolder.Among([damage.File]) is []) LogDamagedUpTo = Math.Max(LogDamagedUpTo, damage.LastIndex);
         Note(damage.File, string.Create(CultureInfo.InvariantCulture, $"{damage.File} cannot be read at offset {damage.Offset}"), damage.LastIndex);
+    }
 
     /// <summary>Checks that there is still a snapshot from which the log continues. A start would need it.</summary>
     /// <param name="latest">The index of the latest snapshot.</param>
@@ -144,6 +152,10 @@ internal sealed class KeptFiles(
         {
             background.Run(() => CheckLog(check));
         }
+        else if (pastCheck is { } ofPast)
+        {
+            background.Run(() => CheckPast(ofPast));
+        }
         else
         {
             (toCheck, logCheck, isBusy) = (null, null, false);
@@ -154,16 +166,38 @@ internal sealed class KeptFiles(
     private void Begin()
     {
         Queue<SnapshotFile> files;
+        IEnumerator<LogDamage?>? ofPast = null;
         try
         {
-            files = new Queue<SnapshotFile>(snapshots.List());
+            KeptLog kept = log.ListKept();
+            files = new Queue<SnapshotFile>(snapshots.List().Concat(SnapshotFolder.Among(kept.RetiredFiles)));
+            if (kept.Segments[0].IsRetired) ofPast = kept.CheckRetired().GetEnumerator();
         }
         catch (Exception) // the next write reports a disk that fails
         {
             files = [];
         }
 
-        post(() => (toCheck, logCheck, isBusy) = (files, log.Check(), false));
+        post(() => (toCheck, logCheck, pastCheck, isBusy) = (files, log.Check(), ofPast, false));
+    }
+
+    private void CheckPast(IEnumerator<LogDamage?> check)
+    {
+        bool hasRead = false;
+        try
+        {
+            hasRead = check.MoveNext();
+        }
+        catch (Exception)
+        {
+            // The rest of the past was deleted meanwhile, or the process ends.
+        }
+
+        post(() =>
+        {
+            (pastCheck, isBusy) = (hasRead ? check : null, false);
+            if (hasRead && check.Current is { } damage) Note(damage);
+        });
     }
 
     private void CheckLog(LogCheck check)

@@ -14,15 +14,7 @@ internal static class SnapshotLoading
     public static void Into(KeyValueStore store, SnapshotReader reader)
     {
         store.Clear();
-        Invariant.Holds(reader.TryReadChunk(out ReadOnlyMemory<byte> first), $"{reader.Path} holds no state");
-        byte[] wholeHead = first.ToArray();
-        int headLength = SnapshotHead.LengthOf(wholeHead);
-        while (wholeHead.Length < headLength && reader.TryReadChunk(out ReadOnlyMemory<byte> next)) wholeHead = [.. wholeHead, .. next.Span];
-        var headReader = new ByteReader(wholeHead);
-        SnapshotHead head = SnapshotHead.ReadFrom(ref headReader);
-        Invariant.Holds(headReader.IsValid, $"the state's head in {reader.Path} cannot be read");
-        Invariant.Holds(head.AppliedIndex == reader.Head.Mark.Index, $"{reader.Path} holds the state at {head.AppliedIndex}");
-        store.BeginRestore(head);
+        store.BeginRestore(ReadHead(reader));
         if (reader.Length < LeastToReadAhead)
         {
             while (reader.TryReadChunk(out ReadOnlyMemory<byte> chunk)) store.RestoreChunk(chunk.Span);
@@ -34,5 +26,21 @@ internal static class SnapshotLoading
         }
 
         store.FinishRestore(reader.Head.Checksum);
+    }
+
+    /// <summary>Reads the first chunks, which describe the state.</summary>
+    public static SnapshotHead ReadHead(SnapshotReader reader)
+    {
+        Invariant.Holds(reader.TryReadChunk(out ReadOnlyMemory<byte> first), $"{reader.Path} holds no state");
+        byte[] wholeHead = first.ToArray();
+        int headLength = SnapshotHead.LengthOf(wholeHead);
+        while (wholeHead.Length < headLength && reader.TryReadChunk(out ReadOnlyMemory<byte> next))
+            wholeHead = [.. wholeHead, .. next.Span];
+
+        var headReader = new ByteReader(wholeHead);
+        SnapshotHead head = SnapshotHead.ReadFrom(ref headReader);
+        Invariant.Holds(headReader.IsValid, $"the state's head in {reader.Path} cannot be read");
+        Invariant.Holds(head.AppliedIndex == reader.Head.Mark.Index, $"{reader.Path} holds the state at {head.AppliedIndex}");
+        return head;
     }
 }

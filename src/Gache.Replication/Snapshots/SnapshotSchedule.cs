@@ -33,6 +33,8 @@ internal sealed class SnapshotSchedule
     private readonly KeyValueStore store;
     private readonly ReplicaOptions options;
     private readonly KeptEntries kept;
+    private readonly Shrinkage shrinkage;
+    private bool isShrunk; // until the files from before a large deletion are gone
     private bool isDue;
     private bool isFixedIndexDue; // other members may be waiting for one
     private (long Tick, long StoreBytes, long BytesSince) lastFixed; // the last fixed index
@@ -49,6 +51,7 @@ internal sealed class SnapshotSchedule
         (this.state, this.snapshots, this.taker, this.files, this.space, this.comparison) = (state, snapshots, taker, files, space, comparison);
         (core, log, store, options) = (state.Core, state.Log, state.Store, state.Options);
         kept = new KeptEntries(options.KeptSampleEvery);
+        shrinkage = new Shrinkage(state);
         durableMark = Math.Min(core.SnapshotIndex, state.AppliedIndex); // if the newest snapshot is damaged, an earlier one was loaded, and that one counts
         taker.Taken = Taken;
         taker.GivenUp = GivenUp;
@@ -92,6 +95,12 @@ internal sealed class SnapshotSchedule
             log.ReleaseBefore(core.SnapshotIndex + 1);
         }
 
+        if (isShrunk && durableMark == core.SnapshotIndex)
+        {
+            isShrunk = false;
+            DeleteOld(SnapshotFolder.Kept);
+        }
+
         isFixedIndexDue = OthersMayWaitForFixedIndex();
         if (taker.IsBusy || state.IsLoading)
         {
@@ -101,6 +110,7 @@ internal sealed class SnapshotSchedule
 
         // On a nearly full disk a snapshot makes room, if the log is long enough or the state became smaller.
         bool makesRoom = space.IsOwnLow && (log.BytesSinceSnapshot > WorthwhileLogBytes || space.ExpectedSnapshotBytes < taker.LastSizeBytes / 8 * 7);
+        makesRoom |= shrinkage.WantsSnapshot(store.ContentBytes);
         isDue = (files.WantsSnapshot || makesRoom || log.BytesSinceSnapshot > AfterBytes()) && !HadNoRoomForLess();
         if (isNeededNow)
         {
@@ -119,7 +129,7 @@ internal sealed class SnapshotSchedule
     public void LeadToFixedIndex()
     {
         ulong beyond = core.LastIndex % options.ChecksumEvery;
-        if (!core.TakesProposals || beyond == 0) return;
+        if (!core.TakesProposals || (beyond == 0 && !(shrinkage.NeedsSecond && core.LastIndex == core.SnapshotIndex))) return;
         if (core.LastIndex / options.ChecksumEvery != state.AppliedIndex / options.ChecksumEvery) return; // one is on its way already
         ulong count = Math.Min(options.ChecksumEvery - beyond, (ulong)options.MaxBatchEntries);
         for (ulong i = 0; i < count && core.TakesProposals; i++) core.Propose(Command.EncodeTime(state.Clock.Now()));
@@ -146,14 +156,16 @@ internal sealed class SnapshotSchedule
     }
 
     /// <summary>Deletes older snapshots. Keeps the one that a start would load, and later ones.</summary>
-    public void DeleteAllButTheNewest()
+    public void DeleteAllButTheNewest() => DeleteOld(keep: 1);
+
+    private void DeleteOld(int keep)
     {
         ulong marked = durableMark;
         state.Background.Run(() =>
         {
             try
             {
-                snapshots.DeleteOld(marked, keep: 1);
+                snapshots.DeleteOld(marked, keep);
             }
             catch (FileFailedException)
             {
@@ -227,9 +239,10 @@ internal sealed class SnapshotSchedule
         state.Logger.SnapshotTaken(mark.Index, store.KeyCount, bytes);
         files.SnapshotTaken(mark.Index);
         isOldToDelete = true;
+        isShrunk = shrinkage.EndsWith(begunWith.Content);
 
         // The log reaches back to the previous snapshot, which is kept in case this one cannot be read. Without the log in between it would be useless.
-        ulong forFollowers = Math.Max(kept.KeepFrom(KeptBeforeBytes, FirstNeeded(), MostKeptBytes()), core.FirstIndex);
+        ulong forFollowers = Math.Max(kept.KeepFrom(isShrunk ? 0 : KeptBeforeBytes, FirstNeeded(), MostKeptBytes()), core.FirstIndex);
         releaseBefore = space.IsOwnLow ? mark.Index + 1 : Math.Min(forFollowers, Math.Min(durableMark, mark.Index) + 1);
         core.SnapshotTaken(mark, releaseBefore);
         NowTaken();

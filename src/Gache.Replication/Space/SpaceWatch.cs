@@ -36,6 +36,12 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The part of <see cref="FreeBytes"/> that neither the log's reserve nor the next snapshot needs.</summary>
     public long SpareBytes { get; private set; }
 
+    /// <summary>The size of the files that only the past needs. They go when space is short, so they never refuse a write.</summary>
+    public long PastBytes { get; set; }
+
+    /// <summary>The disk space that the past must leave free, in bytes. It is ample, because deleting takes a moment.</summary>
+    public long BytesBesidePast => (4 * options.ReservedDiskBytes) + NextSnapshotBytes + taker.LastSizeBytes;
+
     /// <summary>True if the disk of some voter is nearly full.</summary>
     public bool IsLow { get; private set; }
 
@@ -110,7 +116,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         bytesSinceLook = 0;
         FreeBytes = freeDiskBytes();
         SpareBytes = FreeBytes - options.ReservedDiskBytes - NextSnapshotBytes;
-        IsOwnLow = SpareBytes < 0;
+        IsOwnLow = SpareBytes + PastBytes < 0;
 
         // A group is in the log, and then in a snapshot. It may take a quarter of the reserve, so that a removal can free a full disk.
         long ofReserve = Math.Min(FreeBytes, options.ReservedDiskBytes) - (options.ReservedDiskBytes / 4 * 3);

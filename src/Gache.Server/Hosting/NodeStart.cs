@@ -6,6 +6,7 @@ using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Replication.Membership;
+using Gache.Replication.Past;
 using Gache.Replication.Transport;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Options;
@@ -35,6 +36,7 @@ internal static class NodeStart
             {
                 RequestTimeout = options.RequestTimeout,
                 ReplaceAfter = options.ReplaceAfter,
+                Past = new PastRetention(options.KeepLog, options.KeepLogBytes ?? DefaultKeptLogBytes(options.RaftDir)),
                 Settings = settings,
                 MaxGroupBytes = memory.LargeCommandHeapBytes,
             },
@@ -100,6 +102,9 @@ internal static class NodeStart
         transport.Start(events);
         return transport;
     }
+
+    private static long DefaultKeptLogBytes(string folder) =>
+        Math.Clamp(new DriveInfo(Path.GetFullPath(folder)).TotalSize / 10, 1, 4L << 30);
 }
 
 /// <summary>The transport of a node without a raft address. The node has no other members, and none can join.</summary>

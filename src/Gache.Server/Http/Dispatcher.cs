@@ -213,6 +213,7 @@ internal sealed partial class Dispatcher
             case "/key": return ProblemAnswer.SendAsync(context, ProblemTable.KeyEmpty, "a key has at least one byte: /key/{key}");
             case "/keys" or "/batch" or "/txn": return many.AnswerAsync(context, grant, node.Shard, target.Path, target.Query);
             case "/backup": return backups.AnswerAsync(context, Judged(permit), node.Shard, target.Query);
+            case "/backup/done": return BackupEndpoint.NoteDoneAsync(context, node.Live);
             case "/watch":
                 return watch.AnswerAsync(context, grant, node.Shard, node.Watches, target.Query.ToString());
             case "/cluster/move" or "/cluster/moves" or "/cluster/adopt" or "/cluster/forget" or "/cluster/members":

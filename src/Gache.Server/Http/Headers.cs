@@ -12,6 +12,9 @@ internal static class Headers
 
     /// <summary>A number that changes whenever a shard gains or loses a slot.</summary>
     public const string Ownership = "Gache-Ownership";
+
+    /// <summary>The settings that a backup holds, in Base64.</summary>
+    public const string Settings = "Gache-Settings";
     public const string RetryAfterMs = "Gache-Retry-After-Ms";
     public const string ExpiresIn = "Gache-Expires-In";
     public const string IdempotencyKey = "Idempotency-Key";

@@ -30,6 +30,9 @@ internal sealed class NodeMetrics
         meter.CreateObservableGauge<long>(
             "gache.server.failures_tolerated", () => node.FailuresTolerated is { } count ? [new Measurement<long>(count)] : [], null,
             "machines that may still fail before the worst shard stops");
+        meter.CreateObservableGauge(
+            "gache.backup.last_timestamp", () => node.Live.Values.LastBackupSeconds, "s",
+            "when the last complete backup of the cluster ended; 0 if there was none");
         AddServer();
         AddRaft();
         AddDisk();
@@ -114,6 +117,10 @@ internal sealed class NodeMetrics
         meter.CreateObservableCounter("gache.disk.wal_write", () => MeasureLog(log => log.Bytes), "By", "bytes of records written to the log");
         meter.CreateObservableGauge("gache.disk.wal_unsynced_age", () => MeasureLog(log => log.OldestUnsyncedAge.TotalSeconds), "s", "how long the oldest unsynced write has waited");
         Gauge("gache.disk.damaged_files", "files of the data folder that were found damaged since the start", status => status.DamagedFiles);
+        Gauge("gache.past.kept_bytes", "size of the files that only --keep-log needs", status => status.PastBytes);
+        Gauge(
+            "gache.past.earliest_timestamp_seconds", "the earliest moment that this node can give to --as-of; 0 if there is none",
+            status => (long)status.EarliestDate / 1_000);
         Counter("gache.snapshot.taken", "snapshots taken", counters => counters.SnapshotsTaken);
         Counter("gache.snapshot.sent", "snapshots sent to followers", counters => counters.SnapshotsSent);
         Counter("gache.snapshot.installed", "snapshots installed from a leader", counters => counters.SnapshotsInstalled);

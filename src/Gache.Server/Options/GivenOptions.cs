@@ -66,6 +66,12 @@ internal abstract record GivenOptions
     /// <summary>How long a member may be silent before it is replaced; zero for never.</summary>
     public TimeSpan ReplaceAfter { get; set; } = TimeSpan.FromMinutes(2);
 
+    /// <summary>How far back the kept past should reach; zero keeps none.</summary>
+    public TimeSpan KeepLog { get; set; } = TimeSpan.FromHours(24);
+
+    /// <summary>The most bytes of log that are kept for that; null if the size of the disk decides.</summary>
+    public long? KeepLogBytes { get; set; }
+
     /// <summary>The password of <c>--requirepass</c>; null if the option was not given.</summary>
     public Passwords? Passwords { get; set; }
 

@@ -63,6 +63,11 @@ internal static class OptionTable
         new("replace-after", "TIME", "2m",
             "a member that is silent for this long is replaced, if a successor or a spare is up to date; 0 for never, or at least 1s",
             OptionValues.ReplaceAfter),
+        new("keep-log", "TIME", "24h",
+            "how far back backup --as-of and import --as-of should reach; deleted data stays on the disk that long. 0 keeps no past",
+            OptionValues.KeepLog),
+        new("keep-log-size", "SIZE", "a tenth of the disk, at most 4GiB", "the most log that is kept for --keep-log",
+            OptionValues.KeepLogSize),
         new("shards", "NUMBER", "1",
             "makes a new cluster of this many shards from the nodes of --raft-join: each shard gets the same number of addresses, "
             + "in the order of the list. Ignored unless the data folder is empty",

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Gache.Log;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Primitives;
@@ -135,6 +136,22 @@ internal static class OptionValues
         if (!Duration.TryParse(value, out TimeSpan time) || time.TotalSeconds is > 0 and < 1)
             return "use 0 for never, or a time of at least 1s, as in 2m";
         draft.ReplaceAfter = time;
+        return null;
+    }
+
+    public static string? KeepLog(OptionsDraft draft, string value)
+    {
+        if (!Duration.TryParse(value, out TimeSpan time)) return "use a time, as in 24h or 7d, or 0 to keep no past";
+        draft.KeepLog = time;
+        return null;
+    }
+
+    public static string? KeepLogSize(OptionsDraft draft, string value)
+    {
+        long least = new LogOptions().SegmentSize;
+        if (!ByteSize.TryParse(value, out long bytes) || bytes < least)
+            return $"use a size of at least {ByteSize.Format(least)}, as in 20GiB{ByteSize.WhyNot(value)}";
+        draft.KeepLogBytes = bytes;
         return null;
     }
 

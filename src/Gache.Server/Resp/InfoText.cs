@@ -126,6 +126,8 @@ internal sealed class InfoText
             Line("rdb_changes_since_last_save", status is null ? 0 : Math.Max(0, (long)status.AppliedIndex - (long)status.SnapshotIndex));
 
         Line("rdb_bgsave_in_progress", 0);
+        Line("rdb_last_save_time", server.Live.Values.LastBackupSeconds);
+        Line("rdb_last_bgsave_status", "ok"); // a backup that fails leaves the time of the last one
         Line("aof_enabled", 1);
         Line("aof_rewrite_in_progress", 0);
         Line("aof_last_write_status", "ok"); // a failed write ends the process (P3)

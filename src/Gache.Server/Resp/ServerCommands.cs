@@ -43,6 +43,11 @@ internal static class ServerCommands
                 else reply.Error(RedisCommands.UnknownSubcommand(args));
             },
         },
+        Of("LASTSAVE", "", 1, "returns when the last `gache backup` ended, in seconds since 1970; 0 if there was none", Fast) with
+        {
+            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+                reply.Number(session.Server.Live.Values.LastBackupSeconds),
+        },
         Of("TIME", "", 1, "returns the node's time: seconds since 1970, and microseconds", Fast) with
         {
             Answer = static (RedisSession _, in RespArgs _, RespWriter reply) =>

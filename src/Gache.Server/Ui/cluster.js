@@ -30,16 +30,22 @@ const isZoneNew = ({ zone, apiAddr }) => zone && zone !== apiAddr.toLowerCase().
 
 const barOf = (ranges, label) => el('path', { class: label, d: ranges.map(([first, last]) => `M${first} 0H${last + 1}V1H${first}z`).join('') });
 
+/** Returns the earliest moment that a live member of the shard can give; Infinity if none can. */
+const earliestOf = shard => Math.min(
+  ...shard.members.filter(member => member.earliestMoment && member.reachable !== false).map(member => Date.parse(member.earliestMoment)));
+
 function drawSlots(shards, moves, colours, oldSince) {
   const owned = shards.reduce((sum, shard) => sum + slotsOf(shard), 0);
   const moving = (moves?.moves ?? []).map(({ slot }) => [slot, slot]);
   const unserved = shards.filter(shard => !shard.leader).reduce((sum, shard) => sum + slotsOf(shard), 0);
   const tolerated = Math.min(...shards.filter(shard => slotsOf(shard) > 0).map(shard => shard.failuresTolerated));
+  const earliest = Math.max(...shards.filter(shard => slotsOf(shard) > 0).map(earliestOf));
   const text = [
     oldSince && t('old', { time: oldSince.toLocaleTimeString('en-GB') }),
     owned === ALL_SLOTS ? t('slots.all', { n: owned }) : t('slots.some', { n: owned, free: ALL_SLOTS - owned }),
     unserved > 0 && t('slots.unserved', { n: unserved }),
     !oldSince && Number.isFinite(tolerated) && t('tolerated', { n: tolerated }),
+    !oldSince && Number.isFinite(earliest) && t('earliest', { time: new Date(earliest).toLocaleString('sv-SE') }),
   ].filter(Boolean).join(' ');
   show(byId('slots'),
     el('p', null, text),

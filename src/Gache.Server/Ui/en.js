@@ -163,6 +163,7 @@ export default {
   "col.disk": "Disk",
   "col.version": "Version",
   "of": "{part} of {all}",
+  "earliest": "--as-of reaches back to {time}.",
   "free": "{size} free",
   "full": "{n} % full",
 

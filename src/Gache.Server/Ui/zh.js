@@ -152,6 +152,7 @@ export default {
   "col.disk": "磁盘",
   "col.version": "版本",
   "of": "{part} / {all}",
+  "earliest": "--as-of 最早可回到 {time}。",
   "free": "剩余 {size}",
   "full": "已用 {n}%",
 

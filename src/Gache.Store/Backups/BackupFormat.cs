@@ -42,6 +42,9 @@ public enum BackupFrameKind : byte
 
     /// <summary>Slots that were complete do not count, and come again. Only backups of feature level 3 have this.</summary>
     Withdrawal = 4,
+
+    /// <summary>The settings that clients have given to the cluster. Only backups of feature level 5 have this.</summary>
+    Settings = 5,
 }
 
 /// <summary>Describes one complete slot of a backup, or several slots in a row that are empty.</summary>

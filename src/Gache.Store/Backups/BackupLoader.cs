@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Store.Commands;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Backups;
@@ -50,6 +51,7 @@ public sealed class BackupLoader
         ArgumentNullException.ThrowIfNull(backup);
         if (kind == BackupFrameKind.Records && wanted.Contains(backup.Slot)) TakeRecords(backup.Slot, backup.IsFirst, backup.Records.Span);
         if (kind == BackupFrameKind.Withdrawal) Withdraw(SlotSet.Of(backup.Withdrawn.First, backup.Withdrawn.Last));
+        if (kind == BackupFrameKind.Settings) Do((ShardSettings.None with { Cluster = backup.Settings }).EncodeCommand());
         if (kind != BackupFrameKind.Slots) return;
         for (int slot = backup.Slots.First; slot <= backup.Slots.Last; slot++)
         {

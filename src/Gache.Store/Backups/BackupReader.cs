@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using Gache.Primitives;
+using Gache.Store.Moves;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 
 namespace Gache.Store.Backups;
@@ -50,6 +52,9 @@ public sealed class BackupReader
     /// <summary>The slots of the present <see cref="BackupFrameKind.Withdrawal"/>.</summary>
     public (int First, int Last) Withdrawn { get; private set; }
 
+    /// <summary>The settings of the cluster that were read so far.</summary>
+    public ClusterSettings Settings { get; private set; } = ClusterSettings.None;
+
     /// <summary>Returns true if a file begins like a backup. Eight bytes are enough.</summary>
     public static bool Recognizes(ReadOnlySpan<byte> start) => start.StartsWith(BackupFormat.Magic);
 
@@ -83,6 +88,21 @@ public sealed class BackupReader
         hasEnded = true;
         if (next < filled || await stream.ReadAsync(buffer.AsMemory(0, 1), cancel).ConfigureAwait(false) != 0) throw Damaged("there is more behind its end");
         return kind;
+    }
+
+    /// <summary>Returns true if a key in the present <see cref="Records"/> may be wanted. That is much faster than loading them.</summary>
+    /// <param name="isWanted">Gets each key as it is stored.</param>
+    public bool MayHaveKey(Func<ReadOnlySpan<byte>, bool> isWanted)
+    {
+        ArgumentNullException.ThrowIfNull(isWanted);
+        ReadOnlySpan<byte> rest = Records.Span;
+        while (!rest.IsEmpty)
+        {
+            if (!MovedRecords.TryTake(ref rest, Slot, out MovedRecord record)) return true; // loading will report it
+            if (Trees.IsOfKeys(record.Tree) && isWanted(record.Key)) return true;
+        }
+
+        return false;
     }
 
     /// <summary>Checks that the backup has every slot. The answer of one shard to <c>GET /backup</c> has only its own slots.</summary>
@@ -135,6 +155,9 @@ public sealed class BackupReader
                     Complete.Remove(slot);
                 }
 
+                return true;
+            case BackupFrameKind.Settings when ClusterSettings.ReadFrom(ref fields) is { } settings:
+                Settings = Settings.Merge(settings);
                 return true;
             case BackupFrameKind.End:
                 (uint slots, ulong allKeys, ulong length) = (fields.ReadUInt32(), fields.ReadUInt64(), fields.ReadUInt64());

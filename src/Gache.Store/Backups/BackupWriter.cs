@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store.Settings;
 
 namespace Gache.Store.Backups;
 
@@ -76,6 +77,15 @@ public sealed class BackupWriter
         End(at);
         slots -= last - first + 1;
         keys -= keyCount;
+    }
+
+    /// <summary>Writes the settings of the cluster, unless there are none.</summary>
+    public void WriteSettings(ClusterSettings settings)
+    {
+        if (ClusterSettings.None.Includes(settings)) return;
+        int at = Begin(BackupFrameKind.Settings);
+        settings.WriteTo(buffer);
+        End(at);
     }
 
     /// <summary>Ends the backup with its totals.</summary>

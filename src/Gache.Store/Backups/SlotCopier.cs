@@ -34,6 +34,9 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
     /// <summary>True if the old records have reached a quarter of their limit. Then copy without pauses. Any thread may read it.</summary>
     public bool IsFilling => capture?.KeptBytes >= maxKeptBytes / 4;
 
+    /// <summary>True to copy slots that were handed over, too. Their new owner may have changed them since.</summary>
+    public bool TakesHanded { get; init; }
+
     /// <summary>Copies the next page, with about half a millisecond of work.</summary>
     /// <param name="store">The state.</param>
     /// <param name="now">The shard's store time, in milliseconds.</param>
@@ -76,7 +79,8 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
                 store.KeyCountOf(first), store.SlotChecksum(first));
         }
 
-        bool IsCopied(int slot) => wanted.Contains(slot) && store.IsServed(slot);
+        bool IsCopied(int slot) =>
+            wanted.Contains(slot) && (store.IsServed(slot) || (TakesHanded && store.PhaseOf(slot) == SlotPhase.Handed));
 
         bool IsEmpty(int slot) => store.RecordCountOf(slot) == 0 && IsCopied(slot);
     }

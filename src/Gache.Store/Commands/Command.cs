@@ -52,6 +52,9 @@ public static class Command
     public static void StampTime(Span<byte> command, ulong storeTimeMilliseconds) =>
         BinaryPrimitives.WriteUInt64LittleEndian(command[TimeOffset..], storeTimeMilliseconds);
 
+    /// <summary>Returns the store time of an encoded command, in milliseconds.</summary>
+    public static ulong TimeOf(ReadOnlySpan<byte> command) => BinaryPrimitives.ReadUInt64LittleEndian(command[TimeOffset..]);
+
     /// <summary>Reads an encoded command without copying it.</summary>
     /// <returns>False if the bytes are truncated or a length is invalid.</returns>
     /// <exception cref="InvariantBrokenException">This version does not know the kind or the format. If it continued, the replicas would diverge.</exception>
@@ -102,14 +105,14 @@ public static class Command
         Invariant.Holds(
             (format == Format && kind.IsPlain()) || (format == FormatWithOptions && kind.IsOfKey()),
             $"command of kind {command[0]}, format {command[1]} is unknown to this version: start the newer one that wrote it");
-        ulong time = BinaryPrimitives.ReadUInt64LittleEndian(command[TimeOffset..]);
+        ulong time = TimeOf(command);
         if (kind == CommandKind.Time)
         {
             view = new CommandView(kind, time, default, default);
             return command.Length == HeadBytes;
         }
 
-        if (kind.IsOfSlots() || kind.IsOfKeys() || kind is CommandKind.Links or CommandKind.Bundle
+        if (kind.IsOfSlots() || kind.IsOfKeys() || kind is CommandKind.Links or CommandKind.Bundle or CommandKind.Calendar
             || kind is CommandKind.Level or CommandKind.Effects or CommandKind.EffectsPart or CommandKind.Settings)
         {
             view = new CommandView(kind, time, default, command[HeadBytes..]);

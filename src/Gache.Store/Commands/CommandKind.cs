@@ -85,6 +85,9 @@ public enum CommandKind : byte
 
     /// <summary>Has several commands of moves (see <see cref="BundleCommand"/>).</summary>
     Bundle = 27,
+
+    /// <summary>Says which date the store time has (see <see cref="Store.Time.StoreCalendar"/>).</summary>
+    Calendar = 28,
 }
 
 /// <summary>Groups of command kinds.</summary>
@@ -95,7 +98,7 @@ internal static class CommandKinds
 
     /// <summary>Returns true if a command of this kind can have no options. An addition needs them for the number to add, and a touch for the time to live.</summary>
     public static bool IsPlain(this CommandKind kind) =>
-        kind is (>= CommandKind.Set and <= CommandKind.Recover) or (>= CommandKind.Txn and <= CommandKind.Bundle);
+        kind is (>= CommandKind.Set and <= CommandKind.Recover) or (>= CommandKind.Txn and <= CommandKind.Calendar);
 
     /// <summary>Returns true if the command changes one key. Only such a command can have options.</summary>
     public static bool IsOfKey(this CommandKind kind) => kind is CommandKind.Set or CommandKind.Put or CommandKind.Delete or CommandKind.Add or CommandKind.Touch;

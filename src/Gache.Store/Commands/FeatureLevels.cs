@@ -24,7 +24,7 @@ public static class FeatureLevels
     /// <summary>Adds groups of entries, settings, the expiry of fields, and the release of kept answers by numbered writes.</summary>
     public const uint Fourth = 4;
 
-    /// <summary>Adds size, spares and zones, links between slots, bundles, any settings, compact items, larger keys and values.</summary>
+    /// <summary>Adds size, spares, zones, links, bundles, any settings, compact items, larger keys and values, and the calendar.</summary>
     public const uint Fifth = 5;
 
     /// <summary>The latest level that this version can apply.</summary>
@@ -40,7 +40,7 @@ public static class FeatureLevels
         CommandKind.Effects => Third,
         CommandKind.Settings when command.Length > Command.HeadBytes + Settings.ShardSettings.FixedBytes => Fifth,
         CommandKind.EffectsPart or CommandKind.Settings => Fourth,
-        CommandKind.Links or CommandKind.Bundle => Fifth,
+        CommandKind.Links or CommandKind.Bundle or CommandKind.Calendar => Fifth,
         CommandKind.DeleteRange when DeleteRangeCommand.Parse(command[Command.HeadBytes..]) is { Prefix.IsEmpty: true } => Third,
         CommandKind.Txn when (command[Command.HeadBytes] & TxnView.SecondLevelFlag) != 0 => Second,
         _ => First,

@@ -24,7 +24,7 @@ public sealed partial class Rehearsal
             return entry.Date <= date && !entry.IsFlush ? 1 + entry.Changes + (command.Length / BytesOfOneChange) : null;
 
         var kind = (CommandKind)command[0];
-        return kind is CommandKind.Time or CommandKind.Links || kind.IsOfKey() ? 1 : null;
+        return kind is CommandKind.Time or CommandKind.Links or CommandKind.Calendar || kind.IsOfKey() ? 1 : null;
     }
 
     /// <summary>Takes a pending command into account. Call this for each in the order of the log, right after Begin.</summary>

@@ -73,6 +73,9 @@ public sealed class ClusterSettings
     /// <summary>Returns the settings that the log of a shard of this feature level can hold.</summary>
     public ClusterSettings ForLevel(uint level) => level >= FeatureLevels.Fifth ? this : Only(static id => (int)id < FixedCount);
 
+    /// <summary>Returns the settings that a backup holds. The options of a restored cluster come from its own command line.</summary>
+    public ClusterSettings ForBackup() => Only(static id => id != SettingId.LastBackup && ClusterOption.All.All(option => option.Id != id));
+
     /// <summary>Returns some of the settings. That is this object if none is left out.</summary>
     public ClusterSettings Only(Func<SettingId, bool> isWanted) =>
         all.Keys.All(isWanted) ? this : new(new(all.Where(one => isWanted(one.Key)).ToDictionary()));

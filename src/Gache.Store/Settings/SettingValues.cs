@@ -34,6 +34,9 @@ public enum SettingId
 
     /// <summary><see cref="ClusterOption.Notify"/>. <see cref="Events"/> overrides it.</summary>
     NotifyOption = 9,
+
+    /// <summary><see cref="SettingValues.LastBackupSeconds"/>.</summary>
+    LastBackup = 10,
 }
 
 /// <summary>A value for each <see cref="SettingId"/>. A new object has the defaults.</summary>
@@ -66,6 +69,9 @@ public sealed record SettingValues
     /// <summary>True if Redis clients may empty database 0.</summary>
     public bool AllowsFlush { get; init; }
 
+    /// <summary>When the last complete backup ended, in seconds since 1970; 0 if there was none.</summary>
+    public long LastBackupSeconds { get; init; }
+
     /// <summary>Returns the lowest and the highest value that a client may set.</summary>
     public static (long Least, long Most) RangeOf(SettingId id) => id switch
     {
@@ -87,6 +93,7 @@ public sealed record SettingValues
             SlowLogMicroseconds = set.ValueOf(SettingId.SlowLogMicroseconds) ?? SlowLogMicroseconds,
             SlowLogLength = (int?)set.ValueOf(SettingId.SlowLogLength) ?? SlowLogLength,
             MaxTrackedKeys = set.ValueOf(SettingId.MaxTrackedKeys) ?? MaxTrackedKeys,
+            LastBackupSeconds = set.ValueOf(SettingId.LastBackup) ?? LastBackupSeconds,
         };
     }
 }

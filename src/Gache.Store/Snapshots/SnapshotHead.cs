@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store.Time;
 
 namespace Gache.Store.Snapshots;
 
@@ -23,6 +24,7 @@ public readonly record struct SnapshotHead(
     private const uint FormatWithSlots = 2;
     private const uint FormatWithSettings = 3; // the part for the slots begins with the length of the settings, and with them
     private const uint FormatWithLinks = 4; // the links follow the settings in the same way
+    private const uint FormatWithCalendar = 5; // it follows the links
     private const int FixedBytes = 4 + 8 + 8 + 8 + 4 + 8 + 16;
 
     /// <summary>The encoded settings, or empty if the shard has none.</summary>
@@ -31,13 +33,16 @@ public readonly record struct SnapshotHead(
     /// <summary>The encoded links between slots, or empty if the shard has none.</summary>
     public ReadOnlyMemory<byte> Links { get; init; }
 
+    /// <summary>The calendar of the state.</summary>
+    public StoreCalendar Calendar { get; init; }
+
     /// <summary>Returns the length of a head, in bytes, from its first bytes. A head can be longer than one chunk of a file.</summary>
     /// <exception cref="SnapshotDamagedException">The bytes are not a valid head.</exception>
     public static int LengthOf(ReadOnlySpan<byte> first)
     {
         var reader = new ByteReader(first);
         uint format = reader.ReadUInt32();
-        if (format is not (FormatWithSlots or FormatWithSettings or FormatWithLinks)) return FixedBytes;
+        if (format is < FormatWithSlots or > FormatWithCalendar) return FixedBytes;
         reader.ReadBytes(FixedBytes - sizeof(uint));
         uint length = reader.ReadUInt32();
         if (!reader.IsValid || length > MaxSlotsBytes) throw new SnapshotDamagedException($"the snapshot's head says {length} bytes of slots");
@@ -48,7 +53,11 @@ public readonly record struct SnapshotHead(
     public void WriteTo(ByteWriter writer)
     {
         ArgumentNullException.ThrowIfNull(writer);
-        uint format = !Links.IsEmpty ? FormatWithLinks : !Settings.IsEmpty ? FormatWithSettings : Slots.IsEmpty ? Format : FormatWithSlots;
+        uint format = Calendar.IsSet ? FormatWithCalendar
+            : !Links.IsEmpty ? FormatWithLinks
+            : !Settings.IsEmpty ? FormatWithSettings
+            : !Slots.IsEmpty ? FormatWithSlots
+            : Format;
         writer.WriteUInt32(format);
         writer.WriteUInt64(AppliedIndex);
         writer.WriteUInt64(Revision);
@@ -61,6 +70,7 @@ public readonly record struct SnapshotHead(
         writer.WriteUInt32(0);
         if (format >= FormatWithSettings) writer.WriteBlob(Settings.Span);
         if (format >= FormatWithLinks) writer.WriteBlob(Links.Span);
+        if (format >= FormatWithCalendar) Calendar.WriteTo(writer);
         writer.WriteBytes(Slots.Span);
         writer.PatchUInt32(lengthAt, (uint)(writer.Length - lengthAt - sizeof(uint)));
     }
@@ -70,7 +80,7 @@ public readonly record struct SnapshotHead(
     public static SnapshotHead ReadFrom(ref ByteReader reader)
     {
         uint format = reader.ReadUInt32();
-        if (reader.IsValid && format is < Format or > FormatWithLinks)
+        if (reader.IsValid && format is < Format or > FormatWithCalendar)
             throw new SnapshotDamagedException($"snapshot format {format} is unknown to this version");
 
         var head = new SnapshotHead(
@@ -85,6 +95,7 @@ public readonly record struct SnapshotHead(
         var rest = new ByteReader(head.Slots.Span);
         head = head with { Settings = rest.ReadBlob().ToArray() };
         if (format >= FormatWithLinks) head = head with { Links = rest.ReadBlob().ToArray() };
+        if (format >= FormatWithCalendar) head = head with { Calendar = StoreCalendar.ReadFrom(ref rest) };
         return head with { Slots = head.Slots[^rest.Remaining..] };
     }
 

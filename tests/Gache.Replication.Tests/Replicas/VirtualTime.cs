@@ -9,9 +9,12 @@ internal sealed class VirtualTime(TimeSpan uptime) : TimeProvider
 
     public TimeSpan Now => new(now);
 
+    /// <summary>Moves only the date.</summary>
+    public TimeSpan DateError { get; set; }
+
     public void Advance(TimeSpan by) => now += by.Ticks;
 
-    public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddYears(56) + Now;
+    public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddYears(56) + Now + DateError;
 
     public override long GetTimestamp() => now;
 }

@@ -58,7 +58,7 @@ internal sealed class ServedDocument
         bool isPage = path == "/key/{key}" && answer["Content-Type"] == "application/json";
         foreach (JsonProperty header in headers.EnumerateObject())
         {
-            bool isOptional = header.Name is "Gache-Expires-In" or "Gache-Ownership" || isPage;
+            bool isOptional = header.Name is "Gache-Expires-In" or "Gache-Ownership" or "Gache-Settings" || isPage;
             Assert.True(isOptional || answer[header.Name] is not null, $"{method} {path} answers {answer.Status} without {header.Name}");
         }
     }

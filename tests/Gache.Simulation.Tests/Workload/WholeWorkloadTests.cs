@@ -19,6 +19,7 @@ public class WholeWorkloadTests
             (RedisSeedsTests.Options with { Duration = TimeSpan.FromSeconds(20) }, 1),
             (RedisSeedsTests.OfLargeCommands, 1),
             (RedisSeedsTests.OfNotifications, 1),
+            (PastSeedsTests.OfShards, 1),
             (ManyKeysSeedsTests.Options with { Duration = TimeSpan.FromSeconds(5) }, 6), // about every second world proposes a recovery
             (ManyKeysSeedsTests.Options, ManyKeysSeedsTests.CountOfOneShard),
             (ManyKeysSeedsTests.OfShards, ManyKeysSeedsTests.CountOfShards),

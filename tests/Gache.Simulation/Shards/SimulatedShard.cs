@@ -128,6 +128,16 @@ internal sealed class SimulatedShard
     /// <summary>Called when apply declined an attempt of a write that keeps waiting.</summary>
     public void SeeDeclinedTry(Entry entry) => refused.DeclinedByApply(entry);
 
+    /// <summary>Returns true if this entry was committed.</summary>
+    public bool HasCommitted(ulong index, ulong term) => committed.TermAt(index) == term;
+
+    /// <summary>Checks a state that was replayed from a member's past, as if a replica had it.</summary>
+    public void SeeReplayed(KeyValueStore store, string member)
+    {
+        string who = $"the past of {member}";
+        if ((checksums.See(store, who) ?? committed.SeeApplied(store.AppliedIndex, who)) is Violation wrong) world.Fail(wrong);
+    }
+
     /// <summary>Compares the logs of two live replicas.</summary>
     public Violation? SampleLogs(SeededRandom random)
     {
@@ -155,7 +165,7 @@ internal sealed class SimulatedShard
             if (committed.SeeNewLeader(core) is Violation lost) world.Fail(lost);
         }
 
-        if (core.Role == Role.Leader) SeeProposals(core, seen.Last);
+        if (core.Role == Role.Leader) SeeProposals(run.Machine, core, seen.Last);
         if (world.Logged is not null) Tell(core, seen.Last, world.Logged);
         if (core.CommitIndex > seen.Commit)
         {
@@ -206,7 +216,7 @@ internal sealed class SimulatedShard
         }
     }
 
-    private void SeeProposals(RaftCore leader, ulong after)
+    private void SeeProposals(Machine machine, RaftCore leader, ulong after)
     {
         for (ulong index = after + 1; index <= leader.LastIndex; index++)
         {
@@ -215,6 +225,7 @@ internal sealed class SimulatedShard
             if (entry.Kind == EntryKind.Configuration && SafeRepairs.See(leader, entry, cores.GetValueOrDefault) is Violation rash)
                 world.Fail(rash);
             world.SeeProposal(this, entry);
+            world.Past?.See(machine, entry);
         }
     }
 }

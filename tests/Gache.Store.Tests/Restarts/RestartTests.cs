@@ -5,6 +5,7 @@ using Gache.Store.Links;
 using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Tests.Items;
+using Gache.Store.Time;
 using Xunit;
 
 namespace Gache.Store.Tests.Restarts;
@@ -78,6 +79,7 @@ public sealed class RestartTests
             if (i > EntriesOfASeed / 2 && dice.Next(20) == 0) ApplyGroup(shard, commands);
             if (i > EntriesOfASeed / 2 && i % 50 == 0) ApplySettings(shard, i);
             if (i > EntriesOfASeed / 2 && dice.Next(30) == 0) ApplyLinks(shard, commands, dice);
+            if (i > EntriesOfASeed / 2 && i % 70 == 0) shard.Apply(StoreCalendar.EncodeCommand(0, 1_800_000_000_000 + (ulong)i));
             if (commands.NextSlot() is var slot && shard.Running.IsServed(slot)) shard.Running.AssertWhole(slot);
         }
 

@@ -38,6 +38,7 @@ internal static class MemberSight
             StoreBytes = own.StoreBytes ?? member.StoreBytes,
             MaxStoreBytes = own.MaxStoreBytes,
             FreeDiskBytes = own.FreeDiskBytes,
+            EarliestMoment = own.EarliestMoment,
             Late = own.Late,
             Importing = own.Importing,
             Version = own.Version,

@@ -88,6 +88,9 @@ internal sealed record MemberJson
     /// <summary>The free space on the disk of its data folder, in bytes. Null in the same cases as <see cref="MaxStoreBytes"/>.</summary>
     public ulong? FreeDiskBytes { get; init; }
 
+    /// <summary>The earliest time that it can give to <c>--as-of</c>, in UTC. Null if there is none, or if that is unknown.</summary>
+    public string? EarliestMoment { get; init; }
+
     /// <summary>True if it is more than a second behind its shard. Null in the same cases as <see cref="MaxStoreBytes"/>.</summary>
     public bool? Late { get; init; }
 

@@ -58,6 +58,7 @@ internal static class ClusterText
                 yield return "      new features are off until you type gache cluster upgrade (no way back)";
         }
 
+        if (FindEarliest(view) is { } earliest) yield return Printable.Line($"earliest moment for --as-of: {earliest}");
         if (DescribeTolerance(view) is { } tolerance) yield return tolerance;
         ShardJson?[] owners = view.Owners();
         int[] holes = [.. Enumerable.Range(0, owners.Length).Where(slot => owners[slot] is null)];
@@ -80,6 +81,17 @@ internal static class ClusterText
         bool areAlike = Array.TrueForAll(serving, shard => shard.FailuresTolerated == worst.FailuresTolerated);
         string where = areAlike ? "" : $" (in shard {ClusterView.Short(worst.Shard)})";
         return Invariant($"{Readiness.ToleranceLabel}{worst.FailuresTolerated}{where}");
+    }
+
+    /// <summary>Returns the earliest moment that some member of each shard can give; null if a shard can give none.</summary>
+    private static string? FindEarliest(ClusterView view)
+    {
+        string?[] ofShards =
+        [
+            .. view.Shards.Where(shard => shard is { Slots.Length: > 0 })
+                .Select(shard => shard.Members.Select(member => member.EarliestMoment).Min(StringComparer.Ordinal)),
+        ];
+        return Array.IndexOf(ofShards, null) >= 0 ? null : ofShards.Max(StringComparer.Ordinal);
     }
 
     private static string[] Cells(MemberJson member, bool hasZones) =>

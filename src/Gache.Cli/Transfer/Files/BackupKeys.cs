@@ -44,21 +44,28 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
 
     private BackupReader Open() => BackupReader.OpenAsync(open(), CancellationToken.None).GetAwaiter().GetResult();
 
-    /// <summary>Checks the whole backup, and returns how often it has each slot. Only the last copy counts.</summary>
-    private int[] CountCopies()
+    /// <summary>Checks the whole backup, and returns how often it has each slot with chosen keys. Only the last copy counts.</summary>
+    private int[] CountCopies(KeySelection selection)
     {
+        var wanted = new SlotSet();
+        Func<ReadOnlySpan<byte>, bool> isChosen = key =>
+            (selection.Database ?? Databases.Of(key)) == Databases.Of(key) && Databases.NameOf(key).StartsWith(selection.Prefix);
         int[] copies = new int[Slot.Count];
         BackupReader backup = Open();
         for (BackupFrameKind kind; (kind = Next(backup)) != BackupFrameKind.End;)
+        {
+            if (kind == BackupFrameKind.Records && !wanted.Contains(backup.Slot) && backup.MayHaveKey(isChosen)) wanted.Add(backup.Slot);
             for (int slot = backup.Slots.First; kind == BackupFrameKind.Slots && slot <= backup.Slots.Last; slot++) copies[slot]++;
+        }
 
         backup.CheckThatAllIsThere();
+        foreach (int slot in wanted.Complement().Slots) copies[slot] = 0;
         return copies;
     }
 
     private IEnumerable<SourceKey> ReadSlots(KeySelection selection)
     {
-        int[] copiesLeft = CountCopies();
+        int[] copiesLeft = CountCopies(selection);
         BackupReader backup = Open();
         using var store = new KeyValueStore();
         var loader = new BackupLoader(store, SlotSet.All, backup.Begun);
@@ -68,7 +75,7 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
             if (kind != BackupFrameKind.Slots) continue;
             CopiedSlots copied = backup.Slots;
             for (int slot = copied.First; slot <= copied.Last; slot++) copiesLeft[slot]--;
-            if (copied.Checksum == 0 || copiesLeft[copied.First] > 0) continue; // only empty slots share a frame
+            if (copied.Checksum == 0 || copiesLeft[copied.First] != 0) continue; // only empty slots share a frame
             loader.Take(kind, backup);
             foreach (SourceKey key in KeysOf(store, copied.First, selection, backup.Begun)) yield return key;
             loader.Withdraw(SlotSet.Of(copied.First, copied.Last));
@@ -86,7 +93,7 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
         {
             if ((selection.Database ?? database) != database || store.KeyCountOf(slot, database) == 0) continue;
             context.Keys = context.Keys.In(database);
-            foreach (byte[] name in NamesIn(store, slot, database).Where(selection.HasPrefix))
+            foreach (byte[] name in NamesIn(store, slot, database, selection.Prefix))
             {
                 Expiry expiry = context.Keys.Find(name).Expiry;
                 if (DumpedValue.Read(context, name) is not { } value) continue;
@@ -96,7 +103,7 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
         }
     }
 
-    private static IEnumerable<byte[]> NamesIn(KeyValueStore store, int slot, int database)
+    private static IEnumerable<byte[]> NamesIn(KeyValueStore store, int slot, int database, byte[] start)
     {
         byte[] prefix = Databases.PrefixOf(database).ToArray();
         for (var from = new ScanPosition(slot, default); from.Slot == slot;)
@@ -105,7 +112,8 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
             ScanPage page = store.Scan(query);
             Invariant.Holds(page.End != ScanEnd.NotServed, "a loaded slot is not served");
             foreach (ScannedKey found in page.Keys)
-                if (Databases.Of(found.Key.Span) == database) yield return Databases.NameOf(found.Key.Span).ToArray();
+                if (Databases.Of(found.Key.Span) == database && Databases.NameOf(found.Key.Span).StartsWith(start))
+                    yield return Databases.NameOf(found.Key.Span).ToArray();
 
             from = page.Next;
         }

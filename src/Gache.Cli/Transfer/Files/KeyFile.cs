@@ -30,6 +30,9 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
     /// <summary>True if the keys are compared with those of a server.</summary>
     public bool IsCompared { get; init; }
 
+    /// <summary>True if <see cref="Read"/> has found a backup.</summary>
+    public bool IsBackup { get; private set; }
+
     /// <summary>The code of the file's libraries of functions. It is known after the last key.</summary>
     public List<byte[]> Libraries { get; private set; } = [];
 
@@ -40,7 +43,8 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
         try
         {
             FileStart start = FileStart.Read(file);
-            if (BackupReader.Recognizes(start.Head)) return ReadBackup(file.CanSeek ? null : Spool(start.Whole), selection);
+            IsBackup = BackupReader.Recognizes(start.Head);
+            if (IsBackup) return ReadBackup(file.CanSeek ? null : Spool(start.Whole), selection);
             if (CountsDowntime) throw new TransferException(DowntimeNeedsBackup, ToolExitCode.Usage);
             bool isAppendOnly = input.Manifest is not null || AppendOnlyFile.Recognizes(start.Head);
             IEnumerable<SourceKey> keys = isAppendOnly ? ReadAppendOnly(file.CanSeek ? null : Spool(start.Whole), selection)

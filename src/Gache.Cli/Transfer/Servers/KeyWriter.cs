@@ -18,6 +18,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     private readonly KeyReader reader = new(session, clock);
     private KeyDraft? draft; // of the large key whose parts are being written
     private long drafts;
+    private List<KeyItem>? skippedItems; // of the large key that exists, if it is compared
     private byte[]? scriptHash; // null until the server has stored the script
     private volatile bool restores = session.IsGache && !overwrites; // RESTORE does not tell whether it has replaced a key
 
@@ -73,21 +74,28 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
         RespCommand[] commands = [.. parts.Select(part => PartCommands.WriteWhole(part, overwrites, scriptHash))];
         session.Run(commands);
         ResendWithScript(parts, commands);
-        List<KeyPart> doubtful = [];
+        List<(SourceKey, bool)> existing = [];
         foreach ((KeyPart part, RespCommand command) in parts.Zip(commands))
         {
-            if (command.HadUnknownOutcome && OutcomeOf(command.Reply) == KeyOutcome.Skipped) doubtful.Add(part);
-            else Count(part.Key, command.Reply);
+            bool isCompared = command.HadUnknownOutcome || report.SkippedDifferent is not null;
+            if (!isCompared || OutcomeOf(command.Reply) != KeyOutcome.Skipped) Count(part.Key, command.Reply);
+            else existing.Add((part.Key with { Items = part.Items }, command.HadUnknownOutcome));
         }
 
-        // The key that a repeated command has met may be the work of its first try.
-        foreach (IGrouping<int, KeyPart> ofDatabase in doubtful.GroupBy(static part => part.Key.Database))
+        CountExisting(existing);
+    }
+
+    /// <summary>Compares keys that were skipped. The key that a repeated command has met may be the work of its first try.</summary>
+    private void CountExisting(List<(SourceKey Key, bool WasRepeated)> keys)
+    {
+        foreach (var ofDatabase in keys.GroupBy(static one => one.Key.Database))
         {
-            IEnumerable<SourceKey?> found = reader.Read(ofDatabase.Key, [.. ofDatabase.Select(static part => part.Key.Name)]);
-            foreach ((KeyPart part, SourceKey? stored) in ofDatabase.Zip(found))
+            IEnumerable<SourceKey?> found = reader.Read(ofDatabase.Key, [.. ofDatabase.Select(static one => one.Key.Name)]);
+            foreach (((SourceKey key, bool wasRepeated), SourceKey? stored) in ofDatabase.Zip(found))
             {
-                bool isOurs = KeyComparison.Compare(KeyDigest.Of(part.Key with { Items = part.Items }), stored) is null;
-                report.Count(isOurs ? KeyOutcome.Copied : KeyOutcome.Skipped);
+                bool isEqual = KeyComparison.Compare(KeyDigest.Of(key), stored) is null;
+                report.Count(isEqual && wasRepeated ? KeyOutcome.Copied : KeyOutcome.Skipped);
+                if (!isEqual) report.SkippedDifferent++;
             }
         }
     }
@@ -115,14 +123,17 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
 
     private void WritePart(KeyPart part)
     {
-        if (part.Index == 0) draft = new KeyDraft(part.Key, $"{runId}-{++drafts}");
+        if (part.Index == 0) (draft, skippedItems) = (new KeyDraft(part.Key, $"{runId}-{++drafts}"), null);
+        skippedItems?.AddRange(part.Items);
+        if (part.IsLast && skippedItems is not null) CountExisting([(part.Key with { Items = skippedItems }, false)]);
         if (draft is null) return; // an earlier part was skipped or refused
         RespCommand command = PartCommands.WritePart(part, draft, overwrites);
         RespValue reply = session.Run(command);
         if (reply.Error is not null) DropDraft();
         else if (!part.IsLast && reply.Number is not (PartCommands.Skipped or PartCommands.DraftLost)) return;
         draft = null;
-        if (reply.Number != PartCommands.DraftLost) Count(part.Key, reply);
+        if (part.Index == 0 && reply.Number == PartCommands.Skipped && report.SkippedDifferent is not null) skippedItems = [.. part.Items];
+        else if (reply.Number != PartCommands.DraftLost) Count(part.Key, reply);
         else if (part.IsLast && command.HadUnknownOutcome && Exists(part.Key)) report.Count(KeyOutcome.Copied); // by the first try
         else report.Name(KeyOutcome.Failed, part.Key, "its draft has expired, or another import writes it: run the command again");
     }

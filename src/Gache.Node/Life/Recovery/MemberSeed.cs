@@ -28,6 +28,7 @@ internal static class MemberSeed
         IFileSystem files, DataFolder folder, FolderIdentity who, Member own, ulong term, KeyValueStore store, LogOptions logOptions)
     {
         var mark = new SnapshotMark(store.AppliedIndex, term, new Configuration([own], [own.Id]));
+        store.ForgetCalendar();
         WriteSnapshot(files, folder, who, mark, store);
         WriteLog(files, folder, who, mark, logOptions);
     }

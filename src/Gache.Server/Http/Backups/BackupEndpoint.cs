@@ -4,6 +4,7 @@ using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Replication.Past;
 using Gache.Replication.Reads;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
@@ -21,6 +22,9 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
     private static readonly TimeSpan LongestWaitForIndex = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>The pause after each piece of the past leaves the disk and a processor to the clients.</summary>
+    private static readonly TimeSpan BetweenPieces = TimeSpan.FromMilliseconds(2);
+
     private readonly HashSet<HttpContext> running = []; // also the lock
     private bool isStopping;
 
@@ -32,6 +36,20 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
             isStopping = true;
             foreach (HttpContext context in running) context.Abort();
         }
+    }
+
+    /// <summary>Answers <c>POST /backup/done</c>. Only the client knows when it has all shards, and has stored them.</summary>
+    public static Task NoteDoneAsync(HttpContext context, LiveSettings live)
+    {
+        if (context.Request.Method != HttpMethods.Post)
+        {
+            context.Response.Headers.Allow = HttpMethods.Post;
+            return ProblemAnswer.SendAsync(context, ProblemTable.MethodNotAllowed, "use POST to say that a backup has ended");
+        }
+
+        live.NoteBackup(TimeProvider.System.GetUtcNow());
+        context.Response.StatusCode = StatusCodes.Status204NoContent;
+        return Task.CompletedTask;
     }
 
     /// <summary>Answers the request.</summary>
@@ -72,9 +90,13 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
 
         context.Response.Headers[Headers.Index] = reached.Seen.Index.ToString(CultureInfo.InvariantCulture);
         context.Response.Headers[Headers.Ownership] = reached.Seen.Ownership?.ToString(CultureInfo.InvariantCulture);
+        context.Response.Headers[Headers.Settings] = reached.Seen.Settings;
         context.Response.Headers.ContentType = Headers.OctetStream;
         if (context.Request.Method == HttpMethods.Head) return;
-        await RunAsync(context, permit, () => SendAsync(context, permit, shard, query)).ConfigureAwait(false);
+        Func<Task> send = query.AsOf is { } moment
+            ? () => SendPastAsync(context, permit, shard.OpenPast(permit, moment, reached.Seen.Index))
+            : () => SendAsync(context, permit, shard, query);
+        await RunAsync(context, permit, send).ConfigureAwait(false);
     }
 
     /// <summary>Sends a backup if there is capacity. Cuts it off when the right to it ends, or when the node stops.</summary>
@@ -104,8 +126,10 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
         lock (running) return !isStopping && running.Count < MostAtOnce && running.Add(context);
     }
 
-    private static BackupPoint PointOf(KeyValueStore store) =>
-        new(store.AppliedIndex, store.FeatureLevel >= FeatureLevels.Third ? store.OwnershipVersion() : null);
+    private static BackupPoint PointOf(KeyValueStore store) => new(
+        store.AppliedIndex,
+        store.FeatureLevel >= FeatureLevels.Third ? store.OwnershipVersion() : null,
+        store.FeatureLevel >= FeatureLevels.Fifth ? store.Settings.Cluster.ForBackup().ToBase64() : null);
 
     /// <summary>Waits until this member has applied an entry.</summary>
     private static async Task<Inspected<BackupPoint>> ReachAsync(Permit permit, IShard shard, ulong index, CancellationToken gone)
@@ -130,5 +154,21 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
         NodeId node = shard.Status.Node;
         using var spool = new BackupSpool(settings.CreateSpoolFile is { } create ? () => create(node) : null, () => shard.Status);
         await new BackupTransfer(context, permit, shard, query.Slots, spool).RunAsync().ConfigureAwait(false);
+    }
+
+    private static async Task SendPastAsync(HttpContext context, Permit permit, PastReader? past)
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // the thread that ran the step must not read files
+        foreach (ReadOnlyMemory<byte> piece in past?.Read() ?? [])
+        {
+            if (context.RequestAborted.IsCancellationRequested || !await permit.HoldsAsync().ConfigureAwait(false))
+            {
+                context.Abort();
+                return;
+            }
+
+            await context.Response.BodyWriter.WriteAsync(piece, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(BetweenPieces, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        }
     }
 }

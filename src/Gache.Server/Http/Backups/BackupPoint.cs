@@ -5,4 +5,5 @@ namespace Gache.Server.Http.Backups;
 /// <param name="Ownership">
 /// The <see cref="Store.KeyValueStore.OwnershipVersion"/> there. Null below feature level 3, where transactions stay within a slot.
 /// </param>
-internal readonly record struct BackupPoint(ulong Index, ulong? Ownership);
+/// <param name="Settings">The settings there, in Base64. Null below feature level 5, whose backups earlier versions must restore.</param>
+internal readonly record struct BackupPoint(ulong Index, ulong? Ownership, string? Settings);

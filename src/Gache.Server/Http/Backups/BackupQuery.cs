@@ -1,5 +1,6 @@
 using Gache.Node.Problems;
 using Gache.Primitives;
+using Gache.Replication.Past;
 using Gache.Server.Http.Parameters;
 using Gache.Store.Slots;
 
@@ -17,6 +18,13 @@ internal readonly record struct BackupQuery(SlotSet Slots, ShardId Shard, ulong?
     /// <summary>For how many seconds the node hands no slot over; null to change nothing.</summary>
     public int? HoldSeconds { get; init; }
 
+    /// <summary>The moment whose snapshot and log are wanted; null for the present slots.</summary>
+    public PastMoment? AsOf { get; init; }
+
+    /// <summary>Returns the parameter for a moment.</summary>
+    public static string Write(PastMoment moment) =>
+        FormattableString.Invariant($"{(moment.IsIndex ? QueryParameters.AsOfIndex : QueryParameters.AsOfDate).Name}={moment.Value}");
+
     /// <summary>Reads a query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
     public static Problem? Parse(ReadOnlySpan<char> raw, out BackupQuery query, out string detail)
@@ -27,6 +35,8 @@ internal readonly record struct BackupQuery(SlotSet Slots, ShardId Shard, ulong?
         {
             if (parameters.Parameter == QueryParameters.MinIndex) query = query with { MinIndex = (ulong)parameters.Number };
             else if (parameters.Parameter == QueryParameters.HoldMoves) query = query with { HoldSeconds = (int)parameters.Number };
+            else if (parameters.Parameter == QueryParameters.AsOfDate) query = query with { AsOf = new((ulong)parameters.Number) };
+            else if (parameters.Parameter == QueryParameters.AsOfIndex) query = query with { AsOf = new((ulong)parameters.Number, true) };
             else if (parameters.Parameter == QueryParameters.ShownBy) query = query with { Node = parameters.Text.ToString() };
             else if (parameters.Parameter == QueryParameters.BackedUpShard)
             {

@@ -27,7 +27,8 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
             string shard = query.Shard.IsNone ? "" : $"&shard={query.Shard}";
             string index = query.MinIndex is { } least ? FormattableString.Invariant($"&min-index={least}") : "";
             string hold = query.HoldSeconds is { } seconds ? FormattableString.Invariant($"&hold-moves={seconds}") : "";
-            var address = new Uri($"http://{node}/backup?slots={query.Slots}{shard}{index}{hold}");
+            string past = query.AsOf is { } moment ? $"&{BackupQuery.Write(moment)}" : "";
+            var address = new Uri($"http://{node}/backup?slots={query.Slots}{shard}{index}{hold}{past}");
             using var request = new HttpRequestMessage(HttpMethod.Parse(context.Request.Method), address);
             using HttpResponseMessage answer = await peers
                 .SendAsync(request, HttpCompletionOption.ResponseHeadersRead, context.RequestAborted).ConfigureAwait(false);
@@ -54,6 +55,7 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
         context.Response.Headers.ContentType = index is null ? ProblemAnswer.ContentType : Headers.OctetStream;
         context.Response.Headers[Headers.Index] = index;
         if (answer.Headers.TryGetValues(Headers.Ownership, out values)) context.Response.Headers[Headers.Ownership] = values.First();
+        if (answer.Headers.TryGetValues(Headers.Settings, out values)) context.Response.Headers[Headers.Settings] = values.First();
         Stream body = await answer.Content.ReadAsStreamAsync(context.RequestAborted).ConfigureAwait(false);
         byte[] piece = new byte[PieceBytes];
         for (int count; (count = await body.ReadAsync(piece, context.RequestAborted).ConfigureAwait(false)) > 0;)

@@ -10,6 +10,7 @@ using Gache.Node.Operate;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Replication.Node;
+using Gache.Replication.Past;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
@@ -144,6 +145,7 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         json.WriteNumber("storeBytes", fill.StoreBytes);
         if (fill.MaxStoreBytes is { } max) json.WriteNumber("maxStoreBytes", max);
         if (fill.FreeDiskBytes is { } free) json.WriteNumber("freeDiskBytes", free);
+        if (fill.EarliestDate != 0) json.WriteString("earliestMoment", PastMoment.NameDate(fill.EarliestDate));
         if (fill.IsLate is { } late) json.WriteBoolean("late", late);
         if (fill.IsImporting) json.WriteBoolean("importing", true);
         if (fill.Version is { } version) json.WriteString("version", version);

@@ -151,6 +151,7 @@ internal static class Operations
         new("hidesMoves", "boolean", "true if it has a cluster port and shows a Redis Cluster, but never answers MOVED; else missing"),
         new("keys", "integer", "the number of keys in its store, if this node knows it"), new("storeBytes", "integer", "the memory of its store, if this node knows it"),
         new("maxStoreBytes", "integer", "the limit of that memory; this field and all below are given only for the node that you ask"), new("freeDiskBytes", "integer", "the free space where its data folder is"),
+        new("earliestMoment", "string", "the earliest time that it can give to --as-of; missing if there is none"),
         new("importing", "boolean", "true while its shard has an unfinished import; else missing"),
         new("late", "boolean", "true if it has not yet applied what was committed a second ago"), new("version", "string", "the version of its program"),
         new("trustedKeys", "array", "the first digits of the cluster's keys that it trusts"),
@@ -358,13 +359,19 @@ internal static class Operations
             QueryParameters.OfBackup,
             [
                 new(200, "the slots that the shard serves, as they were at one moment; an answer without its end was cut off",
-                    new Content(Bytes, "what gache backup joins to one file, and gache restore reads"),
+                    new Content(Bytes, "what gache backup joins to one file; with as-of, what it replays"),
+                    (Headers.Settings, "from feature level 5 on: the settings of the cluster, encoded"),
                     (Headers.Index, "the entry of the log that it has at least"),
                     (Headers.Ownership, "from feature level 3 on: a number that changes whenever the shard gains or loses a slot")),
                 Elsewhere,
             ],
             [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, RevisionNotReached, NoLeader, NoQuorum,
                 ShuttingDown, QueueTimeout, Overloaded, NodeUnknown, NodeSilent], "-L -o part.gache ADDRESS/backup"),
+        new("POST", "/backup/done", AccessGate.ToBackUp, Cluster, "Say that a complete backup has ended")
+        {
+            Words = "gache backup sends this. LASTSAVE and a metric of each node then tell the time.",
+            Answers = [new(204, "the time is noted")],
+        },
         new("POST", "/cluster/move", Rights.Operate, Cluster, "Move slots to a shard, online")
         {
             Body = OperatorForms.ToMove,

@@ -148,6 +148,17 @@ internal static class QueryParameters
         Minimum = 0, Maximum = ulong.MaxValue, Example = "1",
     };
 
+    public static readonly Parameter AsOfDate = new(
+        "as-of", Place.Query, "integer", "sends the snapshot and the log that lead to this date, in milliseconds since 1970")
+    {
+        Minimum = 0, Maximum = long.MaxValue, Example = "1800000000000",
+    };
+
+    public static readonly Parameter AsOfIndex = new("as-of-index", Place.Query, "integer", "the same, up to this entry of the log")
+    {
+        Minimum = 0, Maximum = long.MaxValue, Example = "1",
+    };
+
     public static readonly Parameter HoldMoves = new(
         "hold-moves", Place.Query, "integer", "the node hands no slot to another shard for this many seconds; 0 ends that")
     {
@@ -185,7 +196,8 @@ internal static class QueryParameters
     public static IReadOnlyList<Parameter> OfWatch { get; } = [WatchedKey, WatchedPrefix, From, WatchedValues, WatchedDatabase];
 
     /// <summary>The parameters of <c>/backup</c>.</summary>
-    public static IReadOnlyList<Parameter> OfBackup { get; } = [BackedUpSlots, BackedUpShard, MinIndex, HoldMoves, ShownBy];
+    public static IReadOnlyList<Parameter> OfBackup { get; } =
+        [BackedUpSlots, BackedUpShard, MinIndex, HoldMoves, ShownBy, AsOfDate, AsOfIndex];
 
     /// <summary>The parameters of <c>/cluster/moves</c>.</summary>
     public static IReadOnlyList<Parameter> OfMoves { get; } = [MovesOf, Report, ReportedPrefixes];

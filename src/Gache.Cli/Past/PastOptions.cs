@@ -1,0 +1,68 @@
+using System.CommandLine;
+using Gache.Cli.Backups;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Operate.Api;
+using Gache.Server.Hosting;
+
+namespace Gache.Cli.Past;
+
+/// <summary>The options by which <c>backup</c> and <c>import</c> take the data of an earlier moment.</summary>
+internal sealed class PastOptions(TimeProvider clock)
+{
+    private readonly Option<string?> asOf = new("--as-of")
+    {
+        HelpName = "TIME",
+        Description = "take the data of an earlier moment: 14:02, 2027-01-31T14:02Z, 10m, or a place from a node's log",
+    };
+
+    private readonly Option<string[]> folders = new("--raft-dir")
+    {
+        HelpName = "DIR",
+        Description = "with --as-of: read the folder of a stopped node; repeat it for each shard",
+    };
+
+    /// <summary>Adds the options to a command.</summary>
+    public void AddTo(Command command)
+    {
+        command.Options.Add(asOf);
+        command.Options.Add(folders);
+    }
+
+    /// <summary>Returns true if any of the options was given.</summary>
+    public bool AreGiven(ParseResult parse) => parse.GetValue(asOf) is not null || parse.GetValue(folders) is [_, ..];
+
+    /// <summary>Writes a backup of the moment, and returns its number of keys.</summary>
+    /// <param name="parse">The command line.</param>
+    /// <param name="cluster">The cluster. It gives the shards that have no folder on the command line.</param>
+    /// <param name="tell">Shows a line.</param>
+    /// <param name="showProgress">Gets the progress, very often.</param>
+    /// <param name="write">Takes the next bytes, and the size of the largest store in the cluster.</param>
+    /// <param name="stop">Stops it.</param>
+    /// <exception cref="BackupFailedException">The options are not valid, or the moment cannot be had.</exception>
+    public async Task<long> WriteAsync(
+        ParseResult parse, ClusterTarget cluster, Action<string> tell, Action<string> showProgress,
+        Func<ReadOnlyMemory<byte>, long, ValueTask> write, CancellationToken stop)
+    {
+        var run = new PastRun(ReadMoment(parse), clock, tell, showProgress);
+        IReadOnlyList<IPastShard> stopped = FolderPast.FindAll(parse.GetValue(folders) ?? []);
+        using ClusterClient node = await ClusterClient.OpenAsync(cluster).WaitAsync(stop).ConfigureAwait(false);
+        using var sources = new BackupSources(node.At, cluster.Login);
+        IPastShard[] all = [.. stopped, .. await LivePast.FindAllAsync(sources, stop).ConfigureAwait(false)];
+        if (all is []) throw new BackupFailedException(ServerExitCode.AddressUnavailable, sources.Trouble);
+        IPastShard[] shards = [.. all.Where(shard => shard.Cluster == all[0].Cluster).DistinctBy(static shard => shard.Id)];
+        return await run.WriteAsync(shards, bytes => write(bytes, sources.LargestStoreBytes), stop).ConfigureAwait(false);
+    }
+
+    private TypedMoment ReadMoment(ParseResult parse)
+    {
+        string text = parse.GetValue(asOf) ?? throw new BackupFailedException(ServerExitCode.Usage, "--raft-dir needs --as-of");
+        try
+        {
+            return TypedMoment.Parse(text, clock);
+        }
+        catch (FormatException wrong)
+        {
+            throw new BackupFailedException(ServerExitCode.Usage, $"--as-of {text} is not valid: {wrong.Message}");
+        }
+    }
+}

@@ -1,0 +1,139 @@
+using Gache.Cli.Backups;
+using Gache.Replication.Past;
+using Gache.Server.Hosting;
+using Gache.Store.Backups;
+using Gache.Store.Slots;
+
+namespace Gache.Cli.Past;
+
+/// <summary>Replays the past of one shard after the other, and writes a backup of that moment.</summary>
+/// <param name="typed">The moment.</param>
+/// <param name="clock">The clock and the zone of the user.</param>
+/// <param name="tell">Shows a line.</param>
+/// <param name="showProgress">Gets the progress, very often.</param>
+internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<string> tell, Action<string> showProgress)
+{
+    private const int BarColumns = 20;
+
+    /// <summary>The user probably wants to get before a deletion that is so close to the moment.</summary>
+    private const ulong CloseDeletionMilliseconds = 60_000;
+
+    private readonly Dictionary<IPastShard, PastRefusedException> leftOut = [];
+
+    /// <summary>Writes the backup, and returns its number of keys.</summary>
+    /// <exception cref="BackupFailedException">The moment cannot be had for all slots. The backup then lacks its end.</exception>
+    public async Task<long> WriteAsync(
+        IReadOnlyList<IPastShard> shards, Func<ReadOnlyMemory<byte>, ValueTask> write, CancellationToken stop)
+    {
+        if (shards.Count(shard => typed.PlaceOf(shard.Id) is not null) != typed.Places.Count)
+        {
+            string known = string.Join(", ", shards.Select(NameOf));
+            throw new BackupFailedException(ServerExitCode.Usage, $"--as-of names a shard that is unknown; the known ones are {known}");
+        }
+
+        if (typed.Time is { } time) tell($"as of {TypedMoment.Describe(time, clock)}");
+        ulong date = (ulong?)typed.Time?.ToUnixTimeMilliseconds() ?? ulong.MaxValue;
+
+        // A moment that one shard cannot give is refused before the long replay of another.
+        foreach (IPastShard shard in shards.Count > 1 && typed.Time is not null ? shards : [])
+            (await ReplayAsync(shard, date, isProbe: true, stop).ConfigureAwait(false))?.Dispose();
+
+        ThrowIfNeededIsLeftOut();
+        PastBackup? backup = null;
+        foreach (IPastShard shard in shards.Except(leftOut.Keys).OrderBy(shard => typed.PlaceOf(shard.Id) is null).ToArray())
+        {
+            using PastReplay? replay = await ReplayAsync(shard, date, isProbe: false, stop).ConfigureAwait(false);
+            ThrowIfNeededIsLeftOut();
+            if (replay is null) continue;
+            if (typed.Time is null) date = Math.Min(date, replay.Date);
+            Describe(shard, replay);
+            backup ??= new PastBackup(new BackupWriter(shard.Cluster, DateTimeOffset.FromUnixTimeMilliseconds((long)date)), write);
+            await backup.AddAsync(replay).ConfigureAwait(false);
+        }
+
+        SlotSet missing = backup is null ? SlotSet.All : await backup.FinishAsync().ConfigureAwait(false);
+        if (backup is null || missing.Count > 0) throw Incomplete(missing);
+        if (backup.Overlapping.Count > 0)
+            tell($"warning: slots {backup.Overlapping} moved at that moment, so a transaction on several slots may be there only in part");
+        return backup.Keys;
+    }
+
+    private static string NameOf(IPastShard shard) => shard.Id.ToString()[..PastMoment.ShardDigits];
+
+    /// <summary>Returns the refusal that helps most.</summary>
+    private static PastRefusedException Best(List<PastRefusedException> refusals) =>
+        refusals.OrderByDescending(static one => one.Fault).ThenBy(static one => one.EarliestDate).FirstOrDefault()
+        ?? new PastRefusedException(PastFault.Unavailable, "none of its members is reachable");
+
+    /// <summary>A shard may be left out if it may have had no slots at the moment. The end shows whether that is so.</summary>
+    private void ThrowIfNeededIsLeftOut()
+    {
+        PastRefusedException? latest = leftOut
+            .Where(one => typed.PlaceOf(one.Key.Id) is not null || (one.Key.HasSlots && one.Value.Fault != PastFault.Undated))
+            .Select(static one => one.Value)
+            .MaxBy(static refusal => refusal.EarliestDate);
+        if (latest is not null) throw new BackupFailedException(BackupCommand.NotDone, latest.Message);
+    }
+
+    private BackupFailedException Incomplete(SlotSet missing) => new(
+        BackupCommand.NotDone,
+        leftOut.Count > 0
+            ? leftOut.Values.MaxBy(static one => one.EarliestDate)!.Message
+            : $"slots {missing} cannot be had for that moment. If they were just moving, try a second earlier. Otherwise their shard is "
+                + "gone or was retired: add --raft-dir with the folder of one of its members");
+
+    private void Describe(IPastShard shard, PastReplay replay)
+    {
+        string place = PastMoment.NamePlace(replay.Shard, replay.Store.AppliedIndex);
+        if (typed.Time is null)
+            tell($"as of {place}: {TypedMoment.Describe(DateTimeOffset.FromUnixTimeMilliseconds((long)replay.Date), clock)}");
+        if (shard is FolderPast && !replay.IsProven) // it may be an old copy
+        {
+            ulong last = replay.Store.Calendar.DateOf(replay.Store.StoreTimeMilliseconds);
+            tell($"warning: the folder of shard {NameOf(shard)} has no write after {PastMoment.NameDate(last)}");
+        }
+
+        if (replay.LastDeletion is not { } deletion || deletion.Date + CloseDeletionMilliseconds < replay.Date) return;
+        tell($"warning: {deletion.Name} began just before, at {PastMoment.NameDate(deletion.Date)}. "
+            + $"The place before it is {PastMoment.NamePlace(replay.Shard, deletion.IndexBefore)}");
+    }
+
+    /// <summary>Asks one member after the other. Returns null if none gives the moment.</summary>
+    private async Task<PastReplay?> ReplayAsync(IPastShard shard, ulong date, bool isProbe, CancellationToken stop)
+    {
+        PastMoment moment = typed.PlaceOf(shard.Id) ?? new PastMoment(date);
+        List<PastRefusedException> refusals = [];
+        foreach (string member in shard.Members.TakeWhile(_ => Best(refusals).Fault != PastFault.Ambiguous))
+        {
+            var replay = new PastReplay(shard.Id);
+            try
+            {
+                bool hasAll = await shard.ReadAsync(member, moment, piece => Take(replay, piece) && !isProbe, stop).ConfigureAwait(false);
+                if (isProbe || hasAll || replay.IsProven) return replay;
+                string last = PastMoment.NamePlace(shard.Id, replay.Store.AppliedIndex);
+                refusals.Add(new(PastFault.Unavailable, $"{member} may lack the last writes before it. --as-of {last} gives what it has"));
+            }
+            catch (PastRefusedException refusal)
+            {
+                refusals.Add(refusal);
+            }
+
+            replay.Dispose();
+        }
+
+        PastRefusedException best = Best(refusals);
+        string text = $"shard {NameOf(shard)} cannot give that moment: {best.Message}";
+        if (best.Fault == PastFault.OutOfReach && refusals.Find(static one => one.Fault == PastFault.Unavailable) is { } other)
+            text += $". Another member may reach further back, so try again: {other.Message}";
+        leftOut[shard] = new PastRefusedException(best.Fault, text, best.EarliestDate);
+        return null;
+
+        bool Take(PastReplay replay, ReadOnlyMemory<byte> piece)
+        {
+            replay.Take(piece.Span);
+            string bar = new string('#', replay.Percent * BarColumns / 100).PadRight(BarColumns, '.');
+            showProgress($"replaying shard {NameOf(shard)} [{bar}] {replay.Percent} %");
+            return !replay.HasEnded;
+        }
+    }
+}

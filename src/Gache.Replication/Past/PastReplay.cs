@@ -1,0 +1,124 @@
+using System.Text;
+using Gache.Primitives;
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Scans;
+using Gache.Store.Snapshots;
+
+namespace Gache.Replication.Past;
+
+/// <summary>Builds the state of one shard at a moment from the pieces of a <see cref="PastReader"/>, in a store of its own.</summary>
+public sealed class PastReplay(ShardId shard) : IDisposable
+{
+    private readonly List<byte[]> parts = []; // of a group whose last entry has not come
+    private readonly MassDeletions deletions = new();
+    private ulong lastTerm;
+    private UInt128? restoring; // the checksum of the snapshot whose chunks are coming
+
+    /// <summary>The shard.</summary>
+    public ShardId Shard => shard;
+
+    /// <summary>The state so far.</summary>
+    public KeyValueStore Store { get; } = new();
+
+    /// <summary>The share of the work that is done, 0 to 100.</summary>
+    public int Percent { get; private set; }
+
+    /// <summary>True after the last piece.</summary>
+    public bool HasEnded { get; private set; }
+
+    /// <summary>True if the member's log reaches the moment. Otherwise the state is right only if the member lacks no entry.</summary>
+    public bool IsProven { get; private set; }
+
+    /// <summary>The date of the moment, in milliseconds since 1970. It is known after the last piece.</summary>
+    public ulong Date { get; private set; }
+
+    /// <summary>The last flush or deletion by prefix that was replayed, with its date and the index before it.</summary>
+    public (string Name, ulong Date, ulong IndexBefore)? LastDeletion { get; private set; }
+
+    /// <summary>The store time of the moment.</summary>
+    internal ulong StoreTime { get; private set; }
+
+    /// <summary>The slots that the shard has handed over shortly before the moment.</summary>
+    internal HandedCopies Handed { get; } = new(shard);
+
+    /// <summary>Reads and checks the next piece that a member has sent.</summary>
+    /// <exception cref="IOException">The stream failed or ended, or the piece is damaged.</exception>
+    public static Task<ReadOnlyMemory<byte>> ReadPieceAsync(Stream stream, CancellationToken cancel) => PastPiece.ReadAsync(stream, cancel);
+
+    /// <summary>Takes the next piece.</summary>
+    /// <exception cref="PastRefusedException">The member cannot give the moment.</exception>
+    public void Take(ReadOnlySpan<byte> piece)
+    {
+        var body = new ByteReader(piece[PastPiece.HeadBytes..]);
+        var kind = (PastPieceKind)body.ReadByte();
+        Percent = body.ReadByte();
+        if (kind is PastPieceKind.Entries or PastPieceKind.End) FinishRestore();
+        switch (kind)
+        {
+            case PastPieceKind.Start:
+                if (body.Remaining > 0) BeginRestore(SnapshotHead.ReadFrom(ref body));
+                break;
+            case PastPieceKind.Chunk:
+                Store.RestoreChunk(body.ReadBytes(body.Remaining));
+                break;
+            case PastPieceKind.Entries:
+                while (body is { IsValid: true, Remaining: > 0 }) TakeEntry(body.ReadUInt64(), body.ReadBlob());
+                break;
+            case PastPieceKind.End:
+                (Date, StoreTime, IsProven, HasEnded) = (body.ReadUInt64(), body.ReadUInt64(), body.ReadBoolean(), true);
+                break;
+            case PastPieceKind.Refusal:
+                (PastFault fault, ulong earliest) = ((PastFault)body.ReadByte(), body.ReadUInt64());
+                throw new PastRefusedException(fault, Encoding.UTF8.GetString(body.ReadBytes(body.Remaining)), earliest);
+            default:
+                throw new PastRefusedException(PastFault.Unavailable, "it runs a newer version than this program");
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => Store.Dispose();
+
+    private void BeginRestore(SnapshotHead head)
+    {
+        Store.BeginRestore(head);
+        restoring = head.Checksum;
+    }
+
+    private void FinishRestore()
+    {
+        if (restoring is not { } checksum) return;
+        restoring = null;
+        Store.FinishRestore(checksum);
+        Handed.Follow(Store);
+    }
+
+    /// <summary>Applies a group only with its last entry. An entry of a later term makes the parts before it void.</summary>
+    private void TakeEntry(ulong term, ReadOnlySpan<byte> command)
+    {
+        bool isPart = !command.IsEmpty && EffectsEntry.FollowingOf(command) > 0;
+        if (term != lastTerm || !isPart)
+        {
+            foreach (byte[] part in parts) Apply(term == lastTerm ? part : []);
+            parts.Clear();
+        }
+
+        lastTerm = term;
+        if (isPart) parts.Add(command.ToArray());
+        else Apply(command);
+    }
+
+    private void Apply(ReadOnlySpan<byte> command)
+    {
+        ulong before = Store.AppliedIndex;
+        if (command.IsEmpty)
+        {
+            Store.ApplyNothing(before + 1);
+            return;
+        }
+
+        Store.Apply(before + 1, command);
+        if (deletions.BegunBy(command) is { } name) LastDeletion = (name, Store.Calendar.DateOf(Store.StoreTimeMilliseconds), before);
+        Handed.Follow(Store);
+    }
+}

@@ -1,0 +1,105 @@
+using System.Globalization;
+using Gache.EndToEnd.Harness;
+
+namespace Gache.EndToEnd.Shards;
+
+/// <summary>P16: writers note what was acknowledged when, through faults and moves. Each random moment must agree with the notes.</summary>
+public sealed class AsOfTrialTests
+{
+    private const int LargeItems = 300_000;
+
+    private static readonly int Seconds =
+        int.TryParse(Environment.GetEnvironmentVariable("GACHE_AS_OF_SECONDS"), out int seconds) ? seconds : 600;
+
+    [Fact(Explicit = true)]
+    public async Task Fifty_moments_agree_with_the_notes_of_the_writers()
+    {
+        await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 3, "--redis-mode", "standalone");
+        string[] shards = await cluster.ShardIdsAsync();
+        NotingWriter[] writers = [.. cluster.Nodes.Select(static (node, number) => new NotingWriter(node, $"{{w{number}}}"))];
+        DateTimeOffset began = DateTimeOffset.UtcNow.AddSeconds(2);
+        await using (var clients = new BackgroundClients(writers.Select(static writer => (Func<Task<bool>>)writer.WriteAsync)))
+        {
+            for (int round = 0; DateTimeOffset.UtcNow < began.AddSeconds(Seconds); round++)
+            {
+                await DisturbAsync(cluster, shards, round);
+                int written = writers.Sum(static writer => writer.Count);
+                await clients.UntilAsync("the writers go on", () => writers.Sum(static writer => writer.Count) > written + 500);
+                DateTimeOffset next = began.AddSeconds((round + 1) * Seconds / 20.0);
+                await Wait.UntilAsync("the next round is due", () => DateTimeOffset.UtcNow > next);
+            }
+
+            await clients.StopAsync();
+        }
+
+        Array.ForEach(writers, static writer => writer.Dispose());
+        Assert.NotEmpty(Directory.GetFiles(cluster.Folder.Path, "*.segment", SearchOption.AllDirectories));
+        for (int n = 0; n < 50; n++) await CheckAsync(cluster, writers, began.AddSeconds(Random.Shared.NextDouble() * Seconds));
+        TestContext.Current.SendDiagnosticMessage($"50 moments agree with {writers.Sum(static writer => writer.Count)} transactions");
+    }
+
+    private static async Task DisturbAsync(ShardedCluster cluster, string[] shards, int round)
+    {
+        Node leader = await cluster.LeaderAsync(round % shards.Length);
+        Node lost = round == 10 ? cluster.Nodes[1] : leader;
+        await lost.Process.KillAsync();
+        if (round == 10) Directory.Delete(lost.Folder, recursive: true);
+        await lost.StartReadyAsync();
+        await cluster.MoveAsync(leader, "[[3000,12000]]", shards[round % shards.Length]);
+        await Wait.UntilAsync("the slots have moved", async () => await cluster.MovesLeftAsync() == 0);
+
+        using RespClient redis = await RespClient.OpenAsync(leader.Port);
+        await redis.AskAsync("EVAL", $"redis.call('DEL', KEYS[1]) for i = 1, {LargeItems} do redis.call('SADD', KEYS[1], i) end", "1", "b");
+        string filler = new('f', 500_000); // brings snapshots
+        for (int n = 0; n < 80; n++) await redis.AskAsync("SET", $"filler{n % 8}", filler);
+    }
+
+    private static async Task CheckAsync(ShardedCluster cluster, NotingWriter[] writers, DateTimeOffset moment)
+    {
+        using var folder = new TestFolder();
+        await AsOfTests.RunAsync(folder, 0, "backup", "file", "--as-of", $"{moment:O}", "--at", cluster.Nodes[0].Api);
+        await AsOfTests.RunAsync(folder, 0, "restore", "file", "--raft-dir", folder["restored"]);
+        await using var restored = new Node("restored", folder["restored"]) { HasRaft = false, From = folder.Path };
+        await restored.StartReadyAsync();
+        using RespClient redis = await RespClient.OpenAsync(restored.Port);
+        Assert.Contains(await redis.AskLineAsync("SCARD b"), (string[])[":0", $":{LargeItems}"]);
+        foreach (NotingWriter writer in writers) await writer.CheckAsync(redis, moment);
+    }
+
+    /// <summary>Adds a number to a key of each type, in one transaction.</summary>
+    private sealed class NotingWriter(Node node, string tag) : IDisposable
+    {
+        private readonly RedisCaller caller = new(node, null);
+        private readonly List<(DateTimeOffset Began, DateTimeOffset? Acknowledged)> notes = [];
+
+        public int Count => notes.Count;
+
+        public async Task<bool> WriteAsync()
+        {
+            if (!await caller.TryConnectAsync()) return false;
+            (int n, DateTimeOffset began) = (notes.Count, DateTimeOffset.UtcNow);
+            string[] replies = await caller.AskAsync(
+                "MULTI", $"APPEND {tag}t x", $"HSET {tag}h {n} 1", $"RPUSH {tag}l {n}", $"SADD {tag}s {n}", $"ZADD {tag}z 1 {n}",
+                $"XADD {tag}x * n {n}", "EXEC");
+            bool isAcknowledged = replies[^1][0] == '[';
+            notes.Add((began, isAcknowledged ? DateTimeOffset.UtcNow : null));
+            return isAcknowledged;
+        }
+
+        public async Task CheckAsync(RespClient redis, DateTimeOffset moment)
+        {
+            string list = await redis.AskLineAsync($"LRANGE {tag}l 0 -1");
+            string[] numbers = list.Split(['[', ']', '"', ' '], StringSplitOptions.RemoveEmptyEntries);
+            HashSet<int> there = [.. numbers.Select(static number => int.Parse(number, CultureInfo.InvariantCulture))];
+            string[] sizes = await redis.AskLinesAsync($"STRLEN {tag}t", $"HLEN {tag}h", $"SCARD {tag}s", $"ZCARD {tag}z", $"XLEN {tag}x");
+            Assert.All(sizes, size => Assert.Equal($":{there.Count}", size));
+            foreach ((int n, (DateTimeOffset began, DateTimeOffset? acknowledged)) in notes.Index())
+            {
+                bool isWrong = there.Contains(n) ? began > moment : acknowledged <= moment.AddSeconds(-1);
+                if (isWrong) Assert.Fail($"{moment:O} is wrong about {tag} {n}, which began at {began:O} and ended at {acknowledged:O}");
+            }
+        }
+
+        public void Dispose() => caller.Dispose();
+    }
+}

@@ -1,0 +1,108 @@
+using Gache.Raft.Log;
+using Gache.Replication.Past;
+using Gache.Simulation.Nodes;
+using Gache.Simulation.Shards;
+using Gache.Store;
+using Gache.Store.Backups;
+using Gache.Store.Commands;
+using Gache.Store.Slots;
+
+namespace Gache.Simulation.Invariants;
+
+/// <summary>Asks random members for random moments, and compares the results with the leaders' clocks and the real states (P16).</summary>
+internal sealed class PastMoments(World world, SeededRandom random)
+{
+    private static readonly TimeSpan MostPause = TimeSpan.FromSeconds(4);
+
+    private readonly List<Proposal> proposals = [];
+
+    /// <summary>The number of replays that were checked.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>Begins to ask.</summary>
+    public void Begin() => world.Scheduler.After(random.Between(TimeSpan.Zero, MostPause), () =>
+    {
+        if (proposals.Count > 0) Ask(ChooseDate());
+        if (!world.IsHealed) Begin();
+    });
+
+    /// <summary>Notes the leader's date of an entry that it has just proposed.</summary>
+    public void See(Machine leader, in Entry entry)
+    {
+        if (entry.Kind != EntryKind.Command || entry.Term != leader.Run!.Core!.Term || !leader.Run.Store!.Calendar.IsSet) return;
+        var kind = (CommandKind)entry.Payload.Span[0];
+        if (kind is CommandKind.Time or CommandKind.Level or CommandKind.Calendar) return; // no client has asked for these
+        ulong date = (ulong)leader.Clock.UtcNow.ToUnixTimeMilliseconds();
+        proposals.Add(new Proposal(leader.Shard, entry.Index, entry.Term, kind, date));
+    }
+
+    /// <summary>Returns a date near an entry. Often the cut falls right into a move or a group.</summary>
+    private ulong ChooseDate()
+    {
+        List<Proposal> recent = proposals[^Math.Min(proposals.Count, random.Next(1, 3_000))..];
+        List<Proposal> hard = recent.FindAll(static one => one.Kind is CommandKind.Hand or CommandKind.Bundle or CommandKind.EffectsPart);
+        return hard.Count > 0 && random.Chance(0.6)
+            ? random.Pick(hard).Date + PastMoment.MarginMilliseconds + (ulong)random.Next(0, 10)
+            : random.Pick(recent).Date + (ulong)random.Next(0, 1_500);
+    }
+
+    private void Ask(ulong date)
+    {
+        using var file = new MemoryStream();
+        var backup = new PastBackup(new BackupWriter(default, DateTimeOffset.UnixEpoch), bytes => file.WriteAsync(bytes));
+        bool hasAll = true;
+        foreach (SimulatedShard shard in world.Shards)
+        {
+            using var replay = new PastReplay(shard.Id);
+            bool isReplayed = TryReplay(random.Pick(shard.Machines), date, replay);
+            hasAll &= isReplayed && replay.IsProven;
+            if (isReplayed && world.IsCluster) backup.AddAsync(replay).GetAwaiter().GetResult();
+        }
+
+        if (!world.IsCluster) return;
+        SlotSet missing = backup.FinishAsync().GetAwaiter().GetResult();
+        if (missing.Count == 0) Verify(file);
+        else if (hasAll && world.HaveClocksAgreed) world.Fail(new("the past", $"all shards give {date}, but slots {missing} are missing"));
+    }
+
+    private static void Verify(MemoryStream file)
+    {
+        file.Position = 0;
+        using var store = new KeyValueStore();
+        var loader = new BackupLoader(store, SlotSet.All, restored: null);
+        BackupReader reader = BackupReader.OpenAsync(file, default).GetAwaiter().GetResult();
+        for (BackupFrameKind kind; (kind = reader.ReadAsync(default).AsTask().GetAwaiter().GetResult()) != BackupFrameKind.End;)
+            if (kind != BackupFrameKind.Slots || reader.Slots.Checksum != 0) loader.Take(kind, reader);
+
+        reader.CheckThatAllIsThere();
+    }
+
+    private bool TryReplay(Machine machine, ulong date, PastReplay replay)
+    {
+        if (machine is not { IsUp: true, HasLostPower: false, Run: { IsSilent: false, Replica.IsLoading: false } run }) return false;
+        ulong last = run.Replica.AppliedIndex;
+        try
+        {
+            foreach (ReadOnlyMemory<byte> piece in run.Replica.OpenPast(new PastMoment(date), last).Read()) replay.Take(piece.Span);
+        }
+        catch (PastRefusedException)
+        {
+            return false;
+        }
+
+        Count++;
+        machine.Shard.SeeReplayed(replay.Store, machine.Name);
+        ulong cut = replay.Store.AppliedIndex;
+        ulong first = PastStart.FindAll(run.Member!.Loaded.Log.ListKept(), run.Member.Loaded.Snapshots, last)[0].Index;
+        foreach (Proposal one in proposals.Where(one => one.Shard == machine.Shard && one.Index > first && one.Index <= last))
+        {
+            if (!one.Shard.HasCommitted(one.Index, one.Term) || one.Kind == CommandKind.EffectsPart) continue;
+            if (one.Index <= cut ? one.Date > date : one.Date + 1_000 <= date)
+                world.Fail(new("the past", $"{machine.Name} gives entry {cut} for {date}, but {one.Kind} {one.Index} is of {one.Date}"));
+        }
+
+        return true;
+    }
+
+    private sealed record Proposal(SimulatedShard Shard, ulong Index, ulong Term, CommandKind Kind, ulong Date);
+}
