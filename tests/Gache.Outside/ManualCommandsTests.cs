@@ -32,10 +32,12 @@ public sealed partial class ManualCommandsTests : IDisposable
         await CurlsAreAnsweredAsync(port);
     }
 
-    [Fact]
-    public async Task The_readmes_three_lines_make_three_nodes_that_each_give_those_answers()
+    [Theory]
+    [InlineData("README.md")]
+    [InlineData("docs/running.md")]
+    public async Task The_pages_three_lines_make_three_nodes_that_each_give_those_answers(string page)
     {
-        string[] lines = [.. CodeLines("README.md").Where(line => line.StartsWith("./gache --raft-addr", StringComparison.Ordinal))];
+        string[] lines = [.. CodeLines(page).Where(line => line.StartsWith("./gache --raft-addr 127.", StringComparison.Ordinal)).Take(3)];
         Assert.Equal(3, lines.Length);
         var free = new Dictionary<string, int>();
         for (int i = 0; i < lines.Length; i++) lines[i] = PortNumber().Replace(lines[i], port => $"{PortFor(port.Value)}");

@@ -31,18 +31,21 @@ public sealed partial class SecurityPageTests
         await File.WriteAllTextAsync(folder["api.pem"], CertificateFromElsewhere(), TestContext.Current.CancellationToken);
         var free = new Dictionary<string, int>();
         List<ChildProcess> nodes = [];
+        var starting = new Queue<(ChildProcess Node, int Port)>(); // nodes with the same --raft-join wait for each other
         try
         {
             int count = 0;
             foreach (string written in CodeLines())
             {
                 string line = Port().Replace(written, port => free.TryGetValue(port.Value, out int known) ? $"{known}" : $"{free[port.Value] = Ports.Free()}");
+                bool isNode = line.StartsWith("./gache -", StringComparison.Ordinal);
+                while (!isNode && starting.TryDequeue(out (ChildProcess Node, int Port) next)) await ReadyAsync(next.Node, next.Port);
                 var process = new ChildProcess(written, "bash", ["-c", $"exec {line}"], folder.Path);
                 count++;
-                if (line.StartsWith("./gache -", StringComparison.Ordinal))
+                if (isNode)
                 {
                     nodes.Add(process);
-                    await ReadyAsync(process, int.Parse(ApiPort().Match(line).Groups[1].Value, CultureInfo.InvariantCulture));
+                    starting.Enqueue((process, int.Parse(ApiPort().Match(line).Groups[1].Value, CultureInfo.InvariantCulture)));
                     continue;
                 }
 
@@ -53,6 +56,7 @@ public sealed partial class SecurityPageTests
                 }
             }
 
+            Assert.Empty(starting);
             Assert.True(count > 7, $"only {count} commands were found");
         }
         finally

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Gache.EndToEnd.Harness;
 
-/// <summary>Nodes of one shard, started as the README says.</summary>
+/// <summary>Nodes of one shard, which join a first node as in docs/running.md.</summary>
 internal sealed class Shard : IAsyncDisposable
 {
     /// <summary>Options for a test that expects no election and no timeout, although a busy machine may pause its nodes.</summary>

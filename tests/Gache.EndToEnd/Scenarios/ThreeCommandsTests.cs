@@ -2,14 +2,14 @@ using Gache.EndToEnd.Harness;
 
 namespace Gache.EndToEnd.Scenarios;
 
-/// <summary>Runs the commands that the README tells a user to type.</summary>
+/// <summary>Runs the commands that the manual tells a user to type.</summary>
 public sealed class ThreeCommandsTests
 {
     /// <summary>The first start builds the server.</summary>
     private static readonly TimeSpan FirstStart = TimeSpan.FromMinutes(18);
 
     [Fact]
-    public async Task The_three_commands_of_the_readme_make_a_shard_and_any_node_answers()
+    public async Task The_three_commands_of_the_manual_make_a_shard_and_any_node_answers()
     {
         await using Shard shard = await Shard.StartAsync();
 
