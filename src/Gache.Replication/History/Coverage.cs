@@ -26,7 +26,10 @@ internal readonly record struct EndedEpoch(int Slot, ulong Epoch, ulong Begin, b
 internal sealed class Coverage
 {
     /// <summary>The most ended epochs that are remembered. The earliest is forgotten first.</summary>
-    public const int MaxEnded = Slot.Count;
+    public const int MaxEnded = Slot.Count + ForgottenAtOnce;
+
+    /// <summary>A search of all ended epochs for each further one would hold the step for a tenth of a second in a bundled move.</summary>
+    private const int ForgottenAtOnce = 1_024;
 
     /// <summary>The ended epochs are in pages of so many slots. One entry may end many, and each copies only its page.</summary>
     private const int PageSlots = 128;
@@ -207,8 +210,9 @@ internal sealed class Coverage
         EndedEpoch[][] next = [.. pages];
         if (pages.Sum(static page => page.Length) >= MaxEnded)
         {
-            EndedEpoch earliest = pages.SelectMany(static page => page).MinBy(static one => one.End);
-            next[earliest.Slot / PageSlots] = [.. next[earliest.Slot / PageSlots].Where(one => one != earliest)];
+            IEnumerable<EndedEpoch> inOrder = pages.SelectMany(static page => page).OrderBy(static one => (one.End, one.Epoch));
+            HashSet<EndedEpoch> earliest = [.. inOrder.Take(ForgottenAtOnce)];
+            next = Array.ConvertAll(pages, page => Array.FindAll(page, one => !earliest.Contains(one)));
         }
 
         EndedEpoch[] own = next[epoch.Slot / PageSlots];
