@@ -19,6 +19,7 @@ internal sealed class ContestedSlots
     private SlotMap? seenMap;
     private IReadOnlyList<SlotRange>? seenSlots;
     private int looks;
+    private SlotSet lasting = new(); // contested at each of these looks
     private bool wasCalm; // there was a moment at which no slot had two owners
     private volatile SlotSet? outdated;
 
@@ -54,6 +55,11 @@ internal sealed class ContestedSlots
             }
         }
 
+        // A member that lags behind a long move sees other slots with two owners at each look.
+        var present = new SlotSet();
+        foreach (SlotSet some in others.Values.Concat(handed.Values)) present.Add(some);
+        lasting.Keep(present);
+        if (lasting.Count == 0) (lasting, looks) = (present, 0);
         looks = others.Count + handed.Count == 0 ? 0 : mayLack ? 1 : looks + 1;
         wasCalm |= looks == 0 && slots.Count > 0 && map.Shards.Count > 1 && !mayLack && map.Shards.All(shard => shard == own || map.LeaderOf(shard) is not null); // without a leader a shard names no slots
         var all = new SlotSet();

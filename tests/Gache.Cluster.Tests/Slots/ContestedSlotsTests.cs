@@ -96,6 +96,18 @@ public sealed class ContestedSlotsTests
         Assert.Empty(contested.Alarms);
     }
 
+    [Fact]
+    public void A_member_that_lags_behind_a_long_move_raises_no_alarm()
+    {
+        var contested = new ContestedSlots();
+        for (int applied = 0; applied < 100; applied += 10)
+        {
+            SlotRange[] own = [new(applied, 199, 5)];
+            contested.Look(Own, own, Serves, new SlotMap(View(own, [new(0, applied + 19, 6)])));
+            Assert.Empty(contested.Alarms);
+        }
+    }
+
     private static bool Serves(int slot) => true;
 
     private static GossipView View(SlotRange[] own, SlotRange[] other) => new(1, new ClusterId(9), [Node(1, Own, own), Node(2, Other, other)]);
