@@ -10,7 +10,8 @@ namespace Gache.Simulation.Redis;
 internal sealed record RedisReply(string Wire)
 {
     // The last one comes only below feature level 3.
-    private static readonly string[] Refusals = ["TRYAGAIN", "CLUSTERDOWN", "LOADING", "CROSSSLOT", "ERR invalid expire time: 10 years"];
+    private static readonly string[] Refusals =
+        ["TRYAGAIN", "CLUSTERDOWN", "LOADING", "CROSSSLOT", "ERR the shard's leader failed", "ERR invalid expire time: 10 years"];
 
     /// <summary>The positions of the request and of its replies in the order of all events. A pipeline is one request.</summary>
     public (long Sent, long Answered) Places { get; init; }
