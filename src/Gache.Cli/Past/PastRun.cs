@@ -79,8 +79,8 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         BackupCommand.NotDone,
         leftOut.Count > 0
             ? leftOut.Values.MaxBy(static one => one.EarliestDate)!.Message
-            : $"slots {missing} cannot be had for that moment. If they were just moving, try a second earlier. Otherwise their shard is "
-                + "gone or was retired: add --raft-dir with the folder of one of its members");
+            : $"slots {missing} cannot be had for that moment. If their shard is stopped or retired, add --raft-dir with the folder of "
+                + "one of its members. If they were just moving, try a second earlier");
 
     private void Describe(IPastShard shard, PastReplay replay)
     {
@@ -93,9 +93,13 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
             tell($"warning: the folder of shard {NameOf(shard)} has no write after {PastMoment.NameDate(last)}");
         }
 
-        if (replay.LastDeletion is not { } deletion || deletion.Date + CloseDeletionMilliseconds < replay.Date) return;
-        tell($"warning: {deletion.Name} began just before, at {PastMoment.NameDate(deletion.Date)}. "
-            + $"The place before it is {PastMoment.NamePlace(replay.Shard, deletion.IndexBefore)}");
+        if (typed.PlaceOf(shard.Id) is not null) return;
+        foreach ((string name, ulong date, ulong before) in replay.LastDeletions)
+        {
+            if (date + CloseDeletionMilliseconds < replay.Date) continue;
+            tell($"warning: {name} began just before, at {PastMoment.NameDate(date)}. "
+                + $"The place before it is {PastMoment.NamePlace(shard.Id, before)}");
+        }
     }
 
     /// <summary>Asks one member after the other. Returns null if none gives the moment.</summary>

@@ -14,7 +14,8 @@ namespace Gache.Cli.Transfer;
 /// <summary>The command <c>gache import</c>.</summary>
 internal static class ImportCommand
 {
-    private const string OneSource = "--as-of reads the cluster's own past, and takes no FILE or --from. Put a time with spaces in quotes";
+    private const string OneSource =
+        "--as-of reads the cluster's own past, and takes no FILE or --from. Put a time with spaces in quotes, and commas between places";
 
     /// <summary>Creates the command with its options.</summary>
     public static Command Create(Terminal terminal, TimeProvider clock)

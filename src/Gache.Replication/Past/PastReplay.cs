@@ -10,6 +10,8 @@ namespace Gache.Replication.Past;
 /// <summary>Builds the state of one shard at a moment from the pieces of a <see cref="PastReader"/>, in a store of its own.</summary>
 public sealed class PastReplay(ShardId shard) : IDisposable
 {
+    private const int MaxDeletions = 4;
+
     private readonly List<byte[]> parts = []; // of a group whose last entry has not come
     private readonly MassDeletions deletions = new();
     private ulong lastTerm;
@@ -33,8 +35,8 @@ public sealed class PastReplay(ShardId shard) : IDisposable
     /// <summary>The date of the moment, in milliseconds since 1970. It is known after the last piece.</summary>
     public ulong Date { get; private set; }
 
-    /// <summary>The last flush or deletion by prefix that was replayed, with its date and the index before it.</summary>
-    public (string Name, ulong Date, ulong IndexBefore)? LastDeletion { get; private set; }
+    /// <summary>The last few flushes and deletions by prefix that were replayed, each with its date and the index before it.</summary>
+    public Queue<(string Name, ulong Date, ulong IndexBefore)> LastDeletions { get; } = new();
 
     /// <summary>The store time of the moment.</summary>
     internal ulong StoreTime { get; private set; }
@@ -118,7 +120,12 @@ public sealed class PastReplay(ShardId shard) : IDisposable
         }
 
         Store.Apply(before + 1, command);
-        if (deletions.BegunBy(command) is { } name) LastDeletion = (name, Store.Calendar.DateOf(Store.StoreTimeMilliseconds), before);
+        if (deletions.BegunBy(command) is { } name)
+        {
+            LastDeletions.Enqueue((name, Store.Calendar.DateOf(Store.StoreTimeMilliseconds), before));
+            if (LastDeletions.Count > MaxDeletions) LastDeletions.Dequeue();
+        }
+
         Handed.Follow(Store);
     }
 }

@@ -7,23 +7,26 @@ namespace Gache.Store.Scans;
 /// <summary>Finds the commands in a log that begin a flush or a deletion by prefix.</summary>
 public sealed class MassDeletions
 {
-    /// <summary>Slices with one prefix count as one deletion, unless so much store time lies between them.</summary>
-    private const ulong PauseMilliseconds = 5_000;
+    /// <summary>A slice continues a deletion if it begins behind the last one with its prefix, within so much store time.</summary>
+    private const ulong PauseMilliseconds = 1_000;
 
     private const int MaxPrefixes = 64;
 
-    private readonly Dictionary<ulong, ulong> lastSlices = []; // the store time, by the hash of the prefix
+    private readonly Dictionary<ulong, (int Slot, ulong Time)> lastSlices = []; // by the hash of the prefix
 
     /// <summary>Returns what a command begins, such as "a flush", or null. Call this for the commands in the order of the log.</summary>
     public string? BegunBy(ReadOnlySpan<byte> command)
     {
         if (EffectsEntry.TryOpen(command, out EffectsEntry effects)) return effects.IsFlush ? "a flush" : null;
         if ((CommandKind)command[0] != CommandKind.DeleteRange) return null;
-        ulong prefix = XxHash3.HashToUInt64(DeleteRangeCommand.Parse(command[Command.HeadBytes..])!.Prefix.Span);
+        DeleteRangeCommand slice = DeleteRangeCommand.Parse(command[Command.HeadBytes..])!;
+        ulong prefix = XxHash3.HashToUInt64(slice.Prefix.Span);
         ulong time = Command.TimeOf(command);
-        bool continues = lastSlices.TryGetValue(prefix, out ulong last) && time < last + PauseMilliseconds;
+        bool continues = lastSlices.TryGetValue(prefix, out var last)
+            && time < last.Time + PauseMilliseconds
+            && (slice.From.Slot > last.Slot || !slice.From.After.IsEmpty);
         if (lastSlices.Count >= MaxPrefixes) lastSlices.Clear();
-        lastSlices[prefix] = time;
+        lastSlices[prefix] = (slice.From.Slot, time);
         return continues ? null : "a deletion by prefix";
     }
 }

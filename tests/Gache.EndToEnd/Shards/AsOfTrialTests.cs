@@ -45,7 +45,7 @@ public sealed class AsOfTrialTests
         await lost.Process.KillAsync();
         if (round == 10) Directory.Delete(lost.Folder, recursive: true);
         await lost.StartReadyAsync();
-        await cluster.MoveAsync(leader, "[[3000,12000]]", shards[round % shards.Length]);
+        await cluster.MoveAsync(leader, "[[3000,7000]]", shards[round % shards.Length]);
         await Wait.UntilAsync("the slots have moved", async () => await cluster.MovesLeftAsync() == 0);
 
         using RespClient redis = await RespClient.OpenAsync(leader.Port);

@@ -58,7 +58,7 @@ internal static class ClusterText
                 yield return "      new features are off until you type gache cluster upgrade (no way back)";
         }
 
-        if (FindEarliest(view) is { } earliest) yield return Printable.Line($"earliest moment for --as-of: {earliest}");
+        foreach (string line in DescribePast(view)) yield return Printable.Line(line);
         if (DescribeTolerance(view) is { } tolerance) yield return tolerance;
         ShardJson?[] owners = view.Owners();
         int[] holes = [.. Enumerable.Range(0, owners.Length).Where(slot => owners[slot] is null)];
@@ -83,15 +83,19 @@ internal static class ClusterText
         return Invariant($"{Readiness.ToleranceLabel}{worst.FailuresTolerated}{where}");
     }
 
-    /// <summary>Returns the earliest moment that some member of each shard can give; null if a shard can give none.</summary>
-    private static string? FindEarliest(ClusterView view)
+    /// <summary>Names the earliest moment that some member of each shard can give, unless a shard can give none.</summary>
+    private static IEnumerable<string> DescribePast(ClusterView view)
     {
-        string?[] ofShards =
+        (string Shard, string? Moment)[] shards =
         [
             .. view.Shards.Where(shard => shard is { Slots.Length: > 0 })
-                .Select(shard => shard.Members.Select(member => member.EarliestMoment).Min(StringComparer.Ordinal)),
+                .Select(shard => (shard.Shard, Moment: shard.Members.Select(member => member.EarliestMoment).Min(StringComparer.Ordinal)))
+                .OrderBy(shard => shard.Moment, StringComparer.Ordinal),
         ];
-        return Array.IndexOf(ofShards, null) >= 0 ? null : ofShards.Max(StringComparer.Ordinal);
+        if (shards is [] or [{ Moment: null }, ..]) yield break;
+        yield return $"earliest moment for --as-of: {shards[^1].Moment}";
+        if (shards[0].Moment == shards[^1].Moment) yield break;
+        yield return $"      and from {shards[0].Moment} on, for as long as {ClusterView.Short(shards[0].Shard)} had all slots";
     }
 
     private static string[] Cells(MemberJson member, bool hasZones) =>
