@@ -21,6 +21,9 @@ public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
     /// <inheritdoc cref="Keyspace.Find"/>
     public StoredKey Find(ReadOnlyMemory<byte> key) => Stored.Find(Databases.KeyOf(Database, key));
 
+    /// <inheritdoc cref="Keyspace.MemoryOf"/>
+    public long? MemoryOf(ReadOnlyMemory<byte> key) => Stored.MemoryOf(Databases.KeyOf(Database, key));
+
     /// <inheritdoc cref="Keyspace.Put"/>
     public void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry) =>
         Stored.Put(Databases.KeyOf(Database, key), value, expiry);

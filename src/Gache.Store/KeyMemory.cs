@@ -1,5 +1,7 @@
 using Gache.Store.Blocks;
 using Gache.Store.Items;
+using Gache.Store.Memory;
+using Gache.Store.Slots;
 
 namespace Gache.Store;
 
@@ -8,14 +10,28 @@ public static class KeyMemory
 {
     private const int RecordBytes = Block.IndexBytes + BlockRecord.HeadBytes;
 
-    /// <summary>Returns the memory of a key. A long one is stored twice, and one that expires once more.</summary>
-    /// <param name="keyBytes">The length of the key.</param>
-    /// <param name="contentBytes">The length of its value, or <see cref="CollectionHead.ContentBytes"/>.</param>
+    /// <summary>Returns the memory of a key without its items. A value outside the block, and an expiry, each hold the key again.</summary>
+    /// <param name="keyBytes">The length of the key, with the prefix of its database.</param>
+    /// <param name="valueBytes">The length of its value or its head.</param>
     /// <param name="expires">True if it has an expiry.</param>
-    public static long OfKey(int keyBytes, long contentBytes, bool expires) =>
-        RecordBytes + (keyBytes > BlockForest.MaxKeyBytes ? 2 * keyBytes : keyBytes) + contentBytes
-        + (expires ? RecordBytes + keyBytes + (2 * sizeof(ulong)) : 0);
+    public static long OfKey(int keyBytes, long valueBytes, bool expires) =>
+        RecordBytes + keyBytes + valueBytes
+        + (keyBytes + valueBytes > BlockRecord.InlineBytesMax ? sizeof(ulong) + LargeBytes.SizeOf(keyBytes) : 0)
+        + (expires ? sizeof(ulong) + OfDueKey(keyBytes) : 0);
+
+    /// <summary>Returns the memory of a key's place in the order of expiry. A hash has one more if a field expires.</summary>
+    public static long OfDueKey(int keyBytes) => RecordBytes + sizeof(ulong) + keyBytes;
 
     /// <summary>Returns the memory of an item, given the lengths of its key in the tree and of its value.</summary>
     public static long OfItem(int keyBytes, int valueBytes) => Block.IndexBytes + BlockRecord.ItemHeadBytes + keyBytes + valueBytes;
+
+    /// <summary>Returns the memory of a stored key with its items.</summary>
+    internal static long Of(SlotTable table, int slot, BlockRecord record)
+    {
+        long bytes = OfKey(record.Key.Length, record.Value.Length, record.Expires);
+        if (!record.IsHead) return bytes;
+        var head = CollectionHead.Parse(record.Value);
+        if (head.HasExpiringFields) bytes += OfDueKey(record.Key.Length) + table.DueFields.EstimateBytes(Trees.ItemsOf(slot), head.Id);
+        return bytes + head.ItemBytes;
+    }
 }

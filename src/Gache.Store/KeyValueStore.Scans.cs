@@ -98,9 +98,7 @@ public sealed partial class KeyValueStore
                 BlockRecord record = cursor.Record;
                 CollectionHead? head = record.IsHead ? CollectionHead.Parse(record.Value) : null;
                 var packed = new PackedValue(record.IsHead ? default : record.Value);
-                long contentBytes = head?.ContentBytes ?? record.Value.Length;
-                long bytes = KeyMemory.OfKey(Databases.NameOf(record.Key).Length, contentBytes, record.Expires);
-                slice.Add(record.Key, bytes, head?.Size ?? CollectionSize.Of(packed) ?? default);
+                slice.Add(record.Key, KeyMemory.Of(table, slot, record), head?.Size ?? CollectionSize.Of(packed) ?? default);
                 packedItems += packed.CheckedItems;
                 if (!slice.IsFull && packedItems < SizeSlice.MaxKeys * CountedItemsOfWork) continue;
                 slice.Next = new ScanPosition(slot, record.Key.ToArray());

@@ -85,7 +85,7 @@ public sealed class CompactFormTests : IDisposable
 
         Assert.Equal(1, latest.Store.RecordCountOf(Slot.Of("k"u8)));
         Assert.InRange(latest.Store.RecordBytesOf(Slot.Of("k"u8)), 1, maxBytes);
-        Assert.InRange(latest.Store.RecordBytesOf(Slot.Of("k"u8)) - int.Parse(latest.Ask("MEMORY USAGE k")[1..], null), 0, 8);
+        Assert.InRange(latest.Store.RecordBytesOf(Slot.Of("k"u8)) - int.Parse(latest.Ask("MEMORY USAGE k")[1..], null), -40, 0);
     }
 
     [Theory]

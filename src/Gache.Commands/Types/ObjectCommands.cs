@@ -53,7 +53,7 @@ internal static class ObjectCommands
     private static void Measure(CommandContext context, in RespArgs args)
     {
         RespError? error = args.Is(1, "USAGE"u8) ? null : Unknown(args, "MEMORY", MemorySyntax);
-        for (int i = 3; i < args.Count && error is null; i += 2) // the size is known, so no samples are taken
+        for (int i = 3; i < args.Count && error is null; i += 2) // the count of samples is only checked
         {
             error = !args.Is(i, "SAMPLES"u8) || i + 1 == args.Count ? CommandErrors.Syntax
                 : !Numbers.TryParse(args.Span(i + 1), out long samples) ? CommandErrors.NotANumber
@@ -61,9 +61,9 @@ internal static class ObjectCommands
                 : null;
         }
 
-        StoredKey key = context.Keys.Find(args[2]);
+        long? bytes = context.Keys.MemoryOf(args[2]);
         if (error is not null) context.Reply.Error(error);
-        else if (key.Exists) context.Reply.Number(key.RecordBytes(args.Span(2).Length));
+        else if (bytes is not null) context.Reply.Number(bytes.Value);
         else context.Reply.Null();
     }
 }

@@ -166,6 +166,12 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         TryReach(key, out int slot) && TryFind(slot, key, out BlockRecord record) ? StateOf(slot, new(record, store.Ledger)) : default;
 
     /// <inheritdoc/>
+    public override long? MemoryOf(ReadOnlyMemory<byte> key) =>
+        TryReach(key, out int slot) && TryFind(slot, key, out BlockRecord record) && record.IsHead
+            ? KeyMemory.Of(store.Table, slot, record)
+            : base.MemoryOf(key); // the record of a rehearsed string may have spare zeros
+
+    /// <inheritdoc/>
     public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
     {
         if (!TryReach(key, out int slot)) return null;

@@ -55,6 +55,10 @@ public abstract class Keyspace
     /// <param name="key">A stored key. Its bytes must not change before the request is answered; the same holds for all methods.</param>
     public abstract StoredKey Find(ReadOnlyMemory<byte> key);
 
+    /// <summary>Returns the memory of a key and its items, in bytes; null if the key is missing.</summary>
+    public virtual long? MemoryOf(ReadOnlyMemory<byte> key) =>
+        Find(key) is { Exists: true } found ? KeyMemory.OfKey(key.Length, found.Value.Length, found.ExpiresIn is not null) : null;
+
     /// <summary>Sets a key.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">Its new value, which is copied. It must not be a part of a value that <see cref="Find"/> returned.</param>
@@ -179,9 +183,6 @@ public readonly ref struct StoredKey(KeyVersion version, ReadOnlySpan<byte> valu
     public Expiry Expiry => ExpiresIn is not { } left ? Expiry.Never
         : Dates.Is(Version.Due) && Version.Due != KeyVersion.UnknownDue ? new Expiry(ExpiryKind.AtDate, Dates.Decode(Version.Due))
         : new Expiry(ExpiryKind.After, Math.Max(1, left));
-
-    /// <summary>Returns the bytes of the key's record and its items, given the length of the key.</summary>
-    public long RecordBytes(int keyBytes) => KeyMemory.OfKey(keyBytes, Head?.ContentBytes ?? Value.Length, ExpiresIn is not null);
 }
 
 /// <summary>Distinguishes the states of a key. The default is that of a key that does not exist.</summary>

@@ -45,9 +45,6 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>The memory of the items' records, in bytes.</summary>
     public long ItemBytes => IsCompact ? 0 : Bytes - (Items * sizeof(ulong));
 
-    /// <summary>The memory of the head's value and of the items, in bytes, without the type's own state.</summary>
-    public long ContentBytes => IsCompact ? Bytes : FixedBytes + ItemBytes;
-
     /// <summary>Returns true if a value has the form of a head.</summary>
     internal static bool IsOne(ReadOnlySpan<byte> value)
     {

@@ -64,6 +64,16 @@ internal sealed class DueFields(NativeLedger ledger)
             allExpire && dates < end ? DueAt(tree, end - 1) : 0);
     }
 
+    /// <summary>Returns the memory that the expiry of a hash's fields takes, here and in their records. It reads a few names.</summary>
+    public long EstimateBytes(int tree, ulong id)
+    {
+        const int MaxSamples = 5;
+        long first = RankOf(tree, id, 0), count = RankOf(tree, id + 1, 0) - first;
+        long samples = Math.Min(count, MaxSamples), bytes = 0;
+        for (int i = 0; i < samples; i++) bytes += KeyMemory.OfItem(NameAt(tree, first + (i * count / samples)).Length, sizeof(ulong));
+        return samples == 0 ? 0 : bytes * count / samples;
+    }
+
     /// <summary>Finds the expired fields of a hash. The result is valid until a change.</summary>
     public ExpiredFields FindExpired(int tree, ulong id, PassedTime now)
     {

@@ -12,6 +12,9 @@ internal sealed class StoredSize(SourceKey key)
     private const int HeadBytes = 41;
     private const int StreamHeadBytes = 110;
 
+    /// <summary>The times in the head of a hash with fields that expire.</summary>
+    private const int FieldDuesBytes = 32;
+
     /// <summary>The id of a collection in the key of an item.</summary>
     private const int IdBytes = 2;
 
@@ -21,21 +24,28 @@ internal sealed class StoredSize(SourceKey key)
     /// <summary>The usual length of a stream's id.</summary>
     private const int EntryIdBytes = 9;
 
+    private readonly int keyBytes = key.Name.Length + Databases.PrefixOf(Math.Clamp(key.Database, 0, Databases.Count - 1)).Length;
+    private readonly int headBytes = key.Type == KeyType.Stream ? StreamHeadBytes : HeadBytes;
+    private readonly bool mayBePacked = key.Type is KeyType.List or KeyType.Hash;
     private long count;
     private long packedBytes = PackedValue.HeadBytes;
     private long compactBytes = CompactFormat.HeadBytes;
-    private long itemBytes = key.Type == KeyType.Stream ? StreamHeadBytes : HeadBytes;
+    private long itemBytes;
     private bool mayBeCompact = key.Type is KeyType.Set or KeyType.SortedSet or KeyType.Hash;
-    private bool mayBePacked = key.Type is KeyType.List or KeyType.Hash;
+    private bool hasExpiringFields;
     private byte[][]? firstEntry;
 
     /// <summary>The bytes of the key with all items so far.</summary>
-    public long Bytes => KeyMemory.OfKey(key.Name.Length, ContentBytes, key.ExpiresAt is not null);
+    public long Bytes => KeyMemory.OfKey(keyBytes, OneValueBytes ?? headBytes, key.ExpiresAt is not null)
+        + (OneValueBytes is null ? itemBytes : 0)
+        + (hasExpiringFields ? FieldDuesBytes + KeyMemory.OfDueKey(keyBytes) : 0);
 
-    private long ContentBytes => key.Type == KeyType.String ? itemBytes - HeadBytes
+    /// <summary>The length of the key's value; null if its items are records of their own.</summary>
+    private long? OneValueBytes => key.Type == KeyType.String ? itemBytes
+        : hasExpiringFields ? null
         : mayBePacked && count <= PackedValue.MaxSmallElements && packedBytes <= PackedValue.MaxSmallBytes ? packedBytes
         : mayBeCompact && count <= MaxCompactItems && compactBytes <= CompactFormat.MaxBytes ? compactBytes
-        : itemBytes;
+        : null;
 
     private int MaxCompactItems => CompactFormat.MaxItemsOf(key.Type == KeyType.SortedSet ? ValueKind.SortedSet : ValueKind.Set);
 
@@ -48,8 +58,8 @@ internal sealed class StoredSize(SourceKey key)
         compactBytes += key.Type == KeyType.SortedSet
             ? CompactFormat.BytesOf(values[0]) + 1 + ScoreBytes(values[1])
             : values.Sum(static value => CompactFormat.BytesOf(value));
-        mayBeCompact &= item.ExpiresAt is null && values.All(static value => value.Length <= CompactFormat.MaxPartBytes);
-        mayBePacked &= item.ExpiresAt is null;
+        mayBeCompact &= values.All(static value => value.Length <= CompactFormat.MaxPartBytes);
+        hasExpiringFields |= item.ExpiresAt is not null;
         itemBytes += key.Type switch
         {
             KeyType.String => bytes,
@@ -60,6 +70,7 @@ internal sealed class StoredSize(SourceKey key)
             KeyType.SortedSet => Record(1 + sizeof(double) + values[0].Length)
                 + Record(1 + ItemName.ScatterBytes + Math.Min(values[0].Length, ItemName.MaxBytes) + ScoreBytes(values[1])),
             _ when item.Kind == KeyItemKind.Entry => Record(EntryIdBytes + 1 + EntryBytes(values)),
+            _ when item.Kind == KeyItemKind.Counters => 0, // the head has them
             _ => 2 * Record(bytes), // groups, consumers and pending entries have two records
         };
     }
@@ -71,11 +82,11 @@ internal sealed class StoredSize(SourceKey key)
         ? sizeof(double) - ((int)ulong.TrailingZeroCount(BitConverter.DoubleToUInt64Bits(score)) / 8)
         : sizeof(double);
 
-    /// <summary>Leaves out the id, which comes first, and the fields if they are those of the first entry.</summary>
+    /// <summary>Leaves out the id, which comes first, and the fields if they repeat those of the first entry.</summary>
     private int EntryBytes(byte[][] entry)
     {
+        bool isShared = entry.Length == firstEntry?.Length;
         firstEntry ??= entry;
-        bool isShared = entry.Length == firstEntry.Length;
         for (int i = 1; isShared && i < entry.Length; i += 2) isShared = entry[i].AsSpan().SequenceEqual(firstEntry[i]);
         return entry.Skip(1).Where((_, i) => !isShared || i % 2 == 1).Sum(static text => 1 + text.Length);
     }
