@@ -28,10 +28,16 @@ internal sealed record MemoryShape(string Name, string Title, Func<Random, IEnum
     [
         new("textsets", "100,000 sets of 20 short texts", r => Keys(100_000, "SADD", 20, _ => [Text(r, 10)])),
         new("sets500", "10,000 sets of 500 small numbers", r => Keys(10_000, "SADD", 500, _ => [$"{r.Next(30_000)}"])),
+        new("sets1000", "1,000 sets of 1,000 numbers", r => Keys(1_000, "SADD", 1_000, _ => [$"{r.Next(10_000_000)}"])),
         new("set", "a set of a million short texts", r => OneKey(1_000_000, "SADD", _ => [Text(r, 10)])),
         new("zsets120", "10,000 sorted sets of 120 members of 36 bytes", r => Keys(10_000, "ZADD", 120, i => [$"{i}", Text(r, 36)])),
         new("churn", "50,000 sorted sets of 20, after each member was replaced", Churn),
         new("numbers", "30,000 hashes of 100 counters", r => Keys(30_000, "HSET", 100, i => [$"field{i}", $"{r.Next(1_000)}"])),
+        new("hashes400", "3,000 hashes of 400 values of 16 bytes", r => Keys(3_000, "HSET", 400, i => [$"field{i}", Text(r, 16)])),
+        new("streams", "50,000 streams of 10 entries", r => Enumerable.Range(0, 500_000).Select(i => Entry(r, $"key:{i / 10}"))),
+        new("lists", "100,000 lists of 20 short texts", r => Keys(100_000, "RPUSH", 20, _ => [Text(r, 10)])),
+        new("idlists", "50,000 lists of 100 numbers", r => Keys(50_000, "RPUSH", 100, _ => [$"{r.Next(10_000_000)}"])),
+        new("texts", "a list of three million texts of 10 bytes", r => OneKey(3_000_000, "RPUSH", _ => [Text(r, 10)])),
         new("ids", "a list of three million numbers", r => OneKey(3_000_000, "RPUSH", _ => [$"{r.Next(10_000_000)}"])),
     ];
 
@@ -49,8 +55,8 @@ internal sealed record MemoryShape(string Name, string Title, Func<Random, IEnum
 
     private static string[] Field(Random random, int number) => [$"field{number}", Text(random, 10)];
 
-    private static string[] Entry(Random random) =>
-        ["XADD", "key", "*", "sensor", $"s{random.Next(1_000)}", "value", $"{random.Next(100_000)}", "status", Text(random, 8)];
+    private static string[] Entry(Random random, string key = "key") =>
+        ["XADD", key, "*", "sensor", $"s{random.Next(1_000)}", "value", $"{random.Next(100_000)}", "status", Text(random, 8)];
 
     private static string Text(Random random, int length) => random.GetString("abcdefghijklmnopqrstuvwxyz", length);
 }
