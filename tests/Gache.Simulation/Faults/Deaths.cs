@@ -45,6 +45,11 @@ internal sealed class Deaths(World world, SeededRandom random)
                 machine is { IsSpoilt: false, HasOldFolder: false } && machine.Folder?.Node == member.Id));
     }
 
+    /// <summary>Returns true for a new node whose whole <c>--raft-join</c> died before it was accepted.</summary>
+    private static bool AsksOnlyTheDead(Machine joiner) =>
+        joiner is { Folder: null, Run.JoinList: { Count: > 0 } list }
+        && !joiner.Shard.Machines.Exists(machine => machine != joiner && list.Contains(machine.ApiAddress));
+
     private static void Hold(SimulatedShard shard, TimeSpan time)
     {
         foreach (SimulatedNode leader in shard.Machines.Where(machine => machine.IsLeader).Select(machine => machine.Run!))
@@ -121,6 +126,12 @@ internal sealed class Deaths(World world, SeededRandom random)
         if (shard.Machines.Count < Math.Max(present.Size, 3)) world.AddMachine(shard).Start();
         foreach (Machine machine in shard.Machines)
         {
+            if (AsksOnlyTheDead(machine))
+            {
+                machine.LosePower();
+                machine.Start(); // with the present addresses
+            }
+
             if (machine.Run?.Core?.Configuration is not { Members.Length: > 0 } known || known.Members.Any(IsMember)) continue;
             if (machine.Folder is null || present.Find(machine.Folder.Node) is not null) continue; // it is catching up
             machine.LosePower();

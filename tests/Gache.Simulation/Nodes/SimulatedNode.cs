@@ -61,6 +61,9 @@ internal sealed class SimulatedNode : INodeThreads
     /// <summary>The real node; null in the first moment of the process.</summary>
     public ShardNode? Shard { get; private set; }
 
+    /// <summary>The value of <c>--raft-join</c>; empty in the first moment of the process.</summary>
+    public IReadOnlyList<string> JoinList { get; private set; } = [];
+
     /// <summary>Calls to other nodes; null in the first moment of the process.</summary>
     public SimulatedCalls? Calls { get; private set; }
 
@@ -160,7 +163,7 @@ internal sealed class SimulatedNode : INodeThreads
         Folder = Machine.DataFolder,
         RaftAddress = Machine.RaftAddress,
         ApiAddress = Machine.ApiAddress,
-        JoinAddresses = Machine.ChooseJoinList(),
+        JoinAddresses = JoinList = Machine.ChooseJoinList(),
         Slots = world.IsCluster && Machine == Machine.Shard.Machines[0] && !Machine.Shard.IsFounded ? Machine.Shard.Slots : null,
         IsSpare = Machine.IsSpare,
         Zone = Machine.Zone,
