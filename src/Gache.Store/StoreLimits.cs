@@ -6,7 +6,8 @@ public static class StoreLimits
     /// <summary>The longest key below feature level 5 and over HTTP, and the longest prefix, in bytes. A key has at least one.</summary>
     public const int MaxKeyBytes = 2_048;
 
-    /// <summary>The longest name of a key for Redis clients from feature level 5 on, in bytes. Formats hold a length in two bytes.</summary>
+    /// <summary>The longest name of a key for Redis clients from feature level 5 on, in bytes.</summary>
+    /// <remarks>Formats hold a length in two bytes.</remarks>
     public const int MaxLongNameBytes = 65_000;
 
     /// <summary>The same with the prefix of a database.</summary>

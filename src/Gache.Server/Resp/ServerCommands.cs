@@ -43,7 +43,7 @@ internal static class ServerCommands
                 else reply.Error(RedisCommands.UnknownSubcommand(args));
             },
         },
-        Of("LASTSAVE", "", 1, "returns when the last `gache backup` ended, in seconds since 1970; 0 if there was none", Fast) with
+        Of("LASTSAVE", "", 1, "returns the time of the last `gache backup`, in seconds since 1970; 0 if there was none", Fast) with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
                 reply.Number(session.Server.Live.Values.LastBackupSeconds),

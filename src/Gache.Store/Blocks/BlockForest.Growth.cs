@@ -132,8 +132,8 @@ internal sealed unsafe partial class BlockForest
     }
 
     /// <summary>
-    /// Copies the separator for the parent, into the buffer if it fits. For leaves it is the shortest key that separates them, for inner blocks the first key of the right
-    /// one.
+    /// Copies the separator for the parent, into the buffer if it fits. For leaves it is the shortest key that separates them,
+    /// for inner blocks the first key of the right one.
     /// </summary>
     private Span<byte> TakeSeparator(Block left, Block right, Span<byte> buffer)
     {

@@ -11,7 +11,8 @@ namespace Gache.Store.Blocks;
 /// </remarks>
 internal sealed unsafe partial class BlockForest(NativeLedger ledger)
 {
-    /// <summary>The longest key that a block holds, in bytes: a time, and a key that is not long. The checksum depends on it (P5).</summary>
+    /// <summary>The longest key that a block holds, in bytes: a time, and a key that is not long.</summary>
+    /// <remarks>The checksum depends on it (P5).</remarks>
     public const int MaxKeyBytes = sizeof(ulong) + StoreLimits.MaxKeyBytes;
 
     private readonly nint[] roots = new nint[Trees.Count];

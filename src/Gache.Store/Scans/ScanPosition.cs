@@ -33,7 +33,8 @@ public readonly record struct ScanPosition(int Slot, ReadOnlyMemory<byte> After)
         int slot = reader.ReadUInt16();
         ReadOnlySpan<byte> after = reader.ReadBytes(reader.ReadUInt16());
         position = new ScanPosition(slot, after.ToArray());
-        return reader.IsValid && slot <= Slots.Slot.Count && after.Length <= StoreLimits.MaxLongKeyBytes && (after.IsEmpty || slot < Slots.Slot.Count);
+        return reader.IsValid && slot <= Slots.Slot.Count && after.Length <= StoreLimits.MaxLongKeyBytes
+            && (after.IsEmpty || slot < Slots.Slot.Count);
     }
 }
 

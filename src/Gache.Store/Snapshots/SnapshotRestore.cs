@@ -75,7 +75,8 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
         bool mayExpire = due != 0 && (Trees.IsOfKeys(slot) || (Trees.IsOfItems(slot) && ItemKeys.IsOfItem(key)));
         int known = (Trees.IsOfKeys(slot) ? ChunkFormat.HeadFlag : 0) | (mayExpire ? ChunkFormat.ExpiresFlag : 0);
         if ((flags & ~known) != 0) throw Damaged($"a record has the unknown flags {flags:x4}");
-        if (keyLength is 0 or > StoreLimits.MaxLongKeyBytes || slot >= Trees.Count || (Trees.IsOfKeys(slot) && Slot.Of(key) != slot)) throw Damaged($"a key of {keyLength} bytes is not one of slot {slot}");
+        if (keyLength is 0 or > StoreLimits.MaxLongKeyBytes || slot >= Trees.Count || (Trees.IsOfKeys(slot) && Slot.Of(key) != slot))
+            throw Damaged($"a key of {keyLength} bytes is not one of slot {slot}");
         if (valueLength > StoreLimits.MaxStoredBytes) throw Damaged($"a value has {valueLength} bytes");
         bool isPossible = Trees.IsOfItems(slot)
             ? revision == ItemKeys.Revision // the items of a removed collection may be all that the shard ever had

@@ -32,8 +32,8 @@ internal sealed class LoneReplica : ITransport, IBackground
     /// <param name="level">The feature level at which the shard begins.</param>
     /// <param name="logSizes">The limits of its log. The default takes only small entries.</param>
     public LoneReplica(
-        byte[]? firstCommand = null, NodeId node = default, long maxStoreBytes = 1L << 30, Action<Action>? handOver = null, ShardId shard = default, uint level = FeatureLevels.Latest,
-        LogOptions? logSizes = null)
+        byte[]? firstCommand = null, NodeId node = default, long maxStoreBytes = 1L << 30, Action<Action>? handOver = null,
+        ShardId shard = default, uint level = FeatureLevels.Latest, LogOptions? logSizes = null)
     {
         logSizes ??= LogSizes;
         var random = new Random(1);

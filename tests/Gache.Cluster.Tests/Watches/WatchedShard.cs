@@ -119,7 +119,8 @@ internal sealed class WatchingNode : ICalls
         byte[]? found = own is null ? null : new SlotsCommand(CommandKind.Found, default, false, own).Encode();
 
         lone = hasReplica
-            ? new LoneReplica(found, node, maxStoreBytes, shard.RunSoon, own is null ? default : new ShardId(node.Value), logSizes: shard.Log)
+            ? new LoneReplica(
+                found, node, maxStoreBytes, shard.RunSoon, own is null ? default : new ShardId(node.Value), logSizes: shard.Log)
             : null;
         outside = ReplicaStatus.Outside(node, "it only routes", 1);
         Watches = new NodeWatches(new WatchesOptions

@@ -63,7 +63,8 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons)
         else if (isOfCluster && cluster?.Unreachable() is { Count: > 0 } unreachable) reasons.Add($"slots whose owner has no leader: {unreachable}");
         if (status.Role == ReplicaRole.Leader && cluster is { HasCompared: false }) reasons.Add("comparing its slots with those of other shards");
         bool onlyRoutes = cluster is { RoutesOnly: true };
-        if (onlyRoutes && cluster!.Map.Shards.Count == 0) reasons.Add(cluster.MembersText is { Length: > 0 } words ? $"no node of the cluster was reached yet: {words}" : "no node of the cluster was reached yet");
+        if (onlyRoutes && cluster!.Map.Shards.Count == 0)
+            reasons.Add("no node of the cluster was reached yet" + (cluster.MembersText is { Length: > 0 } words ? $": {words}" : ""));
         else if (onlyRoutes && !cluster!.Map.HasLeader) reasons.Add("no live leader of any shard is known");
         if (!status.MayServe && !onlyRoutes)
         {
