@@ -115,6 +115,13 @@ internal static class OptionTable
         new("close-clients-after", "TIME", "ten election timeouts with --sentinel-port, else never",
             "a node that cannot serve for this long closes its Redis connections, and fails PING; 0 for never, or 500ms to 5m",
             OptionValues.CloseClientsAfter),
+        new("idle-timeout", "TIME", "never",
+            "closes Redis connections that are idle for this long, except subscribers and blocked clients; 0 for never",
+            OptionValues.IdleTimeout),
+        new("subscriber-buffer", "SIZE", "32MiB",
+            "a subscriber for which more waits is disconnected; 0 leaves the limit to the memory. "
+            + "With 64MiB,8MiB,60s it is also disconnected after 60s above 8MiB",
+            OptionValues.SubscriberBuffer),
     ];
 
     private static OptionRow[] SecurityRows() =>

@@ -182,6 +182,26 @@ internal static class OptionValues
         return null;
     }
 
+    public static string? IdleTimeout(OptionsDraft draft, string value)
+    {
+        if (WholeSeconds(value) is not { } seconds) return "use 0 for never, or whole seconds, as in 300 or 5m";
+        draft.Defaults = draft.Defaults with { IdleSeconds = seconds };
+        return null;
+    }
+
+    public static string? SubscriberBuffer(OptionsDraft draft, string value)
+    {
+        string[] parts = value.Contains(',') ? value.Split(',', StringSplitOptions.TrimEntries) : [value, "0", "0"];
+        if (parts.Length != 3 || !ByteSize.TryParse(parts[0], out long hard) || !ByteSize.TryParse(parts[1], out long soft)
+            || WholeSeconds(parts[2]) is not { } seconds)
+            return $"use a size, as in 256MiB, or two sizes and a time, as in 64MiB,8MiB,60s{ByteSize.WhyNot(parts[0])}";
+        draft.Defaults = draft.Defaults with { SubscriberBuffer = new(hard, soft, seconds) };
+        return null;
+    }
+
+    private static long? WholeSeconds(string value) =>
+        Duration.TryParse(value, out TimeSpan time) && time.Ticks % TimeSpan.TicksPerSecond == 0 ? (long)time.TotalSeconds : null;
+
     public static string? ClusterSlot(OptionsDraft draft, string value)
     {
         string ranges = value.Replace('\u2013', '-').Replace(" -", "-", StringComparison.Ordinal).Replace("- ", "-", StringComparison.Ordinal); // 0 – 5000, as documents write it

@@ -72,6 +72,12 @@ public sealed record SettingValues
     /// <summary>When the last complete backup ended, in seconds since 1970; 0 if there was none.</summary>
     public long LastBackupSeconds { get; init; }
 
+    /// <summary>A Redis client that is idle for this long is disconnected; 0 for never.</summary>
+    public long IdleSeconds { get; init; }
+
+    /// <summary>Limits the messages that wait for one subscriber.</summary>
+    public SubscriberBuffer SubscriberBuffer { get; init; } = SubscriberBuffer.Default;
+
     /// <summary>Returns the lowest and the highest value that a client may set.</summary>
     public static (long Least, long Most) RangeOf(SettingId id) => id switch
     {
