@@ -171,12 +171,6 @@ internal sealed class ClientTracking(RedisSession session)
     private async ValueTask WriteAsync(Invalidations taken)
     {
         RespWriter reply = session.Reply;
-        if (taken.IsAll)
-        {
-            WriteHead();
-            reply.Null();
-        }
-
         foreach (IGrouping<ushort, byte[]> group in taken.Keys.GroupBy(static one => one.Group, static one => one.Key))
         {
             foreach (byte[][] message in group.Chunk(group.Key == Invalidations.Alone ? 1 : int.MaxValue))
@@ -185,6 +179,12 @@ internal sealed class ClientTracking(RedisSession session)
                 reply.Array(message.Length);
                 foreach (byte[] key in message) reply.Bulk(Databases.NameOf(key));
             }
+        }
+
+        if (taken.IsAll)
+        {
+            WriteHead();
+            reply.Null();
         }
 
         if (reply.Unflushed >= session.Host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);

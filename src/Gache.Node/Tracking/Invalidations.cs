@@ -22,13 +22,16 @@ internal sealed class Invalidations(ByteBudget budget)
     /// <summary>True if there is nothing to drop.</summary>
     public bool IsEmpty => !IsAll && keys.Count == 0;
 
+    /// <summary>True while the keys take only a small part of the memory that they may.</summary>
+    public bool IsSmall => bytes < MaxBytes / 8;
+
     /// <summary>The keys with their groups.</summary>
     public IEnumerable<(byte[] Key, ushort Group)> Keys => keys.Select(static one => (one.Key, one.Value.Group));
 
     /// <summary>Adds one change of a key. Do not change the array afterwards.</summary>
     public void Add(byte[] key, ushort group = Alone)
     {
-        if (IsAll) return;
+        if (IsAll && keys.Count == 0) return;
         ref (ushort Group, int Count) known = ref CollectionsMarshal.GetValueRefOrAddDefault(keys, key, out bool isKnown);
         known = (group, known.Count + 1);
         if (isKnown) return;
@@ -49,6 +52,9 @@ internal sealed class Invalidations(ByteBudget budget)
         Clear();
         IsAll = true;
     }
+
+    /// <summary>Adds "all", but keeps the keys. If there are any, later keys are kept as well.</summary>
+    public void AddAllAfterKeys() => IsAll = true;
 
     /// <summary>Takes one change of a key back. Returns false if there is none.</summary>
     public bool TryCancel(ReadOnlySpan<byte> key)

@@ -74,6 +74,16 @@ internal sealed class TrackedKeys(ByteBudget budget, Action<Tracker, byte[]> inv
     /// <summary>Notes that changes may have been missed, for the reads that are running.</summary>
     public void NoteGap() => Unreported.NoteGap(gapSequence = ++Sequence);
 
+    /// <summary>Queues an invalidation of the keys that each client has read last. They stay in the table.</summary>
+    public void NameLatestReads()
+    {
+        for (LinkedListNode<TrackedKey>? node = byAge.Last; node is not null; node = node.Previous)
+        {
+            foreach (Tracker reader in node.Value.Readers)
+                if (reader.Pending.IsSmall) invalidate(reader, node.Value.Key);
+        }
+    }
+
     /// <summary>Invalidates the oldest keys until at most so many are left.</summary>
     public void Shrink(long count)
     {

@@ -142,13 +142,18 @@ internal sealed class TrackingHub
     }
 
     /// <summary>Invalidates the whole cache of each client that may have one. Call <see cref="Wake"/> afterwards.</summary>
-    public void InvalidateAll()
+    /// <param name="isFlush">True if clients get only a null, as from Redis. Otherwise their latest reads are named before it.</param>
+    public void InvalidateAll(bool isFlush = false)
     {
         lock (gate)
         {
             keys.NoteGap();
+            if (!isFlush) keys.NameLatestReads();
             foreach (Tracker client in trackers)
-                if (client.Reads.Count + client.Prefixes.Count > 0) InvalidateAll(client);
+            {
+                if (client.Reads.Count > 0) InvalidateAll(client, keepsKeys: !isFlush);
+                else if (client.Prefixes.Count > 0) InvalidateAll(client);
+            }
         }
     }
 
@@ -175,9 +180,10 @@ internal sealed class TrackingHub
         foreach (Tracker client in woken) client.Wake();
     }
 
-    private void InvalidateAll(Tracker client)
+    private void InvalidateAll(Tracker client, bool keepsKeys = false)
     {
-        client.Pending.AddAll();
+        if (keepsKeys) client.Pending.AddAllAfterKeys();
+        else client.Pending.AddAll();
         toWake.Add(client); // also if it has held keys back
         client.OwnChanges.Clear(); // their reports may be among the missed ones
         keys.Remove(client);

@@ -79,7 +79,7 @@ internal static class FlushCommands
         finally
         {
             server.Flushes.Release();
-            server.Tracking.InvalidateAll(); // the leaders may report the keys only after the reply
+            server.Tracking.InvalidateAll(isFlush: true); // the leaders may report the keys only after the reply
             server.Tracking.Wake();
         }
     }

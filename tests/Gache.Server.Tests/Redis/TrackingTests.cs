@@ -159,13 +159,18 @@ public sealed class TrackingTests
     }
 
     [Fact]
-    public async Task A_node_that_hears_no_leader_invalidates_everything()
+    public async Task A_node_that_hears_no_leader_names_the_latest_reads_and_then_invalidates_everything()
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
         using RespClient cache = await TrackAsync(node.Node, "ON");
+        await cache.AskAsync(["EXISTS", .. Enumerable.Range(0, 3_000).Select(static i => $"old{i}")]);
         await cache.AskLineAsync("GET k");
         LeaderCalls.Follow(node.Node, node.Shards[0], answered: 0);
-        Assert.Equal(All, await cache.ReadAsync());
+        Assert.Equal(Push("k"), await cache.ReadAsync());
+
+        int named = 0;
+        while (await cache.ReadAsync() != All) named++;
+        Assert.InRange(named, 1_000, 2_000);
     }
 
     [Fact]
