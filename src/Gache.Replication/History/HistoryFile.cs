@@ -1,26 +1,30 @@
+using System.Collections.Concurrent;
 using Gache.Log.Files;
 
 namespace Gache.Replication.History;
 
-/// <summary>Holds the older part of a history. It is a ring on disk, as long as the history may become, and no start reads it.</summary>
+/// <summary>Holds the older part of a history in a row of files without names. No start reads them.</summary>
 /// <remarks>
-/// Nothing in the file is synced, and nothing depends on it. Chunks that cannot be written stay in memory. A chunk that reads back differently counts
-/// as trimmed. Each byte of the history stands at its offset modulo the file's length, so parts that are still needed never overlap.
+/// Nothing is synced, and nothing depends on the files. Chunks that cannot be written stay in memory. A chunk that reads back differently
+/// counts as trimmed. DESIGN.md says why there are several files.
 /// </remarks>
-/// <param name="create">Creates the file when it is first needed.</param>
-/// <param name="background">Writes the file, one chunk after the other.</param>
-/// <param name="bytes">The length of the ring, in bytes.</param>
-/// <param name="failed">Called once, on the background thread, when the file has failed and will not be used any more.</param>
+/// <param name="create">Creates a file.</param>
+/// <param name="background">Writes the files, one chunk after the other.</param>
+/// <param name="bytes">The most bytes that the history holds.</param>
+/// <param name="failed">Called once, on the background thread, when a file has failed. Nothing is stored after that.</param>
 internal sealed class HistoryFile(Func<IFile> create, IBackground background, long bytes, Action<FileFailedException> failed) : IDisposable
 {
-    private volatile IFile? file;
+    private const int PartCount = 8;
+
+    private readonly ConcurrentDictionary<long, Part> parts = new(); // by number; a chunk lies whole in the part where it starts
+    private readonly long partBytes = Math.Max(1, bytes / PartCount);
     private volatile bool isOver;
     private long length;
 
     /// <summary>True if more may be stored.</summary>
     public bool IsUsable => !isOver;
 
-    /// <summary>The current length of the file in bytes, approximately.</summary>
+    /// <summary>The current length of all files in bytes, approximately.</summary>
     public long Length => Interlocked.Read(ref length);
 
     /// <summary>Writes a chunk that is complete, and frees its memory.</summary>
@@ -29,11 +33,12 @@ internal sealed class HistoryFile(Func<IFile> create, IBackground background, lo
         if (isOver || !chunk.TryLease(out HistoryLease lease)) return;
         try
         {
-            file ??= create();
-            int first = FirstPart(chunk.Start, lease.Bytes.Length);
-            file.Write(chunk.Start % bytes, lease.Bytes[..first]);
-            if (first < lease.Bytes.Length) file.Write(0, lease.Bytes[first..]);
-            Interlocked.Exchange(ref length, Math.Max(length, first < lease.Bytes.Length ? bytes : (chunk.Start % bytes) + first));
+            CloseParts(static part => part.LastChunk.IsGone);
+            (long number, long offset) = Math.DivRem(chunk.Start, partBytes);
+            if (!parts.TryGetValue(number, out Part? part)) parts[number] = part = new Part(create(), chunk, Bytes: 0);
+            part.File.Write(offset, lease.Bytes);
+            parts[number] = part with { LastChunk = chunk, Bytes = part.Bytes + lease.Bytes.Length };
+            Interlocked.Add(ref length, lease.Bytes.Length);
             chunk.Stored(lease.Bytes);
         }
         catch (FileFailedException e)
@@ -47,15 +52,14 @@ internal sealed class HistoryFile(Func<IFile> create, IBackground background, lo
         }
     });
 
-    /// <summary>Reads the bytes at a place of the history. Later ones may have replaced them.</summary>
+    /// <summary>Reads the chunk that starts at a place of the history. If that chunk is gone, the bytes may be another one's.</summary>
     /// <returns>False if it cannot be read.</returns>
     public bool TryRead(long start, Span<byte> into)
     {
-        if (file is not { } source) return false;
-        int first = FirstPart(start, into.Length);
+        (long number, long offset) = Math.DivRem(start, partBytes);
         try
         {
-            return source.Read(start % bytes, into[..first]) == first && (first == into.Length || source.Read(0, into[first..]) == into.Length - first);
+            return parts.TryGetValue(number, out Part? part) && part.File.Read(offset, into) == into.Length;
         }
         catch (Exception e) when (e is FileFailedException or ObjectDisposedException)
         {
@@ -63,20 +67,25 @@ internal sealed class HistoryFile(Func<IFile> create, IBackground background, lo
         }
     }
 
-    /// <summary>Gives the file's space back to the disk. Nothing that is stored may still be part of the history. The next chunk creates the file again.</summary>
-    public void Close() => background.Run(() =>
-    {
-        file?.Dispose();
-        file = null;
-        Interlocked.Exchange(ref length, 0);
-    });
+    /// <summary>Gives the space back to the disk. Nothing that is stored may still be part of the history.</summary>
+    public void Close() => background.Run(() => CloseParts(static _ => true));
 
-    /// <summary>Closes the file for good.</summary>
+    /// <summary>Closes the files for good.</summary>
     public void Dispose()
     {
         isOver = true;
-        file?.Dispose();
+        CloseParts(static _ => true);
     }
 
-    private int FirstPart(long start, int length) => (int)Math.Min(length, bytes - (start % bytes));
+    private void CloseParts(Func<Part, bool> isUnneeded)
+    {
+        foreach ((long number, Part part) in parts)
+        {
+            if (!isUnneeded(part) || !parts.TryRemove(number, out _)) continue;
+            part.File.Dispose();
+            Interlocked.Add(ref length, -part.Bytes);
+        }
+    }
+
+    private sealed record Part(IFile File, HistoryChunk LastChunk, long Bytes);
 }

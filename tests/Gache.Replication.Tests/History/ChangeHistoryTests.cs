@@ -98,6 +98,18 @@ public sealed class ChangeHistoryTests : IDisposable
     }
 
     [Fact]
+    public void No_place_in_a_file_is_used_twice_and_old_files_go()
+    {
+        const int Bytes = 4 << 20;
+        Shard shard = NewShard(Bytes, stores: Stores.AtOnce);
+
+        for (int i = 0; i < 5 * Bytes / 1_000; i++) shard.Set("k", new string('v', 1_000));
+
+        Assert.InRange(shard.CreatedFiles, 4 * 8, 6 * 8);
+        Assert.InRange(shard.FreeAtFirst - shard.Free, Bytes / 2, Bytes * 3 / 2); // the simulated disk also counts holes
+    }
+
+    [Fact]
     public void No_file_is_made_if_the_disk_has_no_space_for_all_of_it()
     {
         Shard shard = NewShard(1 << 20, stores: Stores.AtOnce);
@@ -107,7 +119,7 @@ public sealed class ChangeHistoryTests : IDisposable
         shard.History.Fit(1 << 20);
         for (int i = 0; i < 2_000; i++) shard.Set("k", new string('v', 1_000));
         Assert.InRange(shard.History.Bytes, 1, 1 << 18);
-        shard.History.Fit(0); // no more memory is available for the history
+        shard.History.Fit(1 << 19); // the space that the files already take counts
         for (int i = 0; i < 2_000; i++) shard.Set("k", new string('v', 1_000));
         Assert.InRange(shard.History.Bytes, 1, 1 << 18);
     }
@@ -500,8 +512,11 @@ public sealed class ChangeHistoryTests : IDisposable
 
         public long FreeAtFirst { get; }
 
+        public int CreatedFiles { get; private set; }
+
         private IFile CreateFile()
         {
+            CreatedFiles++;
             IFile made = files.Create("/data/history", 0);
             files.Delete("/data/history");
             return made;
