@@ -66,7 +66,7 @@ internal static class CompareCommand
             if (name == "large") word.Options.Add(items);
             if (name == "network") word.Options.Add(roundTrips);
             if (name is "redis" or "deployed" or "slowdisk" or "memory") word.Options.Add(works);
-            if (name is "redis" or "followers") word.Options.Add(beside);
+            if (name is "redis" or "followers" or "stalls") word.Options.Add(beside);
             word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
 
             word.SetAction(async (parse, _) =>
@@ -105,6 +105,7 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word("memory", "Compares the memory for data of many shapes with Valkey's.", 1, MemoryMode.RunAsync, 60));
         compare.Subcommands.Add(Word("large", "Compares single large commands with Valkey. Only prints.", 3, LargeMode.RunAsync, 1));
         compare.Subcommands.Add(Word("growth", "Measures many keys, many connections and large values.", 3, GrowthMode.RunAsync, 2));
+        compare.Subcommands.Add(Word("stalls", "Measures the slowest writes at a steady rate.", 1, StallsMode.RunAsync, 120));
         compare.Subcommands.Add(Word("past", "Measures the cost of --keep-log, and import --as-of.", 11, PastMode.RunAsync, 3));
         compare.Subcommands.Add(Word("shards", "Compares requests at three shards and at one.", 9, ShardsMode.RunRequestsAsync, 1));
         compare.Subcommands.Add(Word("rebalance", "Compares a rebalance with Valkey's.", 1, ShardsMode.RunRebalanceAsync));

@@ -71,7 +71,7 @@ internal static class SnapshotMode
     }
 
     /// <summary>Returns how many snapshots the nodes report.</summary>
-    private static async Task<double> TakenAsync(Workbench bench, GacheNodes nodes, CancellationToken stop)
+    public static async Task<double> TakenAsync(Workbench bench, GacheNodes nodes, CancellationToken stop)
     {
         double all = 0;
         foreach (string address in nodes.Addresses)
