@@ -184,5 +184,16 @@ public sealed class CommandTests : IDisposable
         Assert.All(options, option => Assert.Contains(option, output, StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task The_help_that_a_clone_prints_without_a_build_is_the_same()
+    {
+        string path = Path.Combine(AppContext.BaseDirectory, "../../../../../src/Gache.Bench/help.txt");
+        string saved = await File.ReadAllTextAsync(path, TestContext.Current.CancellationToken);
+
+        Assert.Equal(WordsOf((await TypeAsync("--help")).Out), WordsOf(saved));
+
+        static string[] WordsOf(string text) => text.Split([' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
+    }
+
     public void Dispose() => folder.Delete(recursive: true);
 }

@@ -59,6 +59,17 @@ public sealed partial class StartScriptTests : IDisposable
     }
 
     [Fact]
+    public async Task The_help_of_the_load_tool_needs_no_build()
+    {
+        script.Write("src/Gache.Bench/help.txt", "the options");
+
+        (int code, string output, _) = await script.RunAsync(Cancel, arguments: ["bench", "--help"]);
+
+        Assert.Equal((0, "the options"), (code, output));
+        Assert.False(Directory.Exists(Path.Combine(script.Folder, ".gache-build")));
+    }
+
+    [Fact]
     public async Task The_load_tool_is_built_at_its_first_use_and_separately_from_the_node()
     {
         script.Write("src/Gache.Bench/Program.cs", "return 0;\n");
