@@ -22,6 +22,9 @@ internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter 
     /// <summary>The output for bytes that must stay as they are. It has no buffer, and throws when nobody reads it.</summary>
     public Stream OutputBytes { get; init; } = Stream.Null;
 
+    /// <summary>Returns the next key that was pressed, or null if there is none. It waits neither for a key nor for Enter.</summary>
+    public Func<char?> PollKey { get; init; } = static () => null;
+
     /// <summary>True if the user wants JSON: one object a line.</summary>
     public bool IsJson => Output is JsonLines;
 
@@ -41,6 +44,7 @@ internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter 
         {
             InputBytes = input,
             OutputBytes = OpenOutput(),
+            PollKey = static () => !Console.IsInputRedirected && Console.KeyAvailable ? Console.ReadKey(intercept: true).KeyChar : null,
         };
     }
 

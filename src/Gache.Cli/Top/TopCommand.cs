@@ -16,6 +16,7 @@ internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterT
     private const string CloseScreen = "\e[?7h\e[?25h\e[?1049l";
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan KeyInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan DefaultWait = TimeSpan.FromSeconds(10);
 
     /// <summary>Creates the command.</summary>
@@ -28,7 +29,7 @@ internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterT
         var command = new Command(
             "top",
             "Shows hot and large keys, slow commands and clients.\n"
-            + "It covers the whole cluster. On a terminal it runs until Ctrl-C. In a pipe, or with --json, it prints one report.");
+            + "It covers the whole cluster. On a terminal it runs until q or Ctrl-C. In a pipe, or with --json, it prints one report.");
         cluster.AddTo(command, limit, wait).SetAction((parse, _) =>
         {
             if (cluster.Read(parse, out ClusterTarget target) is { } why) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, why));
@@ -57,8 +58,8 @@ internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterT
         }
     }
 
-    /// <summary>Draws until Ctrl-C. Only the first request must succeed: during an incident nodes come and go.</summary>
-    private async Task<int> FollowAsync()
+    /// <summary>Draws until q or Ctrl-C. Only the first request must succeed: during an incident nodes come and go.</summary>
+    public async Task<int> FollowAsync()
     {
         (Reply reply, TopText? text) = await AskAsync(CancellationToken.None).ConfigureAwait(false);
         if (text is null) return Refuse(reply);
@@ -72,8 +73,10 @@ internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterT
                 string? fault = text is null ? $"These figures are old. {Printable.Line(FaultOf(reply))}" : null;
                 IEnumerable<string> lines = last.Fit(screen.Width, screen.Height, terminal.HasColour, fault);
                 terminal.Output.Write($"\e[H{string.Join("\e[K\r\n", lines)}\e[J");
-                await Task.Delay(Interval, clock, stop.End).ConfigureAwait(false);
-                (reply, text) = await AskAsync(stop.End).ConfigureAwait(false);
+                if (await QuitsDuringAsync(Task.Delay(Interval, clock, stop.End)).ConfigureAwait(false)) return ToolExitCode.Done;
+                Task<(Reply, TopText?)> asking = AskAsync(stop.End);
+                if (await QuitsDuringAsync(asking).ConfigureAwait(false)) return ToolExitCode.Done;
+                (reply, text) = await asking.ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException) when (stop.End.IsCancellationRequested)
@@ -84,6 +87,21 @@ internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterT
         {
             terminal.Output.Write(CloseScreen);
         }
+    }
+
+    /// <summary>Waits for a task. Returns true as soon as the user presses q.</summary>
+    private async Task<bool> QuitsDuringAsync(Task task)
+    {
+        while (!task.IsCompleted)
+        {
+            while (terminal.PollKey() is { } key)
+                if (key is 'q' or 'Q') return true;
+
+            await task.WaitAsync(KeyInterval, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await task.ConfigureAwait(false);
+        return false;
     }
 
     private async Task<(Reply Reply, TopText? Text)> AskAsync(CancellationToken cancel)

@@ -1,4 +1,6 @@
 using System.Text.Json;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Terminals;
 using Gache.Cli.Top;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
@@ -110,6 +112,24 @@ public sealed class TopTests
         Assert.All(screen, line => Assert.Equal(79, line.Length));
         Assert.InRange(screen.Length, 13, 20);
         Assert.Contains(screen, line => line.Contains("SLOW LOG", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task The_key_q_ends_the_live_view_and_restores_the_screen()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using var text = new StringWriter();
+        var keys = new Queue<char>("xqy");
+        var terminal = new Terminal(TextReader.Null, text, text, IsScreen: true, CanAsk: true, HasColour: false)
+        {
+            PollKey = () => keys.TryDequeue(out char key) ? key : null,
+        };
+        var target = new ClusterTarget([$"{node.EndPoint}"], Login: null);
+
+        Assert.Equal(0, await new TopCommand(terminal, TimeProvider.System, target, limit: 10).FollowAsync());
+
+        Assert.Equal('y', Assert.Single(keys));
+        Assert.EndsWith("\e[?1049l", text.ToString(), StringComparison.Ordinal);
     }
 
     private static string[] Rows(JsonElement top, string table, params string[] fields) =>
