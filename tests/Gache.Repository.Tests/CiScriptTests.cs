@@ -110,7 +110,7 @@ public sealed class CiScriptTests
         (_, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
         foreach (string phase in (string[])["restore", "build", "tests", "planted faults", "outside programs", "in all"])
-            Assert.Matches($@"\n  \d+ min \d\d s {phase}\n", output);
+            Assert.Matches($@"\n  \d+ min \d\d s {phase}( \(processor time .* s\))?\n", output);
         Assert.Matches(@"slowest tests:\n  16 s Long6\n(.+\n){8}  3 s Short3\n\n", output);
         Assert.Matches(@"in a stall: 2\n +2 Stalled\n106 passed, 0 failed\n$", output);
     }
