@@ -7,6 +7,7 @@ public static class ByteSize
 {
     private static readonly (string Suffix, long Factor)[] Units =
     [
+        ("KB", 1L << 10), ("MB", 1L << 20), ("GB", 1L << 30),
         ("KiB", 1L << 10), ("MiB", 1L << 20), ("GiB", 1L << 30), ("Ki", 1L << 10), ("Mi", 1L << 20), ("Gi", 1L << 30), ("K", 1L << 10), ("M", 1L << 20), ("G", 1L << 30), ("B", 1),
     ];
 
@@ -14,7 +15,7 @@ public static class ByteSize
     /// <param name="text">A whole number with or without a unit. Upper and lower case are equal.</param>
     /// <param name="bytes">The size, or 0 if the text is not a size.</param>
     /// <returns>False if the text is not a size or if the size does not fit 64 bits.</returns>
-    /// <remarks>KB and MB are refused, because they are powers of ten for some people and powers of two for others.</remarks>
+    /// <remarks>All units are powers of two. KB, MB and GB are that in Redis, too.</remarks>
     public static bool TryParse(string text, out long bytes)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -40,9 +41,6 @@ public static class ByteSize
     public static string WhyNot(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        text = text.TrimEnd();
-        if (text is [.., 'K' or 'M' or 'G' or 'k' or 'm' or 'g', 'B' or 'b'])
-            return $"; {text[^2..]} is a power of ten to some and of two to others: write {char.ToUpperInvariant(text[^2])}iB";
         return text.Contains('.') || text.Contains(',') ? "; it is a whole number: take the next smaller unit" : "";
     }
 

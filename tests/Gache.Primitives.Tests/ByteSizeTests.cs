@@ -9,6 +9,9 @@ public sealed class ByteSizeTests
     [InlineData("1", 1)]
     [InlineData("1b", 1)]
     [InlineData("2KiB", 2_048)]
+    [InlineData("2kb", 2_048)]
+    [InlineData("3MB", 3 << 20)]
+    [InlineData("2 gb", 2L << 30)]
     [InlineData("2k", 2_048)]
     [InlineData("512Mi", 512L << 20)] // as Kubernetes writes it
     [InlineData("3 MiB", 3 << 20)]
@@ -22,7 +25,7 @@ public sealed class ByteSizeTests
     [Theory]
     [InlineData("")]
     [InlineData("KiB")]
-    [InlineData("1KB")]
+    [InlineData("1KBB")]
     [InlineData("1.5MiB")]
     [InlineData("-1")]
     [InlineData("9223372036854775807K")]
