@@ -16,7 +16,7 @@ public static class MissingCommands
         ("nodes find each other, and a client may ask any of them", "REPLICAOF SLAVEOF FAILOVER"),
         ("gache cannot be the primary of a Redis replica: gache export copies its keys", "PSYNC SYNC REPLCONF"),
         ("it works on Redis's internals, which gache does not have: see MONITOR, SLOWLOG and /metrics", "DEBUG"),
-        ("stop the process instead", "SHUTDOWN"),
+        ("stop the process instead; only gache --temporary and gache redis-server have it", "SHUTDOWN"),
     ];
 
     private static readonly Dictionary<string, string> ByName =

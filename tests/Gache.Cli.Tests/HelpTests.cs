@@ -58,7 +58,8 @@ public sealed class HelpTests
     {
         string page = (await Words.TypeAsync("help", "--man")).Output;
 
-        Assert.All(Below(Root), command => Assert.Contains($".SS \\&{HelpText.NameOf(command)} ", page, StringComparison.Ordinal));
+        Assert.All(Below(Root), command => Assert.Contains(
+            $".SS \\&{HelpText.NameOf(command).Replace("-", @"\-", StringComparison.Ordinal)} ", page, StringComparison.Ordinal));
         Assert.Contains(@"\-\-raft\-dir", page, StringComparison.Ordinal);
     }
 

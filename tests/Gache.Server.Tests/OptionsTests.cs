@@ -130,6 +130,7 @@ public sealed class OptionsTests
             ["port"] = "8007", ["listen"] = "0.0.0.0", ["advertise"] = "node7.test", ["raft-addr"] = "0.0.0.0:7007", ["raft-dir"] = "/data",
             ["raft-join"] = "node8.test:8008", ["insecure-cluster"] = "true", ["max-value"] = "2MiB", ["max-memory"] = "2GiB",
             ["max-command-time"] = "30s",
+            ["unix-socket"] = "/run/gache.sock", ["unix-socket-mode"] = "660",
             ["request-timeout"] = "1500ms", ["allowed-hosts"] = "a.test, B.test", ["allow-origin"] = "http://App.test:80/",
             ["log-level"] = "debug", ["log-format"] = "json", ["cluster-port"] = "9007", ["cluster-slot"] = "0-99,200",
             ["cluster-members"] = "node7.test:9007, node8.test:9008", ["routing"] = "redirect",
@@ -140,7 +141,7 @@ public sealed class OptionsTests
             ["close-clients-after"] = "3s", ["spare"] = "true", ["zone"] = "EU-1a", ["replace-after"] = "45s",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
-        string[] names = [.. good.Keys, "requirepass-file", "shards", "add-to"]; // they do not go with the others
+        string[] names = [.. good.Keys, "requirepass-file", "shards", "add-to", "temporary"]; // they do not go with the others
         Assert.Equal(OptionTable.Rows.Where(row => row.IsShown).Select(row => row.Name).Order(), names.Order());
 
         var environment = new Hashtable();
@@ -262,7 +263,12 @@ public sealed class OptionsTests
     [InlineData("but --cluster-slot is", "--cluster-slots=0-99")]
     [InlineData("--no-such-thing is not an option of gache; see", "--no-such-thing")]
     [InlineData("a list needs commas", "--raft-addr", "127.0.0.1:7001", "--raft-join", "127.0.0.1:8001", "127.0.0.1:8002")]
-    [InlineData("write MiB", "--max-value", "1MB")]
+    [InlineData("whole number", "--max-value", "1.5MB")]
+    [InlineData("a folder of its own", "--temporary", "--raft-dir", "/data")]
+    [InlineData("does not go with --raft-addr", "--temporary", "--raft-addr", "127.0.0.1:7001")]
+    [InlineData("does not go with --cluster-port", "--temporary", "--cluster-port", "9001")]
+    [InlineData("--port 0 does not go with", "-p", "0", "--unix-socket", "/s", "--raft-addr", "127.0.0.1:7001")]
+    [InlineData("octal", "--unix-socket", "/s", "--unix-socket-mode", "680")]
     [InlineData("that is for --port", "--listen", "127.0.0.1:8001")]
     [InlineData("0.0.0.0 and :: mean all", "--listen", "*")]
     [InlineData("with a port needs brackets, as in [::1]:7001", "--raft-addr", "::1:7001")]
@@ -323,7 +329,7 @@ public sealed class OptionsTests
     [InlineData("--otlp-endpoint", "127.0.0.1:4318")]
     [InlineData("--otlp-endpoint", "http://127.0.0.1:4318/v1/traces")]
     [InlineData("--max-value", "15MiB")]
-    [InlineData("--max-value", "1MB")]
+    [InlineData("--max-value", "15MB")]
     [InlineData("--max-memory", "1MiB")]
     [InlineData("--max-memory", "99999999999GiB")]
     [InlineData("--election-timeout", "100ms")]
@@ -358,9 +364,9 @@ public sealed class OptionsTests
 
     [Theory]
     [InlineData("GACHE_PROT", "8000")]
-    [InlineData("GACHE_", "x")]
+    [InlineData("GACHE_PASSWORD_FILE", "x")]
     [InlineData("GACHE_PORT", "tcp://10.0.0.1:8000")]
-    [InlineData("GACHE_SERVICE_HOST", "10.0.0.1")]
+    [InlineData("GACHE_REQUIRE_PASS", "x")]
     [InlineData("GACHE_CLUSTER_SLOT", "1-0")]
     [InlineData("GACHE_PORT", "x")]
     public void An_invalid_variable_is_an_error_that_names_it(string name, string value)
@@ -370,6 +376,14 @@ public sealed class OptionsTests
         Assert.Contains(name, result.Text, StringComparison.Ordinal);
         if (name == "GACHE_PROT") Assert.Contains("but GACHE_PORT is", result.Text, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("GACHE_URL")]
+    [InlineData("GACHE_VERSION")]
+    [InlineData("GACHE_HOST")]
+    [InlineData("GACHE_IMAGE")]
+    public void A_stray_variable_gets_only_a_warning(string name) =>
+        Assert.Contains(name, Assert.Single(Read(new Hashtable { [name] = "tcp://cache:6379" }).Warnings), StringComparison.Ordinal);
 
     [Fact]
     public void Variables_of_others_and_empty_ones_are_left_alone()

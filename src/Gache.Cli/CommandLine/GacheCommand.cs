@@ -5,6 +5,7 @@ using Gache.Cli.Help;
 using Gache.Cli.Keys;
 using Gache.Cli.Operate.Commands;
 using Gache.Cli.Recovery;
+using Gache.Cli.StandIn;
 using Gache.Cli.Terminals;
 using Gache.Cli.Top;
 using Gache.Cli.Transfer;
@@ -69,10 +70,12 @@ internal static class GacheCommand
             BackupCommand.CreateBackup(terminal),
             BackupCommand.CreateRestore(terminal),
             ClusterCommand.Create(terminal, clock),
+            ReadyCommand.Create(terminal),
             TopCommand.Create(terminal, clock),
             KeyCommand.Create(terminal),
             AccessCommand.Create(terminal, clock),
             PlaygroundCommand.Create(terminal),
+            RedisServerProgram.Describe(),
             BenchProgram.Describe(),
             Completion.Create(terminal),
             HelpCommands.CreateVersion(terminal),

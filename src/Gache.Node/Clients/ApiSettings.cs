@@ -175,6 +175,12 @@ internal sealed record ApiSettings
     /// <summary>Creates a file without a name in a member's folder, for a backup that is read slowly; null without a disk.</summary>
     public Func<NodeId, IFile>? CreateSpoolFile { get; init; }
 
+    /// <summary>Ends the process for SHUTDOWN; null if the node does not have that command.</summary>
+    public Action? Shutdown { get; init; }
+
+    /// <summary>True if the data goes with the process.</summary>
+    public bool IsTemporary { get; init; }
+
     /// <summary>The program's version.</summary>
     public string Version { get; init; } = "0";
 

@@ -18,6 +18,10 @@ public static partial class UserFile
     private const int TypeBits = 0xF000;
     private const int RegularFile = 0x8000;
     private const int Folder = 0x4000;
+    private const int Socket = 0xC000;
+    private const int KeepsLink = 0x100;
+    private const uint WantsOwner = 8;
+    private const int OwnerWord = 10;
 
     /// <summary>Returns false for a pipe, a FIFO, a socket, a device and an open descriptor. Returns true for a missing file.</summary>
     public static bool IsPlain(string path)
@@ -27,6 +31,23 @@ public static partial class UserFile
         if (!OperatingSystem.IsLinux()) return !Path.GetFullPath(path).StartsWith("/dev/", StringComparison.Ordinal);
         Span<ushort> status = stackalloc ushort[StatusWords];
         return Status(WorkingFolder, path, 0, WantsType, status) != 0 || (status[ModeWord] & TypeBits) is RegularFile or Folder;
+    }
+
+    /// <summary>Returns true for the file of a Unix socket, but not for a link to one. Only Linux can tell.</summary>
+    public static bool IsSocket(string path)
+    {
+        Span<ushort> status = stackalloc ushort[StatusWords];
+        return OperatingSystem.IsLinux() && Status(WorkingFolder, path, KeepsLink, WantsType, status) == 0
+            && (status[ModeWord] & TypeBits) == Socket;
+    }
+
+    /// <summary>Returns the id of the user who owns a file or link; null if it is missing. Only Linux can tell.</summary>
+    public static uint? OwnerOf(string path)
+    {
+        Span<ushort> status = stackalloc ushort[StatusWords];
+        return OperatingSystem.IsLinux() && Status(WorkingFolder, path, KeepsLink, WantsOwner, status) == 0
+            ? MemoryMarshal.Cast<ushort, uint>(status[OwnerWord..])[0]
+            : null;
     }
 
     /// <summary>Returns true for the names of stdout.</summary>

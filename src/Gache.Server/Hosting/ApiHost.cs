@@ -76,10 +76,11 @@ internal sealed class ApiHost : IAsyncDisposable
     /// <param name="microseconds">The clock that measures requests; null for the machine's.</param>
     /// <param name="mostConnections">The most clients that may be connected.</param>
     /// <param name="security">How the port speaks TLS; null for clear text.</param>
+    /// <param name="unixSocket">A Unix socket to listen on, too.</param>
     /// <exception cref="IOException">The port is in use, or the address does not belong to this machine.</exception>
     public static async Task<ApiHost> StartAsync(
         ApiSettings settings, IReadOnlyList<IPAddress> addresses, int port, ILoggerFactory log, Func<long>? microseconds = null, int mostConnections = ClientConnections.Most,
-        ApiSecurity? security = null)
+        ApiSecurity? security = null, UnixSocketFile? unixSocket = null)
     {
         // A port with the cluster's key always checks who the client is, even if the caller of this method forgot to ask for that.
         if (security is not null && settings.Access is null) settings = settings with { Access = new AccessOptions(() => security.Keys.Current) { IsOpenAtFirst = security.AllowsNodesWithoutKey } };
@@ -101,9 +102,13 @@ internal sealed class ApiHost : IAsyncDisposable
         {
             sockets.UnsafePreferInlineScheduling = true; // no handler blocks (DESIGN.md, "Threads")
             sockets.MaxReadBufferSize = sockets.MaxWriteBufferSize = settings.BufferBytes;
+            if (unixSocket is not null) sockets.CreateBoundListenSocket = unixSocket.Bind;
         });
         builder.Services.AddSingleton(services =>
-            new LoopTransport(services.GetRequiredService<IMemoryPoolFactory<byte>>().Create(), settings.BufferBytes));
+            new LoopTransport(services.GetRequiredService<IMemoryPoolFactory<byte>>().Create(), settings.BufferBytes)
+            {
+                UnixSocket = unixSocket,
+            });
         builder.Services.AddSingleton<IConnectionListenerFactory>(services => new ClientTransport(
             OperatingSystem.IsLinux()
                 ? services.GetRequiredService<LoopTransport>()
@@ -113,7 +118,8 @@ internal sealed class ApiHost : IAsyncDisposable
         {
             ApiListeners.Bound(kestrel);
             kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1; // accepts every byte, because some proxies add headers that are not ASCII; the API reads only ASCII headers
-            ApiListeners.Listen(kestrel, addresses, port, security, clients, counters, one => ServeAsync(redis!.Api, one));
+            ApiListeners.Listen(
+                kestrel, addresses, port, security, clients, counters, one => ServeAsync(redis!.Api, one), unixSocket: unixSocket?.Path);
             if (settings.Sentinel is not { } sentinel) return;
             ApiListeners.Listen(
                 kestrel, addresses, sentinel.Port, security, clients, counters, one => ServeAsync(redis!.Sentinel!, one), isSentinel: true);

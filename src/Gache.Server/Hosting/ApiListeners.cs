@@ -66,12 +66,14 @@ internal static class ApiListeners
     /// <param name="counters">Counts the connections.</param>
     /// <param name="redis">Serves connections that speak the Redis protocol.</param>
     /// <param name="isSentinel">True for the Sentinel port, which refuses HTTP.</param>
+    /// <param name="unixSocket">The path of a Unix socket to listen on, too. With port 0 and no addresses it is the only one.</param>
     public static void Listen(
         KestrelServerOptions kestrel, IReadOnlyList<IPAddress> addresses, int port, ApiSecurity? security, ClientConnections clients,
-        HttpCounters counters, ConnectionDelegate redis, bool isSentinel = false)
+        HttpCounters counters, ConnectionDelegate redis, bool isSentinel = false, string? unixSocket = null)
     {
-        if (addresses.Count == 0) kestrel.ListenLocalhost(port, Set); // this also works if ::1 is missing
+        if (addresses.Count == 0 && port != 0) kestrel.ListenLocalhost(port, Set); // this also works if ::1 is missing
         foreach (IPAddress address in addresses) kestrel.Listen(address, port, Set);
+        if (unixSocket is not null) kestrel.ListenUnixSocket(unixSocket, Set);
 
         Task ServeRedis(ConnectionContext connection) =>
             redis(connection.Features.Get<ConnectionTrust>() is { IsEncrypted: true } ? LoopConnection.Spread(connection) : connection);

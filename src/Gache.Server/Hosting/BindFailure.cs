@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Gache.Server.Hosting.Sockets;
 using Gache.Server.Options;
 using Microsoft.AspNetCore.Connections;
 
@@ -13,12 +14,13 @@ internal static class BindFailure
     /// <summary>Returns the error text for the user, in one line.</summary>
     public static string Words(Exception failure, ServerOptions options)
     {
+        if (failure is UnixSocketException) return failure.Message;
         SocketError? error = Chain(failure).OfType<SocketException>().FirstOrDefault()?.SocketErrorCode;
         bool isSentinel = options.Sentinel is { } sentinel && (error == SocketError.AccessDenied
             ? sentinel.Port < options.Port
             : failure.Message.Contains($":{sentinel.Port}: ", StringComparison.Ordinal)); // only Kestrel's text names the port
         (int port, string name, string flag) =
-            isSentinel ? (options.Sentinel!.Port, "Sentinel", "--sentinel-port") : (options.Port, "API", "-p");
+            isSentinel ? (options.Sentinel!.Port, "Sentinel", "--sentinel-port") : (options.Port, "API", "--port");
         string where = options.Listen.Count == 0
             ? $"localhost:{port}"
             : string.Join(", ", options.Listen.Select(address => new System.Net.IPEndPoint(address, port)));

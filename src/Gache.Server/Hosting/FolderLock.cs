@@ -25,13 +25,13 @@ internal sealed class FolderLock : IDisposable
 
     /// <summary>Takes the lock, and creates the folder if it is missing. A folder without data becomes private.</summary>
     /// <returns>Null if this process has the lock now; else the reason, and what to do.</returns>
-    public static string? Take(string folder, out FolderLock? taken)
+    public static string? Take(string folder, out FolderLock? taken, string option = "--raft-dir")
     {
         taken = null;
         string holder = Path.Combine(folder, HolderName);
         try
         {
-            if (Obstacle(folder) is { } obstacle) return obstacle;
+            if (Obstacle(folder, option) is { } obstacle) return obstacle;
             PrivateFiles.CreateFolder(folder);
             if (PrivateFiles.IsOpenToOthers(folder) && !DataIn(folder).Any()) PrivateFiles.Restrict(folder);
             taken = new FolderLock(new FileStream(Path.Combine(folder, LockName), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
@@ -42,13 +42,13 @@ internal sealed class FolderLock : IDisposable
         catch (UnauthorizedAccessException)
         {
             taken?.Dispose();
-            return $"the data folder {folder} is not writable for this user; choose another with --raft-dir, or change its owner";
+            return $"the data folder {folder} is not writable for this user; choose another with {option}, or change its owner";
         }
         catch (IOException failure)
         {
             taken?.Dispose();
             return IsHeld(folder)
-                ? $"the data folder {folder} is in use by {HolderOf(holder)}; a folder belongs to one node: stop that one, or choose another folder with --raft-dir"
+                ? $"the data folder {folder} is in use by {HolderOf(holder)}; a folder belongs to one node: stop that one, or choose another folder with {option}"
                 : $"the data folder {folder} cannot be used: {failure.Message}";
         }
     }
@@ -67,7 +67,7 @@ internal sealed class FolderLock : IDisposable
     public void Dispose() => file.Dispose();
 
     /// <summary>Returns an error text if a file or a broken link stands in place of the folder or of one above it; null if none does.</summary>
-    private static string? Obstacle(string folder)
+    private static string? Obstacle(string folder, string option)
     {
         string? part = folder;
         while (part is not null && !Directory.Exists(part) && !File.Exists(part)) part = Path.GetDirectoryName(part); // a broken link exists as a file
@@ -75,11 +75,12 @@ internal sealed class FolderLock : IDisposable
         if (File.ResolveLinkTarget(part, returnFinalTarget: true) is { } target && !File.Exists(target.FullName))
             return $"the data folder {folder} does not exist: {part} is a link to {target.FullName}, which does not exist. If that folder is on another disk, mount the disk first";
         return part == folder
-            ? $"the data folder {folder} is a file; choose another with --raft-dir"
-            : $"the data folder {folder} cannot exist, because {part} is a file; choose another with --raft-dir";
+            ? $"the data folder {folder} is a file; choose another with {option}"
+            : $"the data folder {folder} cannot exist, because {part} is a file; choose another with {option}";
     }
 
-    private static bool IsHeld(string folder)
+    /// <summary>Returns true if a process has the lock of a folder.</summary>
+    public static bool IsHeld(string folder)
     {
         try
         {

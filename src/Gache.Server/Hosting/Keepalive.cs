@@ -21,12 +21,12 @@ internal static class Keepalive
     private const int TcpInfo = 11; // from Linux; .NET has no names for these two
     private const int TcpUserTimeout = 18;
 
-    /// <summary>Sets the probes. Does nothing if the connection has no socket.</summary>
+    /// <summary>Sets the probes. Does nothing if the connection has no TCP socket.</summary>
     /// <param name="connection">The connection.</param>
     /// <param name="probes">The connection ends after this many unanswered probes in a row.</param>
     public static void Set(ConnectionContext connection, int probes = FewProbes)
     {
-        if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is not { } socket) return;
+        if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is not { AddressFamily: not AddressFamily.Unix } socket) return;
         try
         {
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
@@ -43,7 +43,7 @@ internal static class Keepalive
     /// <summary>Returns true while the other machine owes the answer to a probe or to repeated data. Only Linux can tell.</summary>
     public static bool IsUnanswered(Socket socket)
     {
-        if (!OperatingSystem.IsLinux()) return false;
+        if (!OperatingSystem.IsLinux() || socket.AddressFamily == AddressFamily.Unix) return false;
         try
         {
             Span<byte> info = stackalloc byte[4]; // struct tcp_info begins with state, ca_state, retransmits and probes

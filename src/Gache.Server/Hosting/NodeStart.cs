@@ -46,6 +46,7 @@ internal static class NodeStart
             JoinClient = joins,
             Loggers = log,
         };
+        if (options.IsTemporary) node = node with { Files = new TemporaryFiles(), Log = node.Log with { ZeroAhead = 1 } };
         return new ShardNode(cluster.Link(node));
     }
 

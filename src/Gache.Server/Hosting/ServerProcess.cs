@@ -46,6 +46,8 @@ internal sealed partial class ServerProcess(
     /// <summary>How long requests may take to finish if the node must end by itself.</summary>
     private static readonly TimeSpan EndDeadline = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan ReadyPoll = TimeSpan.FromMilliseconds(1);
+
     private readonly ILogger events = log.CreateLogger<ServerProcess>();
     private NodeEnd? ended;
 
@@ -53,8 +55,16 @@ internal sealed partial class ServerProcess(
     public static string Version { get; } =
         typeof(ServerProcess).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
 
+    private Action? OnReady { get; init; }
+
+    private Action? Shutdown { get; init; }
+
     /// <summary>Runs with the process's own signals, log and stderr.</summary>
-    public static async Task<int> RunAsync(ServerOptions options)
+    /// <param name="options">The operator's options.</param>
+    /// <param name="onReady">Called once when the node serves keys.</param>
+    /// <param name="hasShutdown">True if SHUTDOWN makes this method return. The node still runs then, so end the process.</param>
+    /// <param name="logFile">Gets the log in place of stderr.</param>
+    public static async Task<int> RunAsync(ServerOptions options, Action? onReady = null, bool hasShutdown = false, Stream? logFile = null)
     {
         var memory = MemoryPlan.Of(MemoryBound.OfProcess(), options);
         MemoryBound.LimitHeap(memory.HeapBytes);
@@ -62,11 +72,19 @@ internal sealed partial class ServerProcess(
         if (options.StopsWithStdin) signals.StopWhenEnds(Console.OpenStandardInput());
         using var errors = new StringWriter();
         int exitCode;
-        using (var log = new ServerLog(options.LogLevel, options.LogFormat, Console.OpenStandardError(), !Console.IsErrorRedirected, TimeProvider.System))
+        Stream lines = logFile ?? Console.OpenStandardError();
+        using (var log = new ServerLog(options.LogLevel, options.LogFormat, lines, !Console.IsErrorRedirected, TimeProvider.System))
         using (var notices = new ServiceNotices(
             Environment.GetEnvironmentVariable(ServiceNotices.Variable), TimeProvider.System, log.Factory.CreateLogger<ServiceNotices>()))
         {
-            exitCode = await new ServerProcess(options, memory, errors, log.Factory, notices).RunAsync(signals.Stop).ConfigureAwait(false);
+            var shutdown = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+            var process = new ServerProcess(options, memory, errors, log.Factory, notices)
+            {
+                OnReady = onReady,
+                Shutdown = hasShutdown ? () => shutdown.TrySetResult(ServerExitCode.Stopped) : null,
+            };
+            exitCode = await Task.WhenAny(process.RunAsync(signals.Stop), shutdown.Task).Unwrap().ConfigureAwait(false);
+            if (shutdown.Task.IsCompleted) LogShutdown(process.events);
         }
 
         await Console.Error.WriteAsync(errors.ToString()).ConfigureAwait(false); // after the log, so that the reason is the last line
@@ -77,6 +95,7 @@ internal sealed partial class ServerProcess(
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(Task<PosixSignal> stop)
     {
+        foreach (string warning in options.Warnings) LogWithoutEffect(events, warning);
         int exitCode = await RunHostAsync(stop).ConfigureAwait(false);
         if (ended is { } end) LogEnded(events, end.Reason, end.Detail); // last, because people look for the reason at the end of a log
         return exitCode;
@@ -105,6 +124,8 @@ internal sealed partial class ServerProcess(
         ApiSettings settings = SettingsOf(options, keys, () => [.. ofMemory, .. files.Alarms]) with
         {
             Memory = new ByteBudget(memory.RequestBytes),
+            Shutdown = Shutdown,
+            IsTemporary = options.IsTemporary,
             BufferBytes = memory.BufferBytes,
             LargeCommandMemory = (memory.Replica.MaxStoreBytes, memory.LargeCommandHeapBytes),
             Passwords = passwords,
@@ -117,7 +138,9 @@ internal sealed partial class ServerProcess(
 
             // Bind the port first: a second node that is started by mistake must not touch a folder.
             host = await ApiHost.StartAsync(
-                settings, options.Listen, options.Port, log, mostConnections: memory.Connections, security: security).ConfigureAwait(false);
+                settings, options.Listen, options.Port, log, mostConnections: Math.Min(memory.Connections, options.MaxClients),
+                security: security, unixSocket: options.UnixSocket is { } path ? new(path, options.UnixSocketMode) : null)
+                .ConfigureAwait(false);
         }
         catch (Exception failure) when (BindFailure.Is(failure))
         {
@@ -177,7 +200,14 @@ internal sealed partial class ServerProcess(
         host.Parts.Alarms.Start();
         notices.TellReady(host.ReadyLine);
 
-        await Task.WhenAny(stop, node.Ended).ConfigureAwait(false);
+        Task end = Task.WhenAny(stop, node.Ended);
+        if (OnReady is not null)
+        {
+            while (!end.IsCompleted && !host.Dispatcher.JudgeReadiness().IsReady) await Task.Delay(ReadyPoll).ConfigureAwait(false);
+            if (!end.IsCompleted) OnReady();
+        }
+
+        await end.ConfigureAwait(false);
         return node.Ended.IsCompleted ? await EndAsync(host, node).ConfigureAwait(false) : await StopAsync(host, calls, cluster, node, stop.Result).ConfigureAwait(false);
     }
 
@@ -288,6 +318,12 @@ internal sealed partial class ServerProcess(
 
     [LoggerMessage(EventId = 502, Level = LogLevel.Information, Message = "{Signal}: stopping; a second signal, sent at least a second later, ends this node at once")]
     private static partial void LogStopping(ILogger log, PosixSignal signal);
+
+    [LoggerMessage(EventId = 531, Level = LogLevel.Warning, Message = "{Warning}")]
+    private static partial void LogWithoutEffect(ILogger log, string warning);
+
+    [LoggerMessage(EventId = 532, Level = LogLevel.Information, Message = "stopped by SHUTDOWN")]
+    private static partial void LogShutdown(ILogger log);
 
     [LoggerMessage(EventId = 503, Level = LogLevel.Information, Message = "stopped")]
     private static partial void LogStopped(ILogger log);

@@ -40,26 +40,35 @@ internal static class CommandLine
         if (parse.Errors.Count > 0) return Refuse($"{Wrong(parse, args)}; see gache --help");
 
         var draft = new OptionsDraft();
-        if (UnknownVariable(environment) is { } unknown) return Refuse(unknown);
-        foreach ((OptionRow row, Option<string?> option) in options)
+        if (Fill(draft, environment, Said) is { } invalid) return Refuse(invalid);
+        return OptionsCheck.Complete(draft, out ServerOptions complete) is { } wrong
+            ? Refuse(wrong)
+            : new CommandLineResult(complete, "", ServerExitCode.Stopped);
+
+        string? Said(OptionRow row) =>
+            !IsSaid(parse, options[row]) ? null : row.Placeholder is null ? "true" : parse.GetValue(options[row]);
+    }
+
+    /// <summary>Stores each option in a draft: as it was typed, or else as its variable has it. Returns the error, or null.</summary>
+    public static string? Fill(OptionsDraft draft, IDictionary environment, Func<OptionRow, string?> typed)
+    {
+        if (CheckVariables(draft, environment) is { } unknown) return unknown;
+        foreach (OptionRow row in OptionTable.Rows)
         {
-            bool isSaid = IsSaid(parse, option);
-            string? value = isSaid ? row.Placeholder is null ? "true" : parse.GetValue(option) : environment[row.Variable] as string;
+            string? said = typed(row), value = said ?? environment[row.Variable] as string;
             if (value is not null && !row.IsVerbatim) value = TypedText.Clean(value);
 
             // An empty variable counts as unset. But a secret that failed to load must not open the node to everybody.
-            if (value is null || (!isSaid && value.Length == 0 && !row.IsSecret)) continue;
+            if (value is null || (said is null && value.Length == 0 && !row.IsSecret)) continue;
             draft.Given.Add(row.Flag);
             if (row.Set(draft, value) is { } words)
             {
                 string shown = row.IsSecret ? "" : $" '{Printable(value)}'";
-                return Refuse($"{(isSaid ? row.Flag : row.Variable)}{shown} is not valid: {words}");
+                return $"{(said is null ? row.Variable : row.Flag)}{shown} is not valid: {words}";
             }
         }
 
-        return OptionsCheck.Complete(draft, out ServerOptions complete) is { } wrong
-            ? Refuse(wrong)
-            : new CommandLineResult(complete, "", ServerExitCode.Stopped);
+        return null;
     }
 
     private static string[] Corrected(string[] args, Command command) => OptionSpelling.Correct(
@@ -94,19 +103,29 @@ internal static class CommandLine
         CustomParser = row.MayRepeat ? said => string.Join(',', said.Tokens.Select(token => token.Value)) : null,
     };
 
-    /// <summary>Returns the error text for an unknown variable, or null. Without this check a misspelt variable would silently have no effect.</summary>
-    private static string? UnknownVariable(IDictionary environment)
+    /// <summary>Returns the error for a variable that looks like a misspelt option, or null. Other unknown ones get a warning.</summary>
+    private static string? CheckVariables(OptionsDraft draft, IDictionary environment)
     {
         foreach (string name in environment.Keys.Cast<string>().Order(StringComparer.Ordinal))
         {
             if (!name.StartsWith(OptionTable.VariablePrefix, StringComparison.Ordinal)) continue;
             if (name is LockToken or Login.Variable or Passwords.Variable or Addresses.Variable) continue;
-            bool isService = environment[name] is string value && value.StartsWith("tcp://", StringComparison.Ordinal);
-            if (OptionTable.Rows.Any(row => row.Variable == name) && !isService) continue;
+            if (OptionTable.Rows.Any(row => row.Variable == name))
+            {
+                if (environment[name] is not string value || !value.StartsWith("tcp://", StringComparison.Ordinal)) continue;
+                return $"{name} comes from a Kubernetes service named gache and is not an option: set enableServiceLinks: false in the pod";
+            }
 
-            return isService || name.StartsWith("GACHE_SERVICE_", StringComparison.Ordinal) || name.StartsWith("GACHE_PORT_", StringComparison.Ordinal)
-                ? $"{name} comes from a Kubernetes service named gache and is not an option: set enableServiceLinks: false in the pod"
-                : $"the environment variable {name} is not an option of gache{Meant(name[OptionTable.VariablePrefix.Length..], row => row.Variable)}; see gache --help";
+            // Other programs use these names. Ignoring them would leave a node open, or put its data into the wrong place.
+            string option = name[OptionTable.VariablePrefix.Length..] switch
+            {
+                "PASSWORD_FILE" => "requirepass-file",
+                "DATA_DIR" => "raft-dir",
+                var other => other,
+            };
+            string unknown = $"the environment variable {Printable(name)} is not an option of gache";
+            if (Meant(option, row => row.Variable) is { Length: > 0 } meant) return $"{unknown}{meant}; see gache --help";
+            draft.Warnings = [.. draft.Warnings, $"{unknown}, and has no effect"];
         }
 
         return null;

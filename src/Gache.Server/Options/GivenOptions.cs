@@ -11,11 +11,26 @@ namespace Gache.Server.Options;
 /// <summary>The options that apply as the user gave them. Set them only on an <see cref="OptionsDraft"/>.</summary>
 internal abstract record GivenOptions
 {
-    /// <summary>The API port.</summary>
+    /// <summary>The API port; 0 if the node has only its Unix socket.</summary>
     public int Port { get; set; } = OptionTable.DefaultPort;
 
     /// <summary>The addresses that the API listens on; none means both loopback addresses.</summary>
     public IReadOnlyList<IPAddress> Listen { get; set; } = [];
+
+    /// <summary>The absolute path of a Unix socket that serves as the API port does; null for none.</summary>
+    public string? UnixSocket { get; set; }
+
+    /// <summary>The rights of that socket's file.</summary>
+    public UnixFileMode UnixSocketMode { get; set; } = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    /// <summary>True if the data goes with the process.</summary>
+    public bool IsTemporary { get; set; }
+
+    /// <summary>The <c>maxclients</c> of a redis.conf. The memory may allow fewer.</summary>
+    public int MaxClients { get; set; } = int.MaxValue;
+
+    /// <summary>The lines for the log about things that were given, but have no effect.</summary>
+    public IReadOnlyList<string> Warnings { get; set; } = [];
 
     /// <summary>API addresses of nodes of the shard to join. This node's own may be among them.
     /// Without any, the node founds a shard, or continues with the one in its folder.</summary>

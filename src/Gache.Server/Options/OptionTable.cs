@@ -34,6 +34,10 @@ internal static class OptionTable
         ("logs and traces", LogRows()),
     ];
 
+    /// <summary>The options that make a node a part of a cluster.</summary>
+    public static IReadOnlyList<string> OfClusters { get; } =
+        ["--raft-addr", "--raft-join", "--spare", "--shards", "--add-to", "--cluster-port", "--cluster-slot", "--cluster-members"];
+
     /// <summary>All rows.</summary>
     public static IReadOnlyList<OptionRow> Rows { get; } = [.. Groups.SelectMany(group => group.Rows)];
 
@@ -45,6 +49,11 @@ internal static class OptionTable
         new("advertise", "HOST[:PORT]", "the host of --raft-addr, else of --listen, else 127.0.0.1",
             "address at which clients and other nodes reach this node; redirects use it", OptionValues.Advertise),
         new("raft-dir", "FOLDER", "./gache-data/PORT", "the data folder; it belongs to one node", OptionValues.RaftDir) { IsVerbatim = true },
+        new("temporary", null, "off", "for tests: keeps the data in a new folder that goes with the process; allows FLUSHALL and SHUTDOWN",
+            OptionValues.Temporary),
+        new("unix-socket", "FILE", "none", "a Unix socket that serves as the API port does; with --port 0 the node opens no port",
+            OptionValues.UnixSocket) { IsVerbatim = true },
+        new("unix-socket-mode", "OCTAL", "600", "rights of that socket; 660 lets the group connect, too", OptionValues.UnixSocketMode),
         // The nodes of a playground must not outlive it. However it ends, its end closes their stdin.
         new("stop-with-stdin", null, "off", "stops, as on SIGTERM, when stdin ends", OptionValues.StopWithStdin) { IsForPrograms = true },
     ];

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Text;
 using Gache.Log;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
@@ -19,7 +20,8 @@ internal static class OptionValues
 
     public static string? Port(OptionsDraft draft, string value)
     {
-        if (!TryPort(value, out int port)) return value.Contains(':') ? $"{PortForm}; addresses are for --listen" : PortForm;
+        if (!TryPort(value, out int port) && value != "0")
+            return value.Contains(':') ? $"{PortForm}; addresses are for --listen" : PortForm;
         draft.Port = port;
         return null;
     }
@@ -47,6 +49,24 @@ internal static class OptionValues
         // :: also accepts IPv4, so a second bind to 0.0.0.0 would conflict with it.
         if (addresses.Contains(IPAddress.IPv6Any)) addresses.RemoveAll(address => address.Equals(IPAddress.Any));
         draft.Listen = addresses;
+        return null;
+    }
+
+    public static string? Temporary(OptionsDraft draft, string value) => Switch(value, isOn => draft.IsTemporary = isOn);
+
+    public static string? UnixSocket(OptionsDraft draft, string value)
+    {
+        if ((value.Length == 0 ? "the file's name is empty" : NotMeant(value)) is { } mistake) return mistake;
+        draft.UnixSocket = Path.GetFullPath(value);
+        int most = OperatingSystem.IsMacOS() ? 103 : 107;
+        return Encoding.UTF8.GetByteCount(draft.UnixSocket) > most ? $"the whole path of a socket has at most {most} bytes" : null;
+    }
+
+    public static string? UnixSocketMode(OptionsDraft draft, string value)
+    {
+        if (value.TrimStart('0').Length is 0 or > 3 || value.AsSpan().ContainsAnyExceptInRange('0', '7'))
+            return "use three octal digits, as in 660";
+        draft.UnixSocketMode = (UnixFileMode)Convert.ToInt32(value, 8);
         return null;
     }
 

@@ -17,6 +17,7 @@ internal static class OptionsCheck
     public static string? Complete(OptionsDraft draft, out ServerOptions options)
     {
         options = null!;
+        if ((CompleteTemporary(draft) ?? CheckUnixSocket(draft)) is { } conflict) return conflict;
         if (draft.ApiCertificateFile is not null && draft.ClusterKeyFile is null)
             return "--api-certificate needs --cluster-key: without it, this node speaks clear text";
         if (draft.Passwords is not null && draft.PasswordFile is not null)
@@ -81,6 +82,32 @@ internal static class OptionsCheck
             ClusterKeyFile = draft.ClusterKeyFile is { } key ? Path.GetFullPath(key) : null,
             ApiCertificateFile = draft.ApiCertificateFile is { } certificate ? Path.GetFullPath(certificate) : null,
         };
+        return null;
+    }
+
+    private static string? CompleteTemporary(OptionsDraft draft)
+    {
+        if (!draft.IsTemporary) return null;
+        if (draft.RaftDir is not null)
+            return "--temporary makes a folder of its own, and deletes it: leave out either it or --raft-dir (GACHE_RAFT_DIR)";
+        if (OptionTable.OfClusters.FirstOrDefault(draft.Given.Contains) is { } option)
+            return $"--temporary does not go with {option}: a member of a cluster must keep its data. To try one, use gache playground";
+
+        if (!draft.Given.Contains("--redis-flush")) draft.AllowsRedisFlush = true;
+        if (!draft.Given.Contains("--keep-log")) draft.KeepLog = TimeSpan.Zero;
+        if (AdvertisedHost(draft) is null) draft.AdvertiseHost = "127.0.0.1"; // no other node will ask for it
+        return null;
+    }
+
+    private static string? CheckUnixSocket(OptionsDraft draft)
+    {
+        if (draft.UnixSocket is null && draft.Given.Contains("--unix-socket-mode")) return "--unix-socket-mode needs --unix-socket";
+        if (draft.Port != 0) return null;
+        if (draft.UnixSocket is null) return "--port '0' is not valid: a port is a number from 1 to 65535, or 0 beside --unix-socket";
+        if (OptionTable.OfClusters.Append("--sentinel-port").FirstOrDefault(draft.Given.Contains) is { } option)
+            return $"--port 0 does not go with {option}: others must be able to reach this node";
+
+        draft.Listen = [];
         return null;
     }
 

@@ -22,7 +22,7 @@ internal sealed record ServerOptions : GivenOptions
     /// <summary>Where other nodes reach the raft port; null if there is none.</summary>
     public required HostPort? AdvertisedRaft { get; init; }
 
-    /// <summary>The absolute path of the data folder.</summary>
+    /// <summary>The absolute path of the data folder. The program replaces it for a temporary node.</summary>
     public required string RaftDir { get; init; }
 
     /// <summary>Where the cluster port listens; null if there is none.</summary>

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Access;
@@ -46,10 +47,10 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
     public ClientLabel Label => field ??= new ClientLabel("redis", remote);
 
     /// <summary>The client's address.</summary>
-    public string Address => remote?.ToString() ?? "unknown";
+    public string Address => local is UnixDomainSocketEndPoint ? LocalAddress : remote?.ToString() ?? "unknown";
 
     /// <summary>The address that the client has connected to.</summary>
-    public string LocalAddress => local?.ToString() ?? "unknown";
+    public string LocalAddress => local is UnixDomainSocketEndPoint ? $"{local}:0" : local?.ToString() ?? "unknown";
 
     /// <summary>The kind of the connection, as CLIENT LIST TYPE names it.</summary>
     public string Type => session.Subscriber is { Count: > 0 } ? "pubsub" : "normal";

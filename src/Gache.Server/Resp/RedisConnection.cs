@@ -83,7 +83,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         running = new BudgetShare(server.Running);
         close = new PendingClose(input, server.Router.Time);
         ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
-        bool isLocal = connection.LocalEndPoint is IPEndPoint local && IPAddress.IsLoopback(local.Address);
+        bool isLocal = connection.LocalEndPoint is UnixDomainSocketEndPoint
+            || (connection.LocalEndPoint is IPEndPoint local && IPAddress.IsLoopback(local.Address));
         bool lacksTls = !trust.IsEncrypted && !isLocal && server.Settings.Access is { AllowsClearText: false };
         var login = new RedisLogin(server.Logins, trust.HasClusterKey, lacksTls, (connection.RemoteEndPoint as IPEndPoint)?.Address)
         {

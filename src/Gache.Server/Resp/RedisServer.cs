@@ -36,7 +36,7 @@ internal sealed class RedisServer : SessionHost
     /// <param name="node">The parts of the node.</param>
     /// <param name="meter">Shows the counters.</param>
     public RedisServer(ApiSettings settings, NodeParts node, Meter meter)
-        : this(settings, node, RedisCommands.ByName, new Outage(node, settings.CloseClientsAfter, node.Router.Time))
+        : this(settings, node, ShutdownCommand.CommandsOf(settings), new Outage(node, settings.CloseClientsAfter, node.Router.Time))
     {
         meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
         meter.CreateObservableCounter("gache.redis.command_time", Counters.ReadSeconds, "s", "the time of these commands by name");
@@ -68,7 +68,7 @@ internal sealed class RedisServer : SessionHost
         Refusals = new RefusalLog(node.Log, () => Timer.Now);
 
         // A Sentinel port speaks only for itself, so other nodes cannot ask it.
-        AllNodes = rows == RedisCommands.ByName ? node.AllNodes : new AllNodes(Router, settings.AdvertisedApi);
+        AllNodes = rows.Find("SENTINEL"u8) is null ? node.AllNodes : new AllNodes(Router, settings.AdvertisedApi);
         SlowLog = new SlowLog(AllNodes, Router.Time, hasPeers: settings.IsJoinable);
         node.Live.Follow(SlowLog.Use);
         node.Live.Follow(values => _ = Tracking.LimitKeysAsync(values.MaxTrackedKeys));

@@ -22,7 +22,7 @@ public sealed class StartTests : IDisposable
     [InlineData(64, "--cluster-slot", "--cluster-slot", "0-16384")]
     [InlineData(64, "--cluster-members", "--cluster-members", "nowhere")]
     [InlineData(64, "--raft-addr", "--raft-addr", "nowhere")]
-    [InlineData(64, "GACHE_NO_SUCH_NAME", "environment GACHE_NO_SUCH_NAME=1")]
+    [InlineData(64, "GACHE_PROT", "environment GACHE_PROT=1")]
     [InlineData(73, "/dev/null", "--raft-dir", "/dev/null/x")]
     public async Task Impossible_options_are_refused_with_their_names(int code, string named, params string[] arguments)
     {

@@ -24,6 +24,9 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
     /// <summary>Speaks TLS on a connection to a host; null for clear text.</summary>
     public Func<Stream, string, CancellationToken, Task<Stream>>? Secure { get; init; }
 
+    /// <summary>The path of a Unix socket that stands for all addresses; null for TCP.</summary>
+    public string? UnixSocket { get; init; }
+
     /// <summary>Tells the user how to log in.</summary>
     public string LoginAdvice { get; init; } = "";
 
@@ -76,7 +79,10 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
         Socket? socket = null;
         try
         {
-            socket = await AddressRace.ConnectAsync(address.Host, address.Port, timeout.Token).ConfigureAwait(false);
+            socket = UnixSocket is null
+                ? await AddressRace.ConnectAsync(address.Host, address.Port, timeout.Token).ConfigureAwait(false)
+                : new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+            if (UnixSocket is not null) socket.Connect(new UnixDomainSocketEndPoint(UnixSocket));
             socket.SendTimeout = socket.ReceiveTimeout = (int)ReplyTimeout.TotalMilliseconds;
             var stream = new NetworkStream(socket, ownsSocket: true);
             return Secure is null ? stream : await Secure(stream, address.Host, timeout.Token).ConfigureAwait(false);

@@ -38,7 +38,8 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     public LoopConnection(string id, Socket socket, SocketLoop loop, SocketLoop spreadLoop, PipeOptions pipes)
         : base(id)
     {
-        (socket.Blocking, socket.NoDelay) = (false, true);
+        socket.Blocking = false;
+        if (socket.AddressFamily != AddressFamily.Unix) socket.NoDelay = true;
         (Socket, this.loop, this.spreadLoop, file) = (socket, loop, spreadLoop, (int)socket.Handle);
         (LocalEndPoint, RemoteEndPoint, ConnectionClosed) = (socket.LocalEndPoint, socket.RemoteEndPoint, closed.Token);
         (input, output, Transport) = (new(socket, (int)pipes.PauseWriterThreshold), new(socket, pipes), this);

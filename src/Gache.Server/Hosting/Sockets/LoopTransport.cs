@@ -30,12 +30,15 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IDisposable
         loops = [.. Enumerable.Range(0, Math.Min(Environment.ProcessorCount, MaxLoops)).Select(_ => new SocketLoop())];
     }
 
+    /// <summary>The Unix socket among the endpoints; null if there is none.</summary>
+    public UnixSocketFile? UnixSocket { get; init; }
+
     /// <inheritdoc/>
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
         try
         {
-            Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
+            Socket socket = UnixSocket?.Bind(endpoint) ?? SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
             socket.Listen(Backlog);
             return new(new Listener(socket, this));
         }

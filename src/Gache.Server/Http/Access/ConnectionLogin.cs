@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Gache.Node.Access;
 using Gache.Replication.Node;
 using Microsoft.AspNetCore.Connections.Features;
@@ -13,13 +14,15 @@ internal sealed class ConnectionLogin
     private ConnectionLogin(HttpContext context)
     {
         Trust = context.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
-        IsLocal = context.Connection.LocalIpAddress is { } address && IPAddress.IsLoopback(address);
+        IsLocal = context.Connection.LocalIpAddress is { } address
+            ? IPAddress.IsLoopback(address)
+            : context.Features.Get<IConnectionSocketFeature>()?.Socket.AddressFamily == AddressFamily.Unix;
     }
 
     /// <summary>The port's knowledge about the connection.</summary>
     public ConnectionTrust Trust { get; }
 
-    /// <summary>True if the connection came to a loopback address.</summary>
+    /// <summary>True if the connection came to a loopback address or to the Unix socket.</summary>
     public bool IsLocal { get; }
 
     /// <summary>The last valid <c>Authorization</c> header; null if there was none.</summary>

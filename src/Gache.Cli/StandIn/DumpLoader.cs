@@ -1,0 +1,99 @@
+using System.Diagnostics;
+using Gache.Cli.Terminals;
+using Gache.Cli.Transfer;
+using Gache.Cli.Transfer.Model;
+using Gache.Cli.Transfer.Resp;
+using Gache.Primitives;
+using Gache.Server.Hosting;
+using Gache.Server.Options;
+
+namespace Gache.Cli.StandIn;
+
+/// <summary>Makes a data folder from a file of Redis. It imports the file into a node that no client can reach.</summary>
+internal static class DumpLoader
+{
+    /// <summary>The first argument of that node, which must not outlive this process.</summary>
+    public const string FirstOption = "--stop-with-stdin";
+
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan StartPoll = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>Replaces a folder by one that has all keys of a file.</summary>
+    /// <exception cref="StartException">A key is missing. The folder is deleted.</exception>
+    public static async Task LoadAsync(string file, string folder, ServerOptions options)
+    {
+        if (FolderLock.IsHeld(folder)) throw new IOException("an earlier start is still ending; try again");
+        if (Directory.Exists(folder)) Directory.Delete(folder, recursive: true);
+        using var hidden = new TemporaryFolder();
+        string socket = Path.Combine(hidden.FullName, "s");
+        using Process node = StartNode(folder, socket, options);
+        bool isWhole;
+        try
+        {
+            isWhole = await ListensAsync(node, socket).ConfigureAwait(false)
+                && await Task.Run(() => Import(file, socket)).ConfigureAwait(false);
+        }
+        finally
+        {
+            node.StandardInput.Close();
+            await node.WaitForExitAsync().ConfigureAwait(false);
+        }
+
+        if (isWhole && node.ExitCode == ServerExitCode.Stopped) return;
+        if (Directory.Exists(folder)) Directory.Delete(folder, recursive: true);
+        throw new StartException(
+            $"{file} cannot be loaded completely; see above. Move it away to start without it; gache import then copies what it can",
+            ServerExitCode.DamagedData);
+    }
+
+    private static Process StartNode(string folder, string socket, ServerOptions options)
+    {
+        List<string> args = [FirstOption, "--port=0", "--unix-socket", socket, "--raft-dir", folder, "--keep-log=0", "--log-level=error"];
+        if (options.MaxMemoryBytes is { } memory) args.Add($"--max-memory={memory}");
+        if (options.MaxValueBytes is { } value) args.Add($"--max-value={value}");
+        var start = new ProcessStartInfo(Environment.ProcessPath!, args) { RedirectStandardInput = true };
+        foreach (OptionRow row in OptionTable.Rows) start.Environment.Remove(row.Variable);
+        start.Environment.Remove(ServiceNotices.Variable);
+        InheritedSignals.Reset();
+        return Process.Start(start)!;
+    }
+
+    private static RespEndpoint EndpointOf(string socket) => new("gache", [new HostPort("localhost", 0)]) { UnixSocket = socket };
+
+    private static async Task<bool> ListensAsync(Process node, string socket)
+    {
+        for (long began = Stopwatch.GetTimestamp(); !node.HasExited;)
+        {
+            try
+            {
+                EndpointOf(socket).Open(default).Dispose();
+                return true;
+            }
+            catch (IOException) when (Stopwatch.GetElapsedTime(began) < StartTimeout)
+            {
+                await Task.Delay(StartPoll).ConfigureAwait(false);
+            }
+        }
+
+        return false;
+    }
+
+    private static bool Import(string file, string socket)
+    {
+        var terminal = new Terminal(TextReader.Null, Console.Error, Console.Error, IsScreen: false, CanAsk: false, HasColour: false);
+        using var report = new TransferReport(terminal, TimeProvider.System, TransferMode.Copy);
+        try
+        {
+            report.Tell($"loading {file}");
+            if (new FileInfo(file) is { Length: 0, Extension: ".rdb" }) throw new TransferException("the file is empty");
+            new TransferRun(TransferMode.Copy, new KeySelection([], null), overwrites: false, report, TimeProvider.System)
+                .Move(file, Stream.Null, leaseTtl: null, countsDowntime: false, EndpointOf(socket));
+            return report.Finish(null) == ToolExitCode.Done;
+        }
+        catch (TransferException stop)
+        {
+            report.Finish(stop);
+            return false;
+        }
+    }
+}

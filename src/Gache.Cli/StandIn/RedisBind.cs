@@ -1,0 +1,63 @@
+using System.Net;
+using System.Net.Sockets;
+using Gache.Primitives;
+using Gache.Server.Options;
+
+namespace Gache.Cli.StandIn;
+
+/// <summary>Turns <c>bind</c> and <c>protected-mode</c> into addresses. No client gets in that Redis would keep out.</summary>
+internal static class RedisBind
+{
+    private const string Protected =
+        "protected mode lets in only clients of this machine. For others, set requirepass, or protected-mode no";
+
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Sets the addresses of a draft that has its port and its password.</summary>
+    public static void Apply(OptionsDraft draft, Directive? bind, bool isProtected)
+    {
+        if (bind is { Items: [] }) draft.Port = 0;
+        if (draft.Port == 0 || (bind is null && draft.Given.Contains("--listen"))) return;
+        bool isLocal = isProtected && !draft.HasPassword && draft.ClusterKeyFile is null;
+        if (bind is null && isLocal) return;
+
+        bind ??= new Directive("the default", "bind", ["*", "-::*"]);
+        IPAddress[] addresses = [.. bind.Items.SelectMany(item => AddressesOf(bind, item))];
+        if (addresses.Length == 0) throw bind.Refuse("this machine has none of these addresses");
+        if (isLocal && !addresses.All(IPAddress.IsLoopback))
+        {
+            addresses = [.. addresses.Select(LoopbackOfWildcard).Where(IPAddress.IsLoopback).Where(Exists)];
+            if (addresses.Length == 0) throw bind.Refuse(Protected);
+            draft.Warnings = [.. draft.Warnings, $"this node listens only on loopback: {Protected}"];
+        }
+
+        if (addresses.Contains(IPAddress.IPv6Any) && !addresses.Contains(IPAddress.Any))
+            throw bind.Refuse("in gache, :: also takes clients of IPv4: add * if that is right, or name the addresses of IPv6");
+        bind.Check(OptionValues.Listen(draft, string.Join(',', addresses.AsEnumerable())));
+    }
+
+    private static IEnumerable<IPAddress> AddressesOf(Directive bind, string item)
+    {
+        string host = item.TrimStart('-') switch { "*" => "0.0.0.0", "::*" => "::", var other => other };
+        IPAddress[] found = Uri.CheckHostName(host) == UriHostNameType.Unknown ? [] : new HostPort(host, 0).Resolve(LookupTimeout, default);
+        if (found.Length == 0) throw bind.Refuse($"'{item}' is not an address: separate addresses by blanks, as in 127.0.0.1 -::1");
+        return found.Take(1).Where(address => item[0] != '-' || Exists(address)); // a dash marks an address that may be missing
+    }
+
+    private static IPAddress LoopbackOfWildcard(IPAddress address) =>
+        address.Equals(IPAddress.Any) ? IPAddress.Loopback : address.Equals(IPAddress.IPv6Any) ? IPAddress.IPv6Loopback : address;
+
+    private static bool Exists(IPAddress address)
+    {
+        try
+        {
+            using var probe = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            probe.Bind(new IPEndPoint(address, 0));
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+}

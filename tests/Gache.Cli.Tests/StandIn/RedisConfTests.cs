@@ -1,0 +1,139 @@
+using System.Collections;
+using System.Text;
+using Gache.Cli.StandIn;
+using Gache.Server.Options;
+using Xunit;
+
+namespace Gache.Cli.Tests.StandIn;
+
+public sealed class RedisConfTests : IDisposable
+{
+    private readonly string folder = Directory.CreateTempSubdirectory("gache-conf-").FullName;
+    private readonly Hashtable environment = [];
+
+    public void Dispose() => Directory.Delete(folder, recursive: true);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true, "--save", "")]
+    [InlineData(true, "--save", "--appendonly", "no")]
+    [InlineData(true, "--save ''")]
+    [InlineData(true, "--save", "60 1", "--SAVE=")]
+    [InlineData(false, "--save", "", "--appendonly", "YES")]
+    [InlineData(false, "--save", "", "--save", "60", "1")]
+    public void A_node_is_temporary_only_if_Redis_would_keep_nothing(bool isTemporary, params string[] args)
+    {
+        ServerOptions options = Translate(args).Options;
+
+        Assert.Equal((isTemporary, 6379, true), (options.IsTemporary, options.Port, options.Defaults.AllowsFlush));
+    }
+
+    [Theory]
+    [InlineData("utf-8", "\n")]
+    [InlineData("utf-8", "\r\n")]
+    [InlineData("utf-8", "\r")]
+    [InlineData("utf-16", "\r\n")]
+    public void A_file_is_read_as_people_save_it(string encoding, string lineEnd)
+    {
+        const string Text = "PORT\t'7001'\n\n  # it's a comment\nrequirepass \" a\\\"#\\x41é \"\nmaxmemory 100m";
+        File.WriteAllText(Path.Combine(folder, "a.conf"), Text.ReplaceLineEndings(lineEnd), Encoding.GetEncoding(encoding));
+
+        ServerOptions options = Translate("a.conf").Options;
+
+        Assert.Equal((7001, " a\"#Aé ", 100_000_000), (options.Port, options.Passwords!.All[0], options.MaxMemoryBytes));
+    }
+
+    [Fact]
+    public void Later_lines_win_also_through_includes_and_arguments()
+    {
+        Directory.CreateDirectory(Path.Combine(folder, "my data"));
+        Write("my data/2.conf", "port 2");
+        Write("my data/1.conf", "port 1\nmaxclients 1\ncluster-enabled yes");
+        Write("a.conf", "port 9\nunixsocket s\ndir 'my data'\ninclude *.conf\ninclude none/*.conf");
+
+        ServerOptions options = Translate("a.conf", "--maxclients", "7", "--cluster-enabled", "no").Options;
+
+        Assert.Equal((2, 7, Path.Combine(folder, "my data", "s")), (options.Port, options.MaxClients, options.UnixSocket));
+    }
+
+    [Fact]
+    public void Limits_become_options()
+    {
+        Write("a.conf", "timeout 30\nlua-time-limit 200\nmaxmemory-policy allkeys-lru\nhz 100\nappendfsync no\nslowlog-max-len 5\n"
+            + "client-output-buffer-limit pubsub 2mb 1m 9\nclient-output-buffer-limit normal 0 0 0");
+
+        Store.Settings.SettingValues values = Translate("a.conf").Options.Defaults;
+
+        Assert.Equal((30, 200, 5), (values.IdleSeconds, values.MaxCommandTime.TotalMilliseconds, values.SlowLogLength));
+        Assert.Equal(new(2 << 20, 1_000_000, 9), values.SubscriberBuffer);
+        Assert.True(values.Evict!.Contains("any"u8));
+    }
+
+    [Theory]
+    [InlineData("user default on >secret ~* +@all", "gache access")]
+    [InlineData("aclfile users.acl", "gache access")]
+    [InlineData("rename-command FLUSHALL secret", "cannot hide")]
+    [InlineData("tls-port 6380", "--cluster-key")]
+    [InlineData("tls-prot 6380", "knows tls-port")]
+    [InlineData("replicaof old 6379", "--follow")]
+    [InlineData("min-replicas-to-write 1", "--raft-join")]
+    [InlineData("cluster-enabled yes", "playground")]
+    [InlineData("requirepas secret", "knows requirepass")]
+    [InlineData("requirepass=secret", "a blank")]
+    [InlineData("requirepass my secret", "quotes")]
+    [InlineData("requirepass \"secret", "not closed")]
+    [InlineData("requirepass \"secret\\xe9\"", "UTF-8")]
+    [InlineData("appendonly true", "yes or no")]
+    [InlineData("save 60", "pairs")]
+    [InlineData("databases 100000", "from 1 to")]
+    [InlineData("maxmemory-policy allkeys-lfu", "allkeys-lru")]
+    [InlineData("dir missing", "create it")]
+    [InlineData("dbfilename ../dump.rdb", "without a folder")]
+    [InlineData("logfile missing/log", "another file")]
+    [InlineData("include missing.conf", "cannot be read")]
+    [InlineData("include a.conf", "each other")]
+    [InlineData("bind 192.0.2.1", "protected-mode no")]
+    public void A_line_that_cannot_be_kept_stops_the_start_with_its_number_and_the_remedy(string line, string remedy)
+    {
+        Write("a.conf", $"# first\r\n\r\n{line}\r\n");
+
+        string message = Assert.Throws<StartException>(() => Translate("a.conf")).Message;
+
+        Assert.Contains("a.conf, line 3: ", message, StringComparison.Ordinal);
+        Assert.Contains(remedy, message, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", "--port 1")]
+    [InlineData("127.0.0.1", "--bind 0.0.0.0")]
+    [InlineData("127.0.0.1", "--bind 127.0.0.1 192.0.2.1")]
+    [InlineData("0.0.0.0", "--bind * --protected-mode no")]
+    [InlineData("0.0.0.0", "--bind * --requirepass --x")]
+    [InlineData("127.0.0.1", "--bind 127.0.0.1 --requirepass x")]
+    public void Other_machines_get_in_only_where_Redis_lets_them_in(string addresses, string line) =>
+        Assert.Equal(addresses, string.Join(',', Translate(line.Split(' ')).Options.Listen));
+
+    [Fact]
+    public void The_user_of_a_rewritten_file_passes_only_with_its_password()
+    {
+        Write("a.conf", $"user default on #{Convert.ToHexStringLower(System.Security.Cryptography.SHA256.HashData("x"u8))} ~* &* +@all");
+
+        Assert.True(Translate("a.conf", "--bind", "127.0.0.1", "--requirepass", "x").Options.HasPassword);
+        Assert.Throws<StartException>(() => Translate("a.conf"));
+    }
+
+    [Fact]
+    public void Variables_give_other_options_but_no_folder()
+    {
+        environment["GACHE_REQUIREPASS"] = "x";
+        Assert.True(Translate("--bind", "127.0.0.1").Options.HasPassword);
+
+        environment["GACHE_RAFT_DIR"] = folder;
+        Assert.Contains("GACHE_RAFT_DIR", Assert.Throws<StartException>(() => Translate()).Message, StringComparison.Ordinal);
+    }
+
+    private void Write(string name, string text) => File.WriteAllText(Path.Combine(folder, name), text);
+
+    private StandInNode Translate(params string[] args) => RedisConf.Translate(RedisConfReader.Read(args, folder), environment, folder);
+}
