@@ -105,7 +105,7 @@ internal sealed class RedisConf
         if (PathOf(line) is not { } path || path is "/dev/stdout" or "/dev/stderr") return null;
         try
         {
-            using var log = new LogFile(path);
+            using var log = new RedisLogFile(path);
             log.Write([], 0, 0);
             return path;
         }

@@ -61,7 +61,7 @@ internal sealed record StandInNode(ServerOptions Options)
 
     private async Task<int> ServeAsync(string data)
     {
-        using LogFile? log = LogPath is null ? null : new LogFile(LogPath);
+        using RedisLogFile? log = LogPath is null ? null : new RedisLogFile(LogPath);
         bool wasReady = false;
         int exitCode = await ServerProcess.RunAsync(Options with { RaftDir = data }, Announce, hasShutdown: true, log)
             .ConfigureAwait(false);

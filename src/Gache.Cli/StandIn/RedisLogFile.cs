@@ -3,7 +3,7 @@ using Gache.Primitives;
 namespace Gache.Cli.StandIn;
 
 /// <summary>Redis's <c>logfile</c>. It is opened for each line, because the rules of logrotate for Redis only rename it.</summary>
-internal sealed class LogFile(string path) : SequentialStream(FileAccess.Write)
+internal sealed class RedisLogFile(string path) : SequentialStream(FileAccess.Write)
 {
     private readonly Lock gate = new();
 
