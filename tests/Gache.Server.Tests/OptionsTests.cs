@@ -130,7 +130,7 @@ public sealed class OptionsTests
             ["port"] = "8007", ["listen"] = "0.0.0.0", ["advertise"] = "node7.test", ["raft-addr"] = "0.0.0.0:7007", ["raft-dir"] = "/data",
             ["raft-join"] = "node8.test:8008", ["insecure-cluster"] = "true", ["max-value"] = "2MiB", ["max-memory"] = "2GiB",
             ["max-command-time"] = "30s",
-            ["unix-socket"] = "/run/gache.sock", ["unix-socket-mode"] = "660",
+            ["unix-socket"] = "/run/gache.sock", ["unix-socket-mode"] = "660", ["idle-timeout"] = "5m", ["subscriber-buffer"] = "64mb",
             ["request-timeout"] = "1500ms", ["allowed-hosts"] = "a.test, B.test", ["allow-origin"] = "http://App.test:80/",
             ["log-level"] = "debug", ["log-format"] = "json", ["cluster-port"] = "9007", ["cluster-slot"] = "0-99,200",
             ["cluster-members"] = "node7.test:9007, node8.test:9008", ["routing"] = "redirect",
