@@ -7,8 +7,12 @@ public sealed class ByteBudget(long limitBytes, Func<long>? heldElsewhere = null
 {
     private long taken;
 
-    /// <summary>The limit, in bytes.</summary>
-    public long LimitBytes => limitBytes;
+    /// <summary>The limit, in bytes. That of a part follows a whole that shrinks. A lower limit takes no bytes back.</summary>
+    public long LimitBytes
+    {
+        get => Whole is null ? field : Math.Min(field, Whole.LargestPartBytes);
+        set;
+    } = limitBytes;
 
     /// <summary>The budget of which this one is a part; null for none. All bytes that are taken here are taken there, too.</summary>
     public ByteBudget? Whole { get; private init; }
@@ -19,12 +23,12 @@ public sealed class ByteBudget(long limitBytes, Func<long>? heldElsewhere = null
     /// <summary>
     /// The highest limit that a part can have, in bytes. It is half of this budget, so that no part leaves the others nothing.
     /// </summary>
-    public long LargestPartBytes => limitBytes / 2;
+    public long LargestPartBytes => LimitBytes / 2;
 
     /// <summary>The bytes that are taken now.</summary>
     public long Taken => Volatile.Read(ref taken);
 
-    private long FreeBytes => limitBytes - Taken;
+    private long FreeBytes => LimitBytes - Taken;
 
     /// <summary>
     /// Creates a budget for one kind of use. All parts together stay within this budget, whatever the sum of their limits is.
@@ -73,7 +77,7 @@ public sealed class ByteBudget(long limitBytes, Func<long>? heldElsewhere = null
 
     private bool TryAdd(long bytes, long keptFree)
     {
-        if (Interlocked.Add(ref taken, bytes) + (heldElsewhere?.Invoke() ?? 0) <= limitBytes - keptFree) return true;
+        if (Interlocked.Add(ref taken, bytes) + (heldElsewhere?.Invoke() ?? 0) <= LimitBytes - keptFree) return true;
         Interlocked.Add(ref taken, -bytes);
         return false;
     }

@@ -136,7 +136,7 @@ public enum AlarmCode
     /// <summary>The cluster's key or the API's certificate cannot be read, is not valid, or expires soon.</summary>
     Certificate,
 
-    /// <summary>The memory of the process is too small for its options.</summary>
+    /// <summary>The memory of the process is too small for its options, or for a setting of the cluster.</summary>
     MemoryTooSmall,
 
     /// <summary>The shard that keeps the rights does not answer, so this node uses an old copy (P13).</summary>
@@ -156,4 +156,10 @@ public enum AlarmCode
 
     /// <summary>An operator holds the replacement of silent members for a time.</summary>
     Maintenance,
+
+    /// <summary>Clients use 80 % of the connections that the node accepts.</summary>
+    ConnectionsLow,
+
+    /// <summary>The file of the password cannot be used any more. The node keeps the passwords that it has.</summary>
+    PasswordFile,
 }

@@ -16,6 +16,9 @@ public sealed class LiveSettings(SettingValues given)
     /// <summary>The values of the node's options, with the defaults for those that it was not given.</summary>
     public SettingValues Given { get; } = given;
 
+    /// <summary>The highest limit of the store that this node's memory can hold, in bytes; null if it takes any limit.</summary>
+    public long? StoreCapacityBytes { get; init; }
+
     /// <summary>The options that this node takes from its cluster. Set them before the first <see cref="Merge"/>.</summary>
     public IReadOnlyList<ClusterOption> Taken { get; set; } = [];
 
@@ -57,7 +60,7 @@ public sealed class LiveSettings(SettingValues given)
             ClusterSettings merged = known.Cluster.Merge(other);
             options = ClusterOption.Take(Given, Taken, merged);
             known = new ShardSettings(merged, options.Events);
-            values = options.With(merged);
+            values = options.With(merged) with { MaxStoreBytes = StoreLimitOf(merged) };
             if (values.MaxCommandTime > LongestCommandTime) LongestCommandTime = values.MaxCommandTime;
             changed?.Invoke(values);
         }
@@ -91,4 +94,11 @@ public sealed class LiveSettings(SettingValues given)
         Merge(applied);
         stored = applied;
     }
+
+    /// <summary>A limit that is too high leaves the present one. Going back to a lower option instead would evict keys.</summary>
+    private long? StoreLimitOf(ClusterSettings cluster) => cluster.ValueOf(SettingId.MaxStoreBytes) switch
+    {
+        <= 0 => StoreCapacityBytes,
+        var wanted => wanted > StoreCapacityBytes ? values.MaxStoreBytes : wanted,
+    };
 }

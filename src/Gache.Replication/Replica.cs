@@ -180,6 +180,8 @@ public sealed class Replica : ITransportEvents
         if (parts.MuteSinceTerm != 0 || (parts.SilentBecause is not null && !Planted.Is(PlantedFault.DamagedMemberVotes))) members.Own.BecomeMute(parts.MuteSinceTerm, parts.SilentBecause);
         if (core.Conflict is { } conflict) members.Own.StandApart(conflict.Leader, conflict.Index);
         observed = (core.Role, core.Term, core.Leader);
+        state.Settings.NoteStored(store.Settings.Cluster);
+        space.FollowLimit(); // the snapshot may be larger than the option allows
         Status = status.Describe();
     }
 
@@ -802,7 +804,8 @@ public sealed class Replica : ITransportEvents
         if (!state.IsLoading) links.Report();
         snapshots.Look(isNeededNow: supply.NeedSnapshotNow());
         if (now / DiskEveryTicks != before / DiskEveryTicks) LookAtTheDisk();
-        outgoing.Report = new MemberReport(state.AppliedIndex, comparison.Latest.Index, comparison.Latest.Checksum, parts.Options.MaxStoreBytes, space.IsOwnLow)
+        outgoing.Report = new MemberReport(
+            state.AppliedIndex, comparison.Latest.Index, comparison.Latest.Checksum, space.ReportedLimitBytes, space.IsOwnLow)
         {
             MaxGroupBytes = space.OwnMaxGroupBytes,
         };
@@ -1021,6 +1024,7 @@ public sealed class Replica : ITransportEvents
         if (state.IsLoading) return false;
         state.Settings.NoteStored(store.Settings.Cluster);
         Evictor.Follow(state, space, rehearser);
+        if (space.FollowLimit()) Status = Status with { MaxStoreBytes = space.MemoryBoundBytes };
         History.Signal(parts.HandOver);
         space.Wrote(taker.Pump(state.IsLeader, isUrgent: space.IsOwnLow));
         if (space.IsLookDue) LookAtTheDisk();

@@ -237,10 +237,10 @@ internal sealed class StatusSource(
             ? new Alarm(
                 AlarmCode.MemoryFull,
                 $"writes are refused now: the store has reached its memory limit of {limit}. "
-                + $"{ofCache}Reads and deletes still work. Delete keys, or raise --max-memory")
+                + $"{ofCache}Reads and deletes still work. Delete keys, or raise --max-memory with CONFIG SET maxmemory")
             : new Alarm(
                 AlarmCode.MemoryLow,
                 $"the store uses {ByteSize.Describe(usedBytes)}, over 85 % of its memory limit of {limit}. "
-                + "Writes will fail at the limit. Delete keys, or raise --max-memory");
+                + "Writes will fail at the limit. Delete keys, or raise --max-memory with CONFIG SET maxmemory");
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
+using Gache.Replication;
 using Gache.Server.Hosting;
 using Gache.Tests;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -105,6 +106,16 @@ public sealed class ClientConnectionsTests : IAsyncLifetime
     {
         for (int n = 0; n < 4 * ClientConnections.MostRefusedAtOnce; n++) connected.Add(await RawConnection.OpenAsync(address));
         Assert.Equal(503, (await AskBeyondAsync("GET", "/key/a")).Status);
+    }
+
+    [Fact]
+    public async Task An_alarm_comes_before_the_connections_run_out()
+    {
+        host.Parts.Connections.Limit = 5;
+        Assert.Empty(host.Parts.Alarms.Read());
+        connected.Add(await RawConnection.OpenAsync(address));
+        await AskAsync(connected[^1], "GET", "/livez");
+        Assert.Equal(AlarmCode.ConnectionsLow, Assert.Single(host.Parts.Alarms.Read()).Code);
     }
 
     [Fact]

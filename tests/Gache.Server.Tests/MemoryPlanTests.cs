@@ -19,6 +19,26 @@ public sealed partial class MemoryPlanTests
     private const int MiB = 1 << 20;
 
     [Theory]
+    [InlineData(128, 30)]
+    [InlineData(1_024, 45)]
+    [InlineData(8_192, 60)]
+    public void A_running_node_takes_the_memory_for_a_larger_store_from_its_budgets(long limitMiB, int leastPercent)
+    {
+        var first = MemoryPlan.Of(limitMiB * MiB, null, null, usesTls: false, 20 * MiB);
+        long capacity = first.FindStoreCapacity();
+        Assert.InRange(100 * capacity / MiB / limitMiB, leastPercent, 80);
+        MemoryPlan raised = first.WithStore(capacity);
+        Assert.InRange(limitMiB * MiB, raised.SumBytes, first.WithStore(capacity + MiB).SumBytes);
+        Assert.InRange(raised.Connections, first.Connections / 4, first.Connections - 1);
+        Assert.Equal((first.BufferBytes, first.Replica.MaxQueuedBytes), (raised.BufferBytes, raised.Replica.MaxQueuedBytes));
+
+        var requests = new ByteBudget(first.RequestBytes);
+        ByteBudget part = requests.Part(long.MaxValue);
+        requests.LimitBytes = raised.RequestBytes;
+        Assert.False(part.TryTake((raised.RequestBytes / 2) + 1));
+    }
+
+    [Theory]
     [InlineData(false, 20)]
     [InlineData(true, 20)]
     [InlineData(false, 32)]

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Gache.Primitives.Keys;
 using Gache.Primitives.Tests.Files;
+using Gache.Replication;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
 using Gache.Server.Tls;
@@ -23,6 +24,29 @@ public sealed class SecurityFilesTests : IDisposable
     private string KeyFile => Path.Combine(folder.FullName, "cluster.key");
 
     private string CertificateFile => Path.Combine(folder.FullName, "api.pem");
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("\r\n")]
+    [InlineData("a\nb\nc")]
+    public void A_password_file_that_cannot_be_used_changes_nothing_until_it_is_repaired(string? broken)
+    {
+        Write("old");
+        Assert.Null(SecurityFiles.ReadPasswords(KeyFile, hasKey: false, out Passwords? old));
+        using var files = new SecurityFiles(
+            Read(["--requirepass-file", KeyFile]) with { Passwords = old }, null, NullLogger.Instance, TimeProvider.System);
+        files.Dispose(); // only this test polls
+        if (broken is null) File.Delete(KeyFile);
+        else Write(broken);
+        files.Look();
+        Assert.Equal(AlarmCode.PasswordFile, Assert.Single(files.Alarms).Code);
+        Assert.Equal(["old"], files.Required!.Current.All);
+
+        Write("\uFEFFnew\r\nold\r\n");
+        files.Look();
+        Assert.Empty(files.Alarms);
+        Assert.Equal(["new", "old"], files.Required.Current.All);
+    }
 
     [Fact]
     public void A_new_key_is_used_and_a_half_written_one_only_causes_a_warning()

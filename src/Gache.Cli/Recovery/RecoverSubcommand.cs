@@ -161,7 +161,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
     private static async Task<(string Address, FolderReport Report)[]> AskAsync(
         IReadOnlyList<string> addresses, Passwords? password, CancellationToken cancel)
     {
-        using HttpClient http = JoinClient.CreateHttpClient(passwords: password);
+        using HttpClient http = JoinClient.CreateHttpClient(passwords: password is null ? null : new(password));
         var client = new JoinClient(http);
         FolderReport?[] reports = await Task.WhenAll(addresses.Select(address => client.ReportAsync(address, cancel))).ConfigureAwait(false);
         return [.. addresses.Zip(reports).Where(one => one.Second is not null).Select(one => (one.First, one.Second!))];

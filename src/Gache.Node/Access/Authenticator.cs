@@ -12,12 +12,9 @@ namespace Gache.Node.Access;
 /// <param name="required">The passwords of <c>--requirepass</c>; null if there are none.</param>
 /// <param name="time">The clock that slows down guessing.</param>
 #pragma warning disable CA1001 // A semaphore without a wait handle holds nothing that must be disposed.
-internal sealed class Authenticator(AccessKeeper? keeper, Passwords? required, TimeProvider time)
+internal sealed class Authenticator(AccessKeeper? keeper, RequiredPasswords? required, TimeProvider time)
 #pragma warning restore CA1001
 {
-    private static readonly Grant WithoutPassword = new(AccessDocument.Anyone, "", Grant.OfPassword.User, null);
-
-    private readonly byte[][] requiredDigests = [.. (required?.All ?? []).Select(DigestOf)];
     private readonly GuessLimit guesses = new(time);
     private readonly ConditionalWeakTable<Grant, byte[]> verifiedDigests = [];
     private readonly SemaphoreSlim hashing = new(1); // slow hashes take one processor at most
@@ -26,8 +23,11 @@ internal sealed class Authenticator(AccessKeeper? keeper, Passwords? required, T
     /// <summary>This node's copy of the users; null without the cluster's key.</summary>
     public AccessKeeper? Keeper => keeper;
 
+    /// <summary>The passwords of <c>--requirepass</c>; null if there are none.</summary>
+    public RequiredPasswords? Required => required;
+
     /// <summary>The rights of a client without a login; null while a starting node does not know them.</summary>
-    public Grant? Anyone => keeper is not null ? keeper.Rules?.Anyone : required is { IsOptional: true } ? WithoutPassword : Grant.Nobody;
+    public Grant? Anyone => keeper is not null ? keeper.Rules?.Anyone : required?.Anyone ?? Grant.Nobody;
 
     /// <summary>The number of slow hashes that logins have needed.</summary>
     public int SlowHashes => Volatile.Read(ref slowHashes);
@@ -48,15 +48,16 @@ internal sealed class Authenticator(AccessKeeper? keeper, Passwords? required, T
             if (!isNamed || name == owner.Name) return LoginResult.Of(owner);
         }
 
-        byte[][] digests = user == Passwords.DefaultUser ? requiredDigests : [];
+        RequiredPasswords? ofNode = user == Passwords.DefaultUser ? required : null;
         (string Hash, Grant Grant)[] stored = rules?.PasswordsOf(user) ?? [];
         LoginResult result = LoginResult.Wrong;
-        if (digests.Length + stored.Length > 0)
+        if (ofNode is not null || stored.Length > 0)
         {
             byte[] digest = DigestOf(secret);
-            string attempt = string.Create(CultureInfo.InvariantCulture, $"{rules?.Document.Number} {user} {Convert.ToHexString(digest)}");
-            result = await guesses.CheckAsync(address, attempt, late => digests.Any(one => AreEqual(one, digest))
-                ? new ValueTask<Grant?>(Grant.OfPassword)
+            string attempt = string.Create(
+                CultureInfo.InvariantCulture, $"{rules?.Document.Number} {ofNode?.Version} {user} {Convert.ToHexString(digest)}");
+            result = await guesses.CheckAsync(address, attempt, late => ofNode?.Find(digest) is { } found
+                ? new ValueTask<Grant?>(found)
                 : FindStoredAsync(stored, secret, digest, late)).ConfigureAwait(false);
         }
 
@@ -65,7 +66,8 @@ internal sealed class Authenticator(AccessKeeper? keeper, Passwords? required, T
             : result;
     }
 
-    private static byte[] DigestOf(string password) => SHA256.HashData(Encoding.UTF8.GetBytes(password));
+    /// <summary>Returns the form in which passwords are compared. Its length tells nothing about them.</summary>
+    public static byte[] DigestOf(string password) => SHA256.HashData(Encoding.UTF8.GetBytes(password));
 
     private static bool AreEqual(byte[] one, byte[] other) => CryptographicOperations.FixedTimeEquals(one, other);
 

@@ -23,7 +23,7 @@ internal sealed class Grant
     /// <summary>The rights of a client with the cluster's key.</summary>
     public static readonly Grant Administrator = new("the cluster's key", "", new AccessUser { Roles = Rights.Admin }, null);
 
-    /// <summary>The rights of a client with the password of <c>--requirepass</c>.</summary>
+    /// <summary>The rights of a Redis connection that has logged in with a password of <c>--requirepass</c>.</summary>
     public static readonly Grant OfPassword = new(Passwords.DefaultUser, "requirepass", Administrator.User, null);
 
     /// <summary>Allows nothing.</summary>

@@ -3,8 +3,10 @@ using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Requests;
 using Gache.Primitives;
+using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Store;
+using Gache.Store.Settings;
 using Gache.Store.Changes;
 using Microsoft.Extensions.Logging;
 
@@ -31,6 +33,7 @@ internal sealed partial class ChannelHub
     private readonly Func<NodeWatches?> watches = static () => null;
     private readonly ILogger log;
     private readonly ByteBudget subscriptionBytes;
+    private readonly ByteBudget messageBytes;
     private readonly MessageQueues queues;
     private readonly SlotSubscriptions ofSlots;
     private readonly OwnSubscribers? reports;
@@ -52,7 +55,8 @@ internal sealed partial class ChannelHub
     {
         (this.router, this.log) = (router, log);
         subscriptionBytes = memory.Part(Math.Min(MaxBytes, memory.LargestPartBytes / 2));
-        queues = new MessageQueues(memory.Part(MaxBytes));
+        messageBytes = memory.Part(MaxBytes);
+        queues = new MessageQueues(messageBytes, router.Time);
         ofSlots = new SlotSubscriptions(router, EndMoved);
     }
 
@@ -72,6 +76,22 @@ internal sealed partial class ChannelHub
 
     /// <summary>The numbers of channels and of patterns that have subscribers at this node.</summary>
     public (int Channels, int Patterns) TopicCounts => (queues.Channels, queues.Patterns);
+
+    /// <summary>The alarm of a node whose memory cannot hold a raised buffer; else null.</summary>
+    public Alarm? Alarm => queues.Buffer.HardBytes > Math.Max(messageBytes.LimitBytes, SubscriberBuffer.Default.HardBytes)
+        ? new Alarm(
+            AlarmCode.MemoryTooSmall,
+            $"this node cannot hold {ByteSize.Format(queues.Buffer.HardBytes)} for a subscriber, and disconnects it at "
+            + $"{ByteSize.Describe(messageBytes.LimitBytes)}. Give the node more memory, or lower client-output-buffer-limit")
+        { Subject = "subscribers" }
+        : null;
+
+    /// <summary>Sets the limits of each subscriber. All together may take four such buffers, if the node's memory allows it.</summary>
+    public void Limit(SubscriberBuffer buffer)
+    {
+        long allBytes = buffer.HardBytes is 0 or > long.MaxValue / 4 ? long.MaxValue : Math.Max(MaxBytes, 4 * buffer.HardBytes);
+        lock (gate) (queues.Buffer, messageBytes.LimitBytes) = (buffer, allBytes);
+    }
 
     /// <summary>Finds the moment from which new subscriptions get all messages. The feeds run until the caller disposes it.</summary>
     /// <param name="mayReachEvents">True if a topic may match keyspace notifications.</param>

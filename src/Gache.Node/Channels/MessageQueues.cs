@@ -1,16 +1,15 @@
 using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Primitives;
+using Gache.Store.Settings;
 
 namespace Gache.Node.Channels;
 
 /// <summary>Finds the subscriptions of a message, and queues it for them within a budget (P10). The hub's lock guards it.</summary>
 /// <param name="budget">Limits the memory of all messages that wait.</param>
-internal sealed class MessageQueues(ByteBudget budget)
+/// <param name="time">The clock of the soft limit.</param>
+internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
 {
-    /// <summary>A subscriber for which more bytes than this wait is disconnected, as in Redis.</summary>
-    public const long MaxBytesOfOne = 32 << 20;
-
     /// <summary>The bound on the weights of all patterns. Every message is compared with each, which then takes milliseconds.</summary>
     private const int MaxPatternWeight = 1 << 20;
 
@@ -22,6 +21,9 @@ internal sealed class MessageQueues(ByteBudget budget)
     private readonly Dictionary<byte[], Dictionary<Subscriber, Subscription>> patterns = new(ByteKeys.Instance);
     private readonly HashSet<Subscriber> behind = []; // those that hold messages
     private long patternWeight;
+
+    /// <summary>The limits of each subscriber. As in Redis, they are checked when it gets a message.</summary>
+    public SubscriberBuffer Buffer { get; set; } = SubscriberBuffer.Default;
 
     /// <summary>The subscribers that have got a message, or were cut off. The caller tells them and empties the list.</summary>
     public List<Subscriber> Changed { get; } = [];
@@ -160,7 +162,17 @@ internal sealed class MessageQueues(ByteBudget budget)
         subscriber.Waiting.Enqueue(delivery);
         behind.Add(subscriber);
         if (subscriber.Waiting.Count == 1) Changed.Add(subscriber);
-        if ((subscriber.WaitingBytes += message.Bytes) > MaxBytesOfOne) CutOff(subscriber);
+        if (Buffer.SoftBytes == 0 || subscriber.WaitingBytes <= Buffer.SoftBytes) subscriber.AboveSoftLimitSince = null;
+        subscriber.WaitingBytes += message.Bytes;
+        if (IsOverLimit(subscriber)) CutOff(subscriber);
+    }
+
+    private bool IsOverLimit(Subscriber subscriber)
+    {
+        if (Buffer.HardBytes > 0 && subscriber.WaitingBytes > Buffer.HardBytes) return true;
+        if (Buffer.SoftBytes == 0 || subscriber.WaitingBytes <= Buffer.SoftBytes) return false;
+        subscriber.AboveSoftLimitSince ??= time.GetTimestamp();
+        return (long)time.GetElapsedTime(subscriber.AboveSoftLimitSince.Value).TotalSeconds > Buffer.SoftSeconds;
     }
 
     private Dictionary<byte[], Dictionary<Subscriber, Subscription>> TableOf(Subscription subscription) =>

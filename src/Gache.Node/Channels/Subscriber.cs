@@ -26,6 +26,9 @@ internal sealed class Subscriber(Action disconnect, Action? close = null)
     /// <summary>The bytes of the messages that wait or are being written.</summary>
     public long WaitingBytes { get; set; }
 
+    /// <summary>The timestamp since which these bytes are above the soft limit; null if they were not at the last message.</summary>
+    public long? AboveSoftLimitSince { get; set; }
+
     /// <summary>True if the client was disconnected, because it would have missed a message.</summary>
     public bool IsCutOff { get; set; }
 

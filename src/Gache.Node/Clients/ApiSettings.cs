@@ -95,7 +95,10 @@ internal sealed record ApiSettings
     public AccessOptions? Access { get; init; }
 
     /// <summary>The passwords of <c>--requirepass</c>; null if there are none.</summary>
-    public Passwords? Passwords { get; init; }
+    public RequiredPasswords? RequiredPasswords { get; init; }
+
+    /// <summary>Those of them that are valid now.</summary>
+    public Passwords? Passwords { get => RequiredPasswords?.Current; init => RequiredPasswords = value is null ? null : new(value); }
 
     /// <summary>False if everybody may do everything.</summary>
     public bool HasLogins => Access is not null || Passwords is not null;

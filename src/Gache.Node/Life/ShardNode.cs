@@ -340,7 +340,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     private ReplicaStatus StatusOutside(NodeStateMachine.Phase phase)
     {
         Alarm why = WhyOutside(phase);
-        return ReplicaStatus.Outside(life.Identity.Node, why.Text, options.Replica.MaxStoreBytes) with
+        long limitBytes = options.Replica.Settings?.Values.MaxStoreBytes ?? options.Replica.MaxStoreBytes;
+        return ReplicaStatus.Outside(life.Identity.Node, why.Text, limitBytes) with
         {
             Alarms = [why],
             Cluster = phase.Recovery?.Cluster ?? default, // known from the folder, even if no node of --cluster-members answers

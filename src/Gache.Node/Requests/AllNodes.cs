@@ -27,6 +27,12 @@ internal enum NodeQuestion : byte
     /// <summary>Exchanges the cluster's settings.</summary>
     MergeSettings = 16,
 
+    /// <summary>Returns the highest limit of the store that the node can hold.</summary>
+    StoreCapacity = 17,
+
+    /// <summary>Lets the counters of INFO begin at zero.</summary>
+    ResetStatistics = 18,
+
     /// <summary>Returns hot and large keys, commands and clients, and keeps the node sampling.</summary>
     Top = 20,
 

@@ -25,6 +25,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
         "LOADING this node has started, and the shard that keeps the rights has not answered yet: try again";
 
     private Grant? login;
+    private Grant? accepted; // the result of the last login; for a password of the node it differs from `login`
     private int failures;
 
     /// <summary>True if a client without a login is a <see cref="Grant.Guest"/>, whatever rights other such clients have.</summary>
@@ -46,6 +47,9 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
             return grant.Name.Length > 0 ? grant.Name : Passwords.DefaultUser;
         }
     }
+
+    /// <summary>Which password of the node's file the client has logged in with.</summary>
+    public PasswordLine Password => logins?.Required?.LineOf(accepted) ?? PasswordLine.None;
 
     /// <summary>Returns the error if the client lacks a role that a subcommand needs; else null.</summary>
     public string? ErrorOfRole(Rights role) =>
@@ -87,7 +91,13 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
 
         if (lacksTls) return $"{OnlyTls}. Others could read the token or password on the way: replace it";
         LoginResult result = await logins.CheckAsync(name, secret, address).ConfigureAwait(false);
-        login = result.Grant ?? login;
+        if (result.Grant is { } grant)
+        {
+            accepted = grant;
+            login = Password == PasswordLine.None ? grant : Grant.OfPassword; // as in Redis, a connection outlives its password
+            logins.Required?.CountUse(grant);
+        }
+
         if (result.Outcome == LoginOutcome.Wrong) failures++;
         return result.Outcome switch
         {
@@ -99,7 +109,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
     }
 
     /// <summary>Forgets the login.</summary>
-    public void LogOut() => login = null;
+    public void LogOut() => login = accepted = null;
 
     /// <summary>Returns the permit for a command, or the error.</summary>
     public static Permit? Authorize(Grant grant, in Invocation invocation, KnownLevels levels, out RespError? error)

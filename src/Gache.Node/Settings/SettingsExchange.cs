@@ -40,11 +40,15 @@ internal sealed class SettingsExchange : IDisposable
     {
         (this.live, this.router, this.nodes, this.shard) = (live, router, nodes, shard);
         Options = new OptionComparison(live, router, shard);
+        Capacity = new StoreCapacity(live, nodes);
         nodes.ReplyLaterTo(NodeQuestion.MergeSettings, ReplyAsync);
     }
 
     /// <summary>Compares the options of the nodes.</summary>
     public OptionComparison Options { get; }
+
+    /// <summary>Finds the nodes that cannot hold a limit of the store.</summary>
+    public StoreCapacity Capacity { get; }
 
     /// <summary>True if some shard is known to be below feature level 4. Its log cannot hold settings.</summary>
     public bool HasEarlierLevels => Shards().Any(IsOfEarlierLevel);
@@ -57,14 +61,14 @@ internal sealed class SettingsExchange : IDisposable
     }
 
     /// <summary>Changes settings at all living nodes, and in the logs of all shards that have feature level 4.</summary>
-    /// <param name="changes">The new values. Null stands for each node's option.</param>
+    /// <param name="changes">The new values. A setting without a value goes back to each node's option.</param>
     /// <param name="timeLeft">Returns how long this may still take.</param>
     /// <returns>False if a shard has not confirmed them in time. They may be in force all the same.</returns>
-    public async Task<bool> ChangeAsync(IReadOnlyDictionary<SettingId, long?> changes, Func<TimeSpan> timeLeft)
+    public async Task<bool> ChangeAsync(ClusterSettings changes, Func<TimeSpan> timeLeft)
     {
         Set(changes);
         if (!await SpreadAsync(timeLeft).ConfigureAwait(false)) return false;
-        if (changes.All(change => live.Known.Cluster.ValueOf(change.Key) == change.Value)) return true;
+        if (live.Known.Cluster.HasValuesOf(changes)) return true;
 
         // An earlier value had a higher version: this node had missed it, and clocks differ. All earlier versions are known now.
         Set(changes);
@@ -76,10 +80,10 @@ internal sealed class SettingsExchange : IDisposable
 
     private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
-    private void Set(IReadOnlyDictionary<SettingId, long?> changes)
+    private void Set(ClusterSettings changes)
     {
         ulong date = (ulong)router.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        live.Merge(changes.Aggregate(live.Known.Cluster, (all, change) => all.With(change.Key, change.Value, date)));
+        live.Merge(live.Known.Cluster.WithAll(changes, date));
     }
 
     private async Task<bool> SpreadAsync(Func<TimeSpan> timeLeft)

@@ -24,12 +24,13 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     private readonly KeyValueStore store;
     private readonly NodeId node;
     private readonly ulong nonce;
-    private readonly long maxBytes;
-    private readonly long memoryBytes;
+    private readonly long capacityBytes; // the file has this size, so a later limit cannot raise it
     private readonly HistorySpace space;
     private readonly List<HistoryChunk> list = [];
     private volatile HistoryChunks chunks;
     private volatile Coverage coverage;
+    private long maxBytes;
+    private long memoryBytes;
     private HistoryId id;
     private HistoryChunk? current;
     private int handed; // this many of the oldest chunks are in the file, or on their way
@@ -58,7 +59,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     /// <param name="file">Holds what exceeds <see cref="LeastBytes"/>. If null, the whole history stays in memory.</param>
     internal ChangeHistory(KeyValueStore store, NodeId node, ulong nonce, long maxBytes, long memoryBytes, HistoryFile? file)
     {
-        space = new HistorySpace(file);
+        (space, capacityBytes) = (new HistorySpace(file), maxBytes);
         (this.store, this.node, this.nonce, this.maxBytes, this.memoryBytes, bound) = (store, node, nonce, maxBytes, memoryBytes, maxBytes);
         coverage = Coverage.Of(store);
         (top, trimmed) = (store.Revision, store.Revision);
@@ -70,7 +71,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     /// The smallest size of the history, in bytes. With a file, it is also the part that stays in memory. Watchers must be able to read the
     /// latest changes, even if these are the largest change so far and the one before it.
     /// </summary>
-    public long LeastBytes => Math.Clamp(2 * largest, maxBytes / 8, maxBytes);
+    public long LeastBytes => Math.Min(Math.Max(2 * largest, maxBytes / 8), maxBytes);
 
     /// <summary>The memory that the history takes, in bytes.</summary>
     public long Bytes => space.InMemory;
@@ -214,6 +215,9 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         Publish();
         EndChange();
     }
+
+    /// <summary>Takes a new limit on the store's memory, in bytes. Called by the store's owner, before <see cref="Fit"/>.</summary>
+    internal void Limit(long storeBytes) => (memoryBytes, maxBytes) = (storeBytes, Math.Min(capacityBytes, storeBytes / ShareOfMemory));
 
     /// <summary>Closes the file. Its changes can no longer be read.</summary>
     public void Dispose() => space.File?.Dispose();

@@ -37,7 +37,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
     private long allowed; // bytes that may be filled now; negative after a chunk that was longer
 
     /// <summary>See <see cref="ReplicaOptions.MaxPreimageBytes"/>.</summary>
-    public long MaxPreimageBytes { get; init; } = SnapshotCapture.DefaultPreimageBytesMax;
+    public long MaxPreimageBytes { get; set; } = SnapshotCapture.DefaultPreimageBytesMax;
 
     /// <summary>The size of the last snapshot, in bytes.</summary>
     public long LastSizeBytes { get; set; }

@@ -19,6 +19,7 @@ internal sealed class Evictor
     private readonly CacheKeys keys;
     private readonly RecentReads reads;
     private readonly ColdKeys cold;
+    private readonly long plannedBytes; // the limit for which the table of reads was made
     private (ulong Term, ulong Index) lastEntry;
     private long emptySearchTick = -1;
     private long sweptGoal; // the store's SweptBytes when the items of all evicted collections are deleted
@@ -30,7 +31,8 @@ internal sealed class Evictor
     private Evictor(StepState state, SpaceWatch space, Rehearser rehearser, CacheKeys keys)
     {
         (this.state, store, this.space, this.rehearser, this.keys) = (state, state.Store, space, rehearser, keys);
-        store.Reads = reads = new RecentReads(keys, state.Options.MaxStoreBytes);
+        plannedBytes = space.OwnLimitBytes;
+        store.Reads = reads = new RecentReads(keys, plannedBytes);
         store.Observe(cold = new ColdKeys(store, keys, reads));
     }
 
@@ -64,7 +66,8 @@ internal sealed class Evictor
     public static void Follow(StepState state, SpaceWatch space, Rehearser rehearser)
     {
         CacheKeys? wanted = state.Settings.Values.Evict ?? state.Options.Evict;
-        if (wanted?.ToString() == state.Evictor?.keys.ToString()) return;
+        bool isOutgrown = space.OwnLimitBytes / 2 > state.Evictor?.plannedBytes;
+        if (wanted?.ToString() == state.Evictor?.keys.ToString() && !isOutgrown) return;
         if (state.Evictor is { } old) state.Store.StopObserving(old.cold);
         (state.Store.Reads, space.ToleratedBytes) = (null, 0);
         state.Evictor = wanted is null ? null : new Evictor(state, space, rehearser, wanted);

@@ -6,6 +6,8 @@ using Gache.Replication.Snapshots;
 using Gache.Replication.Transport;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Settings;
+using Gache.Store.Snapshots;
 
 namespace Gache.Replication.Space;
 
@@ -23,6 +25,15 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     private readonly ReplicaOptions options = state.Options;
     private readonly Dictionary<NodeId, MemberReport> reports = [];
     private long bytesSinceLook; // bytes written to the log or a snapshot since then, approximately
+    private ClusterSettings followed = ClusterSettings.None; // the store's settings at the last FollowLimit
+    private ulong limitIndex; // a member that has applied this index knows the cluster's limit
+    private bool hasNewLimit;
+
+    /// <summary>This node's limit on the store's memory, in bytes: the cluster's setting, or else its option.</summary>
+    public long OwnLimitBytes { get; private set; } = state.Options.MaxStoreBytes;
+
+    /// <summary>The limit that this member reports to its leader; 0 while a snapshot may bring another one.</summary>
+    public long ReportedLimitBytes => state.IsLoading || followed != store.Settings.Cluster ? 0 : OwnLimitBytes;
 
     /// <summary>The lowest limit on the store's memory among the voters, in bytes.</summary>
     public long MemoryBoundBytes { get; private set; } = state.Options.MaxStoreBytes;
@@ -51,8 +62,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The tick at which some disk became nearly full.</summary>
     public long LowSinceTick { get; private set; }
 
-    /// <summary>True if so much was written that the free disk space must be checked again.</summary>
-    public bool IsLookDue => bytesSinceLook > LookBytes;
+    /// <summary>True if so much was written that the free disk space must be checked again, or a member has a new limit.</summary>
+    public bool IsLookDue => bytesSinceLook > LookBytes || hasNewLimit;
 
     /// <summary>The approximate size of a snapshot of the present state, in bytes.</summary>
     public long ExpectedSnapshotBytes => store.SnapshotBytes / 8 * 9; // it was 0.96 to 1.07 of that
@@ -105,15 +116,37 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         Answers.Admits(command, proposed, store.Bytes + LeastHistoryBytes, MemoryBoundBytes + ToleratedBytes);
 
     /// <summary>Records a member's report.</summary>
-    public void Take(NodeId from, MemberReport report) => reports[from] = report;
+    public void Take(NodeId from, MemberReport report)
+    {
+        MemberReport last = reports.GetValueOrDefault(from);
+        reports[from] = report;
+        hasNewLimit |= limitIndex > 0 && LimitOf(report) != LimitOf(last);
+    }
 
     /// <summary>Records that bytes were written to the disk.</summary>
     public void Wrote(long bytes) => bytesSinceLook += bytes;
 
+    /// <summary>Takes the limit of the settings, after apply. Returns true if it has changed. It is cheap otherwise.</summary>
+    public bool FollowLimit()
+    {
+        ClusterSettings stored = store.Settings.Cluster;
+        bool isNewInLog = stored != followed && !followed.Includes(stored.Only(static id => id == SettingId.MaxStoreBytes));
+        followed = stored;
+        long limit = state.Settings.Values.MaxStoreBytes ?? options.MaxStoreBytes;
+        if (isNewInLog) limitIndex = state.AppliedIndex;
+        else if (limit == OwnLimitBytes) return false;
+
+        OwnLimitBytes = limit;
+        history.Limit(limit);
+        taker.MaxPreimageBytes = Math.Max(options.MaxPreimageBytes, Math.Min(limit / 8, SnapshotCapture.DefaultPreimageBytesMax));
+        Look();
+        return true;
+    }
+
     /// <summary>Checks the free disk space. Called every half second, and when <see cref="IsLookDue"/>.</summary>
     public void Look()
     {
-        bytesSinceLook = 0;
+        (bytesSinceLook, hasNewLimit) = (0, false);
         FreeBytes = freeDiskBytes();
         SpareBytes = FreeBytes - options.ReservedDiskBytes - NextSnapshotBytes;
         IsOwnLow = SpareBytes + PastBytes < 0;
@@ -125,12 +158,12 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         long logBytes = options.ReservedDiskBytes / 2;
         bool takesTheLogs = FreeBytes < logBytes && FreeBytes + taker.FilledBytes >= logBytes && !state.Log.HasNextSegment;
         if (takesTheLogs) taker.Abandon(NoRoomBesideTheLog); // the log's next segment comes first: without it the node ends
-        long bound = options.MaxStoreBytes;
+        long bound = OwnLimitBytes;
         bool isLow = IsOwnLow;
         foreach (FollowerStatus follower in core.Followers)
         {
             if (!core.Configuration.IsVoter(follower.Node) || !reports.TryGetValue(follower.Node, out MemberReport report)) continue;
-            if (report.MaxMemoryBytes > 0) bound = Math.Min(bound, report.MaxMemoryBytes);
+            bound = Math.Min(bound, LimitOf(report));
             isLow |= report.IsSpaceLow && follower.SilentTicks < RecentTicks;
         }
 
@@ -138,6 +171,10 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         (MemoryBoundBytes, IsLow) = (bound, isLow);
         if (!state.IsLoading) Answers.Look(store.Bytes + LeastHistoryBytes, bound);
     }
+
+    /// <summary>A member that is dead, or reads its log after a start, has an earlier limit. That must not refuse or evict.</summary>
+    private long LimitOf(MemberReport report) =>
+        report.MaxMemoryBytes > 0 && report.AppliedIndex >= limitIndex ? report.MaxMemoryBytes : long.MaxValue;
 
     /// <summary>The disk space that the next snapshot will need beside those that exist. The estimate is the size of the state or of the last
     /// snapshot, whichever is larger. Once a snapshot is under way, it is the part that is not written yet.</summary>

@@ -41,7 +41,7 @@ internal sealed class ApiHost : IAsyncDisposable
         this.clients = clients;
         this.meter = meter;
         page.Histograms = new NodeMetrics(meter, settings.Version, parts, () => ClusterFigures, counters).Histograms;
-        if (parts.AccessLog is { } log) AccessMetrics.AddTo(meter, parts.Access, log);
+        if (parts.AccessLog is { } log) AccessMetrics.AddTo(meter, parts.Logins!, log);
     }
 
     /// <summary>The options of the endpoints.</summary>
@@ -126,11 +126,15 @@ internal sealed class ApiHost : IAsyncDisposable
         });
 
         WebApplication app = builder.Build();
-        HttpClient joinClient = JoinClient.CreateHttpClient(security?.Keys, security?.AllowsNodesWithoutKey is true, settings.Passwords);
+        HttpClient joinClient =
+            JoinClient.CreateHttpClient(security?.Keys, security?.AllowsNodesWithoutKey is true, settings.RequiredPasswords);
         var page = new MetricsPage(app);
-        var parts = new NodeParts(settings, new RequestTimer(settings, counters.CountSlow, microseconds), log.CreateLogger<Dispatcher>());
+        var parts = new NodeParts(settings, new RequestTimer(settings, counters.CountSlow, microseconds), log.CreateLogger<Dispatcher>())
+        {
+            Connections = clients,
+        };
         var dispatcher = new Dispatcher(settings, parts, joinClient, counters, page);
-        redis = new RedisPorts(settings, parts, meter, mostConnections);
+        redis = new RedisPorts(settings, parts, meter);
         var tracing = RequestTracing.Open(settings.OtlpEndpoint, settings, log: log.CreateLogger<RequestTracing>());
         RequestDelegate answer = tracing is null ? dispatcher.AnswerAsync : RequestTracing.Around(dispatcher.AnswerAsync);
         app.Run(clients.Before(answer));

@@ -103,7 +103,10 @@ internal static class ApiListeners
                 }
             });
             if (security is not null) ApiTls.Use(listen, security);
-            listen.Use(http => new ProtocolChoice(ServeRedis, c => ServeHttp(c, http), kestrel.Limits.RequestHeadersTimeout).ServeAsync);
+            listen.Use(http => new ProtocolChoice(ServeRedis, c => ServeHttp(c, http), kestrel.Limits.RequestHeadersTimeout)
+            {
+                SilentSince = isSentinel ? null : clients.SilentSince,
+            }.ServeAsync);
             if (isSentinel) listen.Use(static _ => static connection => connection.Transport.Output.WriteAsync(NoHttp).AsTask());
             else listen.Use(http => connection => HalfClose.ServeAsync(connection, http));
         }

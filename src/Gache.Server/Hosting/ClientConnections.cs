@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Gache.Node.Problems;
+using Gache.Replication;
 using Gache.Server.Http;
 using Gache.Server.Http.Health;
 using Gache.Server.Http.Problems;
@@ -39,7 +41,6 @@ internal sealed partial class ClientConnections : IDisposable
     private readonly HttpCounters counters;
     private readonly ILogger log;
     private readonly TimeProvider clock;
-    private readonly int most;
     private long open;
     private long refused;
     private long lastRefusal;
@@ -52,16 +53,36 @@ internal sealed partial class ClientConnections : IDisposable
     /// <param name="most">The most connections.</param>
     public ClientConnections(Meter meter, HttpCounters counters, ILogger log, TimeProvider clock, int most = Most)
     {
-        (this.counters, this.log, this.clock, this.most) = (counters, log, clock, most);
+        (this.counters, this.log, this.clock, Limit) = (counters, log, clock, most);
         meter.CreateObservableCounter("gache.http.connections_refused", () => Interlocked.Read(ref refused), null, "connections refused because the node had too many");
         meter.CreateObservableGauge("gache.process.max_fds", () => OpenFiles.Limit, null, "limit of open files and sockets");
+    }
+
+    /// <summary>The most connections that the memory allows. A lower limit closes none.</summary>
+    public int Limit { get; set; }
+
+    /// <summary>The connections that have sent no line yet, with the <see cref="Environment.TickCount64"/> of their start.</summary>
+    public ConcurrentDictionary<ConnectionContext, long> SilentSince { get; } = new();
+
+    /// <summary>The alarm of a node whose connections run out; else null.</summary>
+    public Alarm? Alarm
+    {
+        get
+        {
+            (long count, long most) = (Interlocked.Read(ref open), Math.Min(Limit, OpenFiles.ForClients));
+            if (count * 5 < most * 4) return null;
+            return new Alarm(
+                AlarmCode.ConnectionsLow,
+                $"{count} clients are connected, and this node accepts about {most}. Look for a leak with gache top, close idle "
+                + $"connections with CONFIG SET timeout, or {(most < Limit ? "raise ulimit -n" : "spread the clients over more nodes")}");
+        }
     }
 
     /// <summary>Decides about a connection that was just accepted.</summary>
     /// <returns>False if the connection must be closed at once. Otherwise call <see cref="Left"/> at its end.</returns>
     public async ValueTask<bool> AdmitAsync(ConnectionContext connection)
     {
-        if (Interlocked.Increment(ref open) <= most && !OpenFiles.IsReserved(connection)) return true;
+        if (Interlocked.Increment(ref open) <= Limit && !OpenFiles.IsReserved(connection)) return true;
 
         Interlocked.Decrement(ref open);
         CountRefusal();
@@ -147,7 +168,7 @@ internal sealed partial class ClientConnections : IDisposable
         Interlocked.Increment(ref refused);
         long now = clock.GetTimestamp();
         long last = Interlocked.Exchange(ref lastRefusal, now);
-        if (last == 0 || clock.GetElapsedTime(last, now) > BetweenBursts) LogFull(log, Interlocked.Read(ref open), most, OpenFiles.Limit);
+        if (last == 0 || clock.GetElapsedTime(last, now) > BetweenBursts) LogFull(log, Interlocked.Read(ref open), Limit, OpenFiles.Limit);
     }
 
     [LoggerMessage(EventId = 510, Level = LogLevel.Warning,

@@ -45,6 +45,32 @@ internal static class MemoryBound
         GC.RefreshMemoryLimit();
     }
 
+    /// <summary>Moves the limit of the collected heap while the node runs. Returns false if the heap is larger than that now.</summary>
+    /// <param name="bytes">The new limit. It must not be above that of the start.</param>
+    public static bool TryMoveHeapLimit(long bytes)
+    {
+        GCMemoryInfo present = GC.GetGCMemoryInfo();
+        if (bytes == present.TotalAvailableMemoryBytes) return true;
+
+        // A heap that is nearly full would end the node at the next large request.
+        bool isLower = bytes < present.TotalAvailableMemoryBytes;
+        if (isLower && !new FreeHeap(bytes / 4 * 3).Has(0)) return false;
+        if (bytes <= FreeHeap.SmallHeapBytes) GCSettings.LatencyMode = GCLatencyMode.Batch;
+        try
+        {
+            AppContext.SetData("GCHeapHardLimit", (ulong)bytes);
+            GC.RefreshMemoryLimit();
+            return true;
+        }
+        catch (InvalidOperationException)
+        {
+            // The collector still holds pages of garbage. Only this kind of collection returns them at once.
+            if (GC.GetTotalMemory(forceFullCollection: false) <= FreeHeap.SmallHeapBytes)
+                GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+            return false;
+        }
+    }
+
     /// <summary>Returns the lowest memory limit of the process's cgroup and of those above it, in version 1 and 2; <see cref="long.MaxValue"/> if there is none.</summary>
     /// <remarks>
     /// <c>memory.high</c> counts as a limit, because the kernel throttles the process above it.

@@ -47,9 +47,12 @@ internal sealed class MemoryPlan
     private static readonly int[] LargerDefaults = [OptionTable.LargestMaxValueBytes, 8 << 20, 4 << 20];
 
     private readonly long tlsBytes;
+    private readonly long limitBytes;
+    private readonly long programBytes;
 
-    private MemoryPlan(long limitBytes, long storeBytes, int maxValueBytes, bool usesTls, long programBytes)
+    private MemoryPlan(long limitBytes, long storeBytes, int maxValueBytes, bool usesTls, long programBytes, MemoryPlan? running = null)
     {
+        (this.limitBytes, this.programBytes) = (limitBytes, programBytes);
         (ReplicaOptions replica, RaftOptions raft) = (new(), new());
         long preimageBytes = Math.Min(storeBytes / 8, replica.MaxPreimageBytes);
         long allocatorBytes = storeBytes / 8;
@@ -79,6 +82,10 @@ internal sealed class MemoryPlan
             MaxInflightBytes = Math.Min(4 * Replica.MaxBatchBytes, raft.MaxInflightBytes),
         };
 
+        // A running node cannot resize its queues and buffers. Its requests and connections make up for that.
+        if (running is not null)
+            (WatchBytes, Raft, Replica) = (running.WatchBytes, running.Raft, running.Replica with { MaxStoreBytes = storeBytes });
+
         // A batch is encoded for the log and for each of two followers. Followers that are behind get entries from the disk.
         long replicationBytes = (3 * Math.Max(Replica.MaxBatchBytes, commandBytes)) + (2 * Raft.MaxInflightBytes) + raft.MaxCacheBytes;
         long usedBytes = (4 * MiB) + (Math.Max(0, heap) / 16) // the node's own objects, and garbage
@@ -90,7 +97,11 @@ internal sealed class MemoryPlan
         BufferBytes = ApiSettings.LargestBufferBytes;
         tlsBytes = usesTls ? TlsBytes : 0;
         while (BufferBytes > BudgetShare.SmallBytes && ConnectionBytes > forEach) BufferBytes /= 2;
-        Connections = (int)Within((heap - usedBytes) / ConnectionBytes, LeastConnections, ClientConnections.Most);
+        BufferBytes = running?.BufferBytes ?? BufferBytes;
+        long fitting = (heap - usedBytes) / ConnectionBytes;
+        Connections = running is null
+            ? (int)Within(fitting, LeastConnections, ClientConnections.Most)
+            : (int)Math.Clamp(fitting, Math.Max(LeastConnections, running.Connections / 4), running.Connections);
 
         SumBytes = limitBytes - heap + usedBytes + (Connections * ConnectionBytes);
         bool hasLessThanDefault = Connections < ClientConnections.Most || BufferBytes < ApiSettings.LargestBufferBytes;
@@ -169,6 +180,18 @@ internal sealed class MemoryPlan
         }
 
         return least;
+    }
+
+    /// <summary>Returns the plan of a node that has started with this one, and gets another limit of its store.</summary>
+    public MemoryPlan WithStore(long storeBytes) =>
+        storeBytes <= Replica.MaxStoreBytes ? this : new(limitBytes, storeBytes, MaxValueBytes, tlsBytes > 0, programBytes, running: this);
+
+    /// <summary>Returns the highest limit of the store for which <see cref="WithStore"/> fits, and at least the present one.</summary>
+    public long FindStoreCapacity()
+    {
+        long ownBytes = Replica.MaxStoreBytes;
+        if (Warning is not null) return ownBytes;
+        return Math.Max(ownBytes, MiB * Boundary(ownBytes / MiB, limitBytes / MiB, store => WithStore(store).SumBytes <= limitBytes));
     }
 
     private static MemoryPlan ForValues(long limitBytes, long? maxMemoryBytes, int maxValueBytes, bool usesTls, long programBytes)

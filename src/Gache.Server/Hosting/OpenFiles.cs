@@ -21,6 +21,9 @@ internal static class OpenFiles
     /// <summary>The most files that the process may have open.</summary>
     public static long Limit => ResourceLimits.Get(ResourceLimits.OpenFiles);
 
+    /// <summary>About how many clients the limit allows. The node's own files take some of the low numbers, too.</summary>
+    public static long ForClients => Limit is var limit ? limit - ReserveOf(limit) - Math.Min(LeastReserve, limit / 8) : 0;
+
     /// <summary>Returns how many files the process has open, or 0 if the system does not tell.</summary>
     public static int Count() => Directory.Exists(Own) ? Directory.EnumerateFileSystemEntries(Own).Count() : 0;
 

@@ -109,9 +109,7 @@ internal sealed partial class ServerProcess(
         Task<string?> reading = Task.Run(() =>
             options.ClusterKeyFile is { } file && !ClusterKey.TryRead(file, out key, out string? why) ? why
             : options.ApiCertificateFile is { } certificate && !OwnCertificate.TryRead(certificate, out own, out why) ? why
-            : options.PasswordFile is { } secret && !Passwords.TryRead(secret, out passwords, out why) ? why
-            : key is not null && passwords is { IsOptional: true }
-                ? $"{Passwords.NoPassword} does not go with --cluster-key: remove that line, and give rights to the user 'anyone' instead"
+            : options.PasswordFile is { } secret ? SecurityFiles.ReadPasswords(secret, hasKey: key is not null, out passwords)
             : null);
         string?[] names = [options.ClusterKeyFile, options.ApiCertificateFile, options.PasswordFile];
         bool mayWait = names.Any(file => file is not null && !UserFile.IsPlain(file));
@@ -128,7 +126,12 @@ internal sealed partial class ServerProcess(
             IsTemporary = options.IsTemporary,
             BufferBytes = memory.BufferBytes,
             LargeCommandMemory = (memory.Replica.MaxStoreBytes, memory.LargeCommandHeapBytes),
-            Passwords = passwords,
+            RequiredPasswords = files.Required,
+            Live = new LiveSettings(options.Defaults)
+            {
+                Taken = options.Taken,
+                StoreCapacityBytes = ClusterPart.RoutesOnly(options) ? null : memory.FindStoreCapacity(),
+            },
             UpgradedValueBytes = options.MaxValueBytes is null ? memory.MaxValueBytes : null,
         };
         ApiHost host;
@@ -176,7 +179,8 @@ internal sealed partial class ServerProcess(
 
     private async Task<int> RunNodeAsync(ApiHost host, ClusterKeys? keys, CallPart calls, ClusterPart cluster, Task<PosixSignal> stop)
     {
-        using HttpClient http = JoinClient.CreateHttpClient(keys, options.AllowsInsecureCluster, host.Settings.Passwords);
+        using HttpClient http = JoinClient.CreateHttpClient(keys, options.AllowsInsecureCluster, host.Settings.RequiredPasswords);
+        using var liveMemory = new LiveMemory(memory, host);
         ShardNode? node = null;
         try
         {
@@ -286,7 +290,6 @@ internal sealed partial class ServerProcess(
         Routing = options.Routing,
         RedisMode = options.RedisMode,
         Defaults = options.Defaults,
-        Live = new LiveSettings(options.Defaults) { Taken = options.Taken },
         Sentinel = options.Sentinel,
         CloseClientsAfter = options.CloseClientsAfter,
         IsJoinable = options.RaftListen is not null || options.ClusterListen is not null,

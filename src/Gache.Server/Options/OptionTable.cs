@@ -139,7 +139,7 @@ internal static class OptionTable
             "the password that clients, tools and joining nodes need at the API port, as in Redis; it allows everything",
             OptionValues.Password) { IsVerbatim = true, IsSecret = true },
         new("requirepass-file", "FILE", "none",
-            "reads that password from a file, at the start; a second line has another valid password, or nopass",
+            "reads that password from a file, and again when it changes; a second line has another valid password, or nopass",
             OptionValues.PasswordFile) { IsVerbatim = true },
         new("cluster-key", "FILE", "none: clear text, for everybody who reaches a port",
             "the cluster's key, which gache key new makes: all ports speak TLS, and only nodes with the same key take part", OptionValues.ClusterKey) { IsVerbatim = true },

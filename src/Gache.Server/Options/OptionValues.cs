@@ -319,11 +319,7 @@ internal static class OptionValues
 
     public static string? Evict(OptionsDraft draft, string value)
     {
-        // Only commas separate: a split at a blank would leave a shorter prefix, and evict more than the operator has named.
-        string[] items = [.. TypedText.Clean(value).Split(',').Select(TypedText.Clean).Where(static item => item.Length > 0)];
-        if (items.Any(static item => TypedText.Split(item).Count > 1)) return "separate the prefixes and databases by commas";
-        if (items is [var only] && only.Equals("none", StringComparison.OrdinalIgnoreCase)) return null;
-        draft.Evict = CacheKeys.Parse(items, out string? error);
+        draft.Evict = CacheKeys.ParseTyped(value, out string? error);
         return error;
     }
 

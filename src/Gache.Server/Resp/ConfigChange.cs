@@ -1,113 +1,127 @@
 using System.Text;
+using System.Text.Unicode;
 using Gache.Commands;
 using Gache.Node.Access;
-using Gache.Node.Channels;
 using Gache.Node.Sessions;
 using Gache.Node.Settings;
+using Gache.Primitives;
+using Gache.Replication;
 using Gache.Store;
+using Gache.Store.Eviction;
 using Gache.Store.Settings;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Answers CONFIG SET. It changes all of its settings for the whole cluster, or none.</summary>
-internal static class ConfigChange
+/// <summary>Answers one CONFIG SET. It changes all of its settings for the whole cluster, or none.</summary>
+internal sealed class ConfigChange(RedisSession session)
 {
-    private const int MaxTextBytes = 128;
+    private const int MaxNameBytes = 128;
+    private const int MaxValueBytes = 96 * 1024; // the longest list of --evict fits
 
     private const string Unconfirmed =
         "ERR outcome unknown: not every shard has stored the setting in time. See /readyz?scope=cluster, and repeat the command";
 
-    /// <summary>The settings that only tune how Redis encodes values. No reply depends on them.</summary>
-    private static readonly string[] OfEncodings =
-    [
-        "hash-max-listpack-entries", "hash-max-listpack-value", "hash-max-ziplist-entries", "hash-max-ziplist-value",
-        "zset-max-listpack-entries", "zset-max-listpack-value", "zset-max-ziplist-entries", "zset-max-ziplist-value",
-        "set-max-intset-entries", "set-max-listpack-entries", "set-max-listpack-value", "hll-sparse-max-bytes",
-        "list-max-listpack-size", "list-max-ziplist-size", "list-compress-depth", "stream-node-max-bytes", "stream-node-max-entries",
-    ];
+    private static readonly RespError NeedsUpgrade = new(
+        ErrorKind.FeatureLevel, "ERR a shard cannot store this setting yet. When all nodes run this version, run gache cluster upgrade");
+
+    private readonly SettingsExchange exchange = session.Server.SettingsExchange;
+    private ClusterSettings changes = ClusterSettings.None;
 
     /// <summary>Answers the command.</summary>
     public static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
-        SettingsExchange exchange = session.Server.SettingsExchange;
-        Dictionary<SettingId, long?> changes = [];
-        RespError? error =
-            session.Login.ErrorOfRole(Rights.Admin) ?? Read(args, changes) ?? ErrorOfLevel(changes, exchange.HasEarlierLevels);
-        if (error is not null)
+        var change = new ConfigChange(session);
+        if ((session.Login.ErrorOfRole(Rights.Admin) ?? change.Read(args)) is { } error) reply.Error(error);
+        else await change.StoreAsync(reply).ConfigureAwait(false);
+    }
+
+    private static bool IsPresent(ConfigRow row, string value) => row.Id is null
+        ? value.Equals(row.Value, StringComparison.OrdinalIgnoreCase)
+            || (RedisSize.TryParse(value, out long size) && $"{size}" == row.Value)
+        : value == row.Value;
+
+    private static RespError ErrorOfFixed(string name) => new(ErrorKind.UnsupportedSetting, name == "requirepass"
+        ? "ERR CONFIG has only settings without secrets here: change the file of --requirepass-file, which needs no restart"
+        : "ERR CONFIG has only these settings to SET here: maxmemory, evict, timeout, client-output-buffer-limit, notify-keyspace-events, "
+            + "slowlog-log-slower-than, slowlog-max-len, tracking-table-max-keys and busy-reply-threshold. "
+            + "For the rest gache has options (gache --help)");
+
+    private static RespError Failed(string name, string why) => $"ERR CONFIG SET failed (possibly related to argument '{name}') - {why}";
+
+    /// <summary>Reads the names and values. Returns the error, or null. No error quotes an unknown setting, which may be secret.</summary>
+    private RespError? Read(in RespArgs args)
+    {
+        if (args.Count < 4 || args.Count % 2 != 0) return CommandErrors.WrongCount("CONFIG|SET");
+        ConfigRow[] rows = [.. ConfigTable.RowsOf(session)];
+        Dictionary<string, string> given = [];
+        for (int i = 2; i < args.Count; i += 2)
         {
-            reply.Error(error);
+            string name = args.Span(i).Length <= MaxNameBytes ? args.Text(i).ToLowerInvariant() : "";
+            if (Array.Find(rows, one => one.Name == name) is not { } row) return ErrorOfFixed(name);
+            ReadOnlySpan<byte> bytes = args.Span(i + 1);
+            if (bytes.Length > MaxValueBytes || !Utf8.IsValid(bytes)) return Failed(name, "argument is too long, or is not UTF-8");
+            if (!given.TryAdd(name, Encoding.UTF8.GetString(bytes).Trim())) return Failed(name, "duplicate parameter");
+            if (name != ConfigTable.Policy && Add(row, given[name]) is { } error) return error;
+        }
+
+        return given.TryGetValue(ConfigTable.Policy, out string? policy) ? AddPolicy(policy.ToLowerInvariant()) : null;
+    }
+
+    private RespError? Add(ConfigRow row, string value)
+    {
+        if (row.Id is not { } id) return IsPresent(row, value) ? null : ErrorOfFixed(row.Name);
+        if (ConfigValues.Read(id, value, out ClusterSettings change) is { } wrong) return Failed(row.Name, wrong);
+        if (changes.Ids.Contains(id) && !changes.HasValuesOf(change)) return Failed(row.Name, "duplicate parameter"); // by its other name
+        if (ErrorOfLevel(id, change) is { } early) return IsPresent(row, value) ? null : early;
+        changes = changes.Merge(change);
+        return null;
+    }
+
+    /// <summary>Takes a policy that means the same here as in Redis. It never widens a list that the operator has made.</summary>
+    private RespError? AddPolicy(string policy)
+    {
+        LiveSettings live = session.Server.Live;
+        CacheKeys? cache = live.Options.With(live.Known.Cluster.WithAll(changes, date: 0)).Evict;
+        var list = new ConfigRow(ConfigTable.Policy, Value: "", SettingId.Evict);
+        return policy == (cache?.Policy ?? CacheKeys.NoPolicy) ? null
+            : policy == CacheKeys.NoPolicy ? Add(list, ClusterOption.Evict.Default)
+            : policy == "default" || (policy == CacheKeys.VolatileLru && cache is null) ? Add(list, policy)
+            : new RespError(
+                ErrorKind.UnsupportedSetting,
+                "ERR gache never evicts keys that you have not named: send CONFIG SET evict with the prefixes or databases of the cache, "
+                + "as in cache:,db2, or with volatile-lru. The option is --evict");
+    }
+
+    /// <summary>Below feature level 4 the command takes what released versions take: the notifications, with any letter.</summary>
+    private RespError? ErrorOfLevel(SettingId id, ClusterSettings change) => id switch
+    {
+        SettingId.Events => !exchange.HasEarlierLevels && ((KeyEvents)(change.ValueOf(id) ?? 0)).HasFlag(KeyEvents.Misses)
+            ? new(ErrorKind.UnsupportedSetting, "ERR CONFIG has only notifications about changes here: leave out the letter m")
+            : null,
+        <= SettingId.MaxTrackedKeys => exchange.HasEarlierLevels ? NeedsUpgrade : null,
+        < SettingId.FirstOfEncodings => session.Server.Settings.Levels.IsAnyBelowFifth ? NeedsUpgrade : null,
+        _ => null, // it has no effect, so no log needs it
+    };
+
+    private async Task StoreAsync(RespWriter reply)
+    {
+        long wanted = changes.ValueOf(SettingId.MaxStoreBytes) ?? 0;
+        (string Node, long Bytes)[] capacities = wanted > 0 ? await exchange.Capacity.AskAsync().ConfigureAwait(false) : [];
+        string? tooSmall = capacities is [var smallest, ..] && smallest.Bytes < wanted
+            ? $"the node at {smallest.Node} can hold at most {smallest.Bytes >> 20}mb"
+            : null;
+        if (tooSmall is not null && capacities[^1].Bytes < wanted)
+        {
+            reply.Error(Failed("maxmemory", $"no node has the memory for it, so nothing has changed: {tooSmall}"));
             return;
         }
 
         session.LogOperation("CONFIG", "SET");
-        if (changes.Count == 0 || await exchange.ChangeAsync(changes, () => session.Deadline.LeftToStart).ConfigureAwait(false)) reply.Ok();
-        else reply.Error(Unconfirmed, true);
+        if (changes.Ids.Count > 0 && !await exchange.ChangeAsync(changes, () => session.Deadline.LeftToStart).ConfigureAwait(false))
+            reply.Error(Unconfirmed, true);
+        else if (tooSmall is not null)
+            reply.Error($"ERR the setting is stored, but {tooSmall}, so it and its shard keep their limit. Set a lower maxmemory");
+        else
+            reply.Ok();
     }
-
-    private static SettingId? IdOf(string name) => name switch
-    {
-        "notify-keyspace-events" => SettingId.Events,
-        "busy-reply-threshold" or "lua-time-limit" => SettingId.MaxCommandTime,
-        "slowlog-log-slower-than" => SettingId.SlowLogMicroseconds,
-        "slowlog-max-len" => SettingId.SlowLogLength,
-        "tracking-table-max-keys" => SettingId.MaxTrackedKeys,
-        _ => null,
-    };
-
-    /// <summary>Reads the names and values. Returns the error, or null. No error quotes a value, which may be a password.</summary>
-    private static RespError? Read(in RespArgs args, Dictionary<SettingId, long?> changes)
-    {
-        if (args.Count < 4 || args.Count % 2 != 0) return CommandErrors.WrongCount("CONFIG|SET");
-        for (int i = 2; i < args.Count; i += 2)
-        {
-            string name = args.Span(i).Length <= MaxTextBytes ? args.Text(i).ToLowerInvariant() : "";
-            if (OfEncodings.Contains(name)) continue;
-            if (IdOf(name) is not { } id) return ErrorOfFixed(name);
-            if (ReadValue(id, args.Span(i + 1), out long? value) is { } wrong) return Failed(name, wrong);
-            if (!changes.TryAdd(id, value)) return Failed(name, "duplicate parameter");
-        }
-
-        return null;
-    }
-
-    private static string? ReadValue(SettingId id, ReadOnlySpan<byte> text, out long? value)
-    {
-        value = null;
-        if (Ascii.EqualsIgnoreCase(text, "default"u8)) return null;
-        if (id == SettingId.Events)
-        {
-            if (text.Length <= MaxTextBytes) value = (long?)KeyspaceEvents.Parse(Encoding.ASCII.GetString(text));
-            return value is null ? "Invalid event class character. Use 'Ag$lshzxeKEtdn'." : null;
-        }
-
-        if (!Numbers.TryParse(text, out long number)) return "argument couldn't be parsed into an integer";
-        (long least, long most) = SettingValues.RangeOf(id);
-        value = number;
-        return number < least || number > most
-            ? FormattableString.Invariant($"argument must be between {least} and {most} inclusive")
-            : null;
-    }
-
-    /// <summary>Below feature level 4 the command takes what released versions take: the notifications, with any letter.</summary>
-    private static RespError? ErrorOfLevel(Dictionary<SettingId, long?> changes, bool hasEarlierLevels)
-    {
-        if (hasEarlierLevels)
-        {
-            return changes.Keys.All(static id => id == SettingId.Events) ? null
-                : new(
-                    ErrorKind.FeatureLevel,
-                    "ERR a shard cannot store this setting yet. When all nodes run this version, run gache cluster upgrade");
-        }
-
-        return changes.GetValueOrDefault(SettingId.Events) is { } events && ((KeyEvents)events).HasFlag(KeyEvents.Misses)
-            ? new(ErrorKind.UnsupportedSetting, "ERR CONFIG has only notifications about changes here: leave out the letter m")
-            : null;
-    }
-
-    private static RespError ErrorOfFixed(string name) => new(ErrorKind.UnsupportedSetting, name == "maxmemory-policy"
-        ? "ERR gache never evicts keys by a policy: name the keys of a cache with --evict, or give keys a time to live"
-        : "ERR CONFIG has only these settings to SET here: notify-keyspace-events, slowlog-log-slower-than, slowlog-max-len, "
-            + "tracking-table-max-keys and busy-reply-threshold. For the rest gache has options (gache --help)");
-
-    private static string Failed(string name, string why) => $"ERR CONFIG SET failed (possibly related to argument '{name}') - {why}";
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Gache.Node.Access;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Primitives;
@@ -57,13 +58,21 @@ internal static class ConnectedClients
         var lines = new ByteWriter();
         foreach (RedisSession session in sessions)
         {
-            byte[] line = Encoding.UTF8.GetBytes(session.Details.Describe() + "\n");
+            byte[] line = Encoding.UTF8.GetBytes(session.Details.Describe() + PasswordField(session) + "\n");
             if (lines.Length + line.Length > AllNodes.MaxReplyBytes) break;
             lines.WriteBytes(line);
         }
 
         return lines.WrittenMemory;
     }
+
+    /// <summary>CLIENT INFO lacks this field, because libraries parse its reply, and may refuse a field that Redis does not have.</summary>
+    private static string PasswordField(RedisSession session) => session.Login.Password switch
+    {
+        PasswordLine.Second => " password=second",
+        PasswordLine.Removed => " password=removed",
+        _ => "",
+    };
 
     private static int Kill(RedisServer server, ClientFilter? filter)
     {

@@ -135,23 +135,14 @@ internal sealed class InfoText
 
     private void WriteStats()
     {
-        RedisCounters counters = server.Counters;
-        Line("total_connections_received", server.ServedConnections);
-        Line("total_commands_processed", counters.Calls);
-        Line("instantaneous_ops_per_sec", counters.CallsPerSecond(server.UptimeMilliseconds));
-        Line("total_net_input_bytes", counters.BytesIn);
-        Line("total_net_output_bytes", counters.BytesOut);
-        Line("expired_keys", status?.ExpiredKeys ?? 0);
-        Line("rejected_connections", counters.RefusedConnections);
-        Line("evicted_keys", server.Shard?.Counters.EvictedKeys ?? 0);
-        Line("keyspace_hits", server.Lookups.Hits);
-        Line("keyspace_misses", server.Lookups.Misses);
+        foreach ((string name, long count) in server.Statistics.Totals) Line(name, count);
+        Line("instantaneous_ops_per_sec", server.Counters.CallsPerSecond(server.UptimeMilliseconds));
         Line("pubsub_channels", server.Channels.TopicCounts.Channels);
         Line("pubsub_patterns", server.Channels.TopicCounts.Patterns);
         Line("tracking_total_keys", server.Tracking.Counts.Keys);
         Line("tracking_total_items", server.Tracking.Counts.Items);
         Line("tracking_total_prefixes", server.Tracking.Counts.Prefixes);
-        Line("total_error_replies", counters.Errors.Sum(static one => one.Count));
+        Line("total_error_replies", server.Statistics.Errors.Sum(static one => one.Count));
     }
 
     private void WriteReplication()
@@ -194,7 +185,7 @@ internal sealed class InfoText
     {
         foreach (RedisCommand command in RedisCommands.All)
         {
-            CommandCounts counts = server.Counters.Of(command);
+            CommandCounts counts = server.Statistics.Of(command);
             if (counts.Calls + counts.Rejected == 0) continue;
             double each = counts.Microseconds / (double)Math.Max(1, counts.Calls);
             Line($"cmdstat_{command.Name.ToLowerInvariant()}", string.Create(
@@ -206,7 +197,7 @@ internal sealed class InfoText
 
     private void WriteErrors()
     {
-        foreach ((string code, long count) in server.Counters.Errors) Line($"errorstat_{code}", $"count={count}");
+        foreach ((string code, long count) in server.Statistics.Errors) Line($"errorstat_{code}", $"count={count}");
     }
 
     private void WriteKeyspace()

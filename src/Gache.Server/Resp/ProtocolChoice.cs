@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Gache.Replication.Transport.Wire;
 using Microsoft.AspNetCore.Connections;
@@ -34,6 +35,9 @@ internal sealed class ProtocolChoice(ConnectionDelegate redis, ConnectionDelegat
     private static readonly SearchValues<byte> OfMethods =
         SearchValues.Create("!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"u8);
 
+    /// <summary>Lists the connections that have sent no line yet, for <see cref="IdleClients"/>.</summary>
+    public ConcurrentDictionary<ConnectionContext, long>? SilentSince { get; init; }
+
     /// <summary>Returns the protocol of a connection that begins with these bytes. More bytes never change a known answer.</summary>
     public static ApiProtocol Of(ReadOnlySpan<byte> bytes)
     {
@@ -59,8 +63,8 @@ internal sealed class ProtocolChoice(ConnectionDelegate redis, ConnectionDelegat
 
     /// <summary>Serves a connection. No byte of it is consumed here.</summary>
     /// <remarks>
-    /// A client may stay silent as long as it likes, because pools open connections before they need them. Keepalive probes find a client
-    /// that is gone.
+    /// Without an idle timeout a client may stay silent as long as it likes, because pools open connections before they need them.
+    /// Keepalive probes find a client that is gone.
     /// </remarks>
     public async Task ServeAsync(ConnectionContext connection)
     {
@@ -68,6 +72,7 @@ internal sealed class ProtocolChoice(ConnectionDelegate redis, ConnectionDelegat
         CancellationToken stopping =
             connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
         ConnectionDelegate? serve;
+        SilentSince?.TryAdd(connection, Environment.TickCount64);
         try
         {
             serve = Choose(input, await input.ReadAsync(stopping).ConfigureAwait(false));
@@ -76,6 +81,10 @@ internal sealed class ProtocolChoice(ConnectionDelegate redis, ConnectionDelegat
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
             return; // the client sent no line
+        }
+        finally
+        {
+            SilentSince?.TryRemove(connection, out _);
         }
 
         await serve(connection).ConfigureAwait(false);

@@ -68,6 +68,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private volatile bool awaitsInvalidations; // no read of the pipe waits without them any more
     private bool isReading; // a read of the pipe is under way while messages are sent
     private long flushingSince; // 0 while no reply waits for the client
+    private long idleSince = long.MaxValue; // the highest value while commands run or wait, and for subscribers and monitors
     private ArrayBufferWriter<byte>? dropped; // takes the replies once the client has gone
 
     /// <summary>Creates the connection.</summary>
@@ -159,6 +160,12 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         close.MakeDue();
     }
 
+    /// <summary>Closes the connection if it has waited for its client's next bytes since that time. Any thread may call it.</summary>
+    public void CloseIfIdleSince(long milliseconds)
+    {
+        if (Volatile.Read(ref idleSince) < milliseconds) close.MakeDue();
+    }
+
     /// <inheritdoc/>
     public bool IsAway() => socket is not null && Keepalive.IsUnanswered(socket);
 
@@ -173,9 +180,11 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         {
             while (!session.IsEnding && !close.IsDue)
             {
+                if (Monitor is null && session.Subscriber is not { Count: > 0 }) Volatile.Write(ref idleSince, server.NowMilliseconds);
                 ReadResult read = Monitor is { } monitor ? await MonitorUntilAsync(monitor, ReadAsync().AsTask()).ConfigureAwait(false)
                     : GetsMessages ? await SendMessagesUntilAsync(ReadAsync().AsTask()).ConfigureAwait(false)
                     : await ReadAsync().ConfigureAwait(false);
+                Volatile.Write(ref idleSince, long.MaxValue);
                 if (close.IsDue || (read.Buffer.IsEmpty && read.IsCompleted)) break;
                 close.EndPause();
                 if (keptBytes > LargeBytes) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

@@ -20,15 +20,17 @@ internal sealed class RedisPorts : IDisposable
     private static readonly TimeSpan TimeToMove = 1.5 * NodeSentinel.SwitchDelay;
 
     private readonly PeriodicTimer? timer;
+    private readonly IdleClients idle;
 
     /// <summary>Creates the servers. The timer runs only if an option needs it.</summary>
-    public RedisPorts(ApiSettings settings, NodeParts node, Meter meter, int maxClients)
+    public RedisPorts(ApiSettings settings, NodeParts node, Meter meter)
     {
-        Api = new RedisServer(settings, node, meter) { MaxClients = maxClients };
+        Api = new RedisServer(settings, node, meter);
+        idle = new IdleClients(Api, node.Connections);
         if (settings.Sentinel is { } options)
         {
             var sentinel = new NodeSentinel(options, settings, node, Api.Outage, AskClientsToCheckServers);
-            Sentinel = new RedisServer(settings, node, sentinel) { MaxClients = maxClients };
+            Sentinel = new RedisServer(settings, node, sentinel);
         }
 
         if (Sentinel is null && settings.CloseClientsAfter == TimeSpan.Zero) return;
@@ -62,6 +64,7 @@ internal sealed class RedisPorts : IDisposable
     public void Dispose()
     {
         timer?.Dispose();
+        idle.Dispose();
         Api.Dispose();
         Sentinel?.Dispose();
     }

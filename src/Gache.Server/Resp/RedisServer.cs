@@ -50,6 +50,9 @@ internal sealed class RedisServer : SessionHost
         meter.CreateObservableCounter("gache.redis.stopped", () => stops.Time.TotalSeconds, "s", "the time of these stops");
         meter.CreateObservableGauge("gache.redis.connections", () => Sessions.Count, null, "open connections that speak the Redis protocol");
         meter.CreateObservableGauge("gache.redis.blocked_clients", () => BlockedClients, null, "connections whose command waits for items");
+        meter.CreateObservableGauge(
+            "gache.redis.second_password_clients", () => Sessions.Count(static one => one.Value.Login.Password == PasswordLine.Second),
+            null, "connections that have logged in with the second password of the file");
     }
 
     /// <summary>Creates the server of the Sentinel port.</summary>
@@ -73,6 +76,7 @@ internal sealed class RedisServer : SessionHost
         node.Live.Follow(SlowLog.Use);
         node.Live.Follow(values => _ = Tracking.LimitKeysAsync(values.MaxTrackedKeys));
         ConnectedClients.Serve(this);
+        Statistics = new InfoStatistics(this);
         Redirects = new Redirects(this, AllNodes);
         Shards = new ShardProbe(Router, AllNodes, () => node.Shard?.Status, settings);
         if (settings.IsJoinable) SessionIdBase = node.Commands.Random.NextInt64(MaxSessionIdBase); // no other process has these ids
@@ -135,6 +139,9 @@ internal sealed class RedisServer : SessionHost
     /// <summary>Counts and logs the errors that Redis would not give.</summary>
     public RefusalLog Refusals { get; }
 
+    /// <summary>The counters as INFO shows them.</summary>
+    public InfoStatistics Statistics { get; }
+
     /// <summary>Counts hits and misses.</summary>
     public KeyLookups Lookups { get; } = new();
 
@@ -157,7 +164,7 @@ internal sealed class RedisServer : SessionHost
     public long UptimeMilliseconds => Environment.TickCount64 - began;
 
     /// <summary>The most connections of both protocols together.</summary>
-    public int MaxClients { get; init; }
+    public int MaxClients => node.Connections.Limit;
 
     /// <summary>The port of the advertised address.</summary>
     public string AdvertisedPort => Settings.AdvertisedApi[(Settings.AdvertisedApi.LastIndexOf(':') + 1)..];

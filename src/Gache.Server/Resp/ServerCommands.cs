@@ -16,10 +16,11 @@ internal static class ServerCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("COMMAND", CommandSyntax, -1, "describes commands; without a subcommand, all of them") with { Answer = CommandList.Answer },
-        Of("CONFIG", "GET pattern… \\| SET name value…", -2,
-            "returns settings, or changes them for the whole cluster; SET needs `--admin`", Admin) with
+        Of("CONFIG", "GET pattern… \\| SET name value… \\| RESETSTAT", -2,
+            "returns settings, or changes them for the whole cluster; SET needs `--admin`, and RESETSTAT `--operate`", Admin) with
         {
-            Answer = ConfigCommand.Answer, Later = ConfigChange.AnswerAsync, WaitsIf = static args => args.Is(1, "SET"u8),
+            Answer = ConfigCommand.Answer, Later = ConfigCommand.AnswerLaterAsync,
+            WaitsIf = static args => args.Is(1, "SET"u8) || (args.Is(1, "RESETSTAT"u8) && args.Count == 2),
         },
         Of("INFO", "[section…]", -1, "describes the node; counters, memory, CPU and keys need `--observe`", Dangerous) with
         {

@@ -26,7 +26,7 @@ internal static class Exposure
         }
 
         if (options.Passwords is { IsOptional: true })
-            yield return $"clients without the password are let in: remove the line nopass from {options.PasswordFile}, and restart";
+            yield return $"clients without the password are let in: remove the line nopass from {options.PasswordFile}";
         if (hasKey && options.AllowsInsecureCluster) yield return "nodes and clients without the cluster's key are let in (--insecure-cluster): start without that option once all nodes have the key";
         else if (options.AllowsInsecureCluster && (IsReachable(options.RaftListen) || IsReachable(options.ClusterListen)))
             yield return "everybody who reaches the raft or cluster port can take part in this cluster, in clear text (--insecure-cluster): --cluster-key FILE secures them";

@@ -9,8 +9,8 @@ using Gache.Server.Options;
 namespace Gache.Server.Tls;
 
 /// <summary>
-/// Reads the files of the key and of the API's certificate again and again, so that both can change without a restart. Keeps the
-/// alarms about them. A pipe has its text only once, so it is not read again.
+/// Reads the files of the password, the key and the API's certificate again and again, so that they can change without a restart.
+/// Keeps the alarms about them. A pipe has its text only once, so it is not read again.
 /// </summary>
 internal sealed partial class SecurityFiles : IDisposable
 {
@@ -22,33 +22,52 @@ internal sealed partial class SecurityFiles : IDisposable
 
     private const string Rotate = "replace it with gache key rotate";
 
+    /// <summary>Takes the place of <see cref="Interval"/> at a node without a key. Its only file costs little to read.</summary>
+    private static readonly TimeSpan PasswordInterval = TimeSpan.FromSeconds(1);
+
     private readonly ServerOptions options;
     private readonly ApiSecurity? security;
     private readonly ILogger log;
     private readonly TimeProvider clock;
     private readonly ITimer? timer;
     private readonly string[] pipes;
+    private readonly Lock reading = new();
     private volatile Alarm[] alarms = [];
 
-    /// <summary>Starts to read the files. Without a key there is no file to read.</summary>
+    /// <summary>Starts to read the files.</summary>
     public SecurityFiles(ServerOptions options, ApiSecurity? security, ILogger log, TimeProvider clock)
     {
         (this.options, this.security, this.log, this.clock) = (options, security, log, clock);
-        pipes = [.. new[] { options.ClusterKeyFile, options.ApiCertificateFile }.OfType<string>().Where(file => !UserFile.IsPlain(file))];
+        Required = options.Passwords is { } first ? new RequiredPasswords(first) : null;
+        string?[] files = [options.ClusterKeyFile, options.ApiCertificateFile, options.PasswordFile];
+        pipes = [.. files.OfType<string>().Where(file => !UserFile.IsPlain(file))];
         Look();
-        if (security is not null) timer = clock.CreateTimer(_ => Look(), null, Interval, Interval);
+        TimeSpan interval = security is null ? PasswordInterval : Interval;
+        if (security is not null || options.PasswordFile is not null) timer = clock.CreateTimer(_ => Poll(), null, interval, interval);
     }
+
+    /// <summary>The passwords of the node; null if it has none.</summary>
+    public RequiredPasswords? Required { get; }
 
     /// <summary>The alarms about the options and the files.</summary>
     public IReadOnlyList<Alarm> Alarms => alarms;
 
+    /// <summary>Reads the file of the passwords. Returns why a node cannot use it, or null.</summary>
+    public static string? ReadPasswords(string file, bool hasKey, out Passwords? read) =>
+        !Passwords.TryRead(file, out read, out string? fault) ? fault
+        : hasKey && read.IsOptional
+            ? "nopass does not go with --cluster-key: remove that line, and give rights to the user 'anyone' instead"
+        : null;
+
     /// <inheritdoc/>
     public void Dispose() => timer?.Dispose();
 
-    /// <summary>Reads the files, and uses a new key or certificate. A file that cannot be used changes nothing.</summary>
+    /// <summary>Reads the files, and uses a new password, key or certificate. A file that cannot be used changes nothing.</summary>
     internal void Look()
     {
-        List<Alarm> found = [.. Exposure.WarningsOf(options).Select(static text => new Alarm(AlarmCode.Insecure, text) { Subject = text })];
+        List<Alarm> found = LookAtPasswords() is { } fault ? [new Alarm(AlarmCode.PasswordFile, fault)] : [];
+        found.AddRange(Exposure.WarningsOf(options with { Passwords = Required?.Current })
+            .Select(static text => new Alarm(AlarmCode.Insecure, text) { Subject = text }));
         if (security is { } secure)
         {
             if (LookAtKey(secure.Keys) is { } key) found.Add(AlarmOf("key", key));
@@ -61,6 +80,35 @@ internal sealed partial class SecurityFiles : IDisposable
     }
 
     private static Alarm AlarmOf(string subject, string text) => new(AlarmCode.Certificate, text) { Subject = subject };
+
+    /// <summary>A file system that hangs must hold only one thread.</summary>
+    private void Poll()
+    {
+        if (!reading.TryEnter()) return;
+        try
+        {
+            Look();
+        }
+        catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
+        {
+            // A file was replaced between two questions about it. The next poll sees the new one.
+        }
+        finally
+        {
+            reading.Exit();
+        }
+    }
+
+    private string? LookAtPasswords()
+    {
+        if (Required is null || options.PasswordFile is not { } file || pipes.Contains(file)) return null;
+        if (ReadPasswords(file, security is not null, out Passwords? read) is { } fault)
+            return $"{fault.TrimEnd('.')}. This node keeps the passwords that it has, but it would not start again: repair the file";
+        if (read!.IsOptional == Required.Current.IsOptional && read.All.SequenceEqual(Required.Current.All)) return null;
+        Required.Replace(read);
+        LogPasswords(log, read.All.Count);
+        return null;
+    }
 
     private string? LookAtKey(ClusterKeys keys)
     {
@@ -130,6 +178,9 @@ internal sealed partial class SecurityFiles : IDisposable
         TimeSpan left = ends - now;
         return left > WarnBefore ? null : string.Create(CultureInfo.InvariantCulture, $"expires in {left.Days} days");
     }
+
+    [LoggerMessage(EventId = 547, Level = LogLevel.Information, Message = "the password file has changed; valid passwords: {Count}")]
+    private static partial void LogPasswords(ILogger log, int count);
 
     [LoggerMessage(EventId = 508, Level = LogLevel.Information, Message = "the cluster's key has changed; this node trusts {Digits}")]
     private static partial void LogKey(ILogger log, string digits);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Gache.Primitives;
 
 namespace Gache.Store.Eviction;
 
@@ -12,7 +13,8 @@ public sealed class CacheKeys
     /// <summary>The <see cref="Policy"/> of a node that evicts no keys, or only those that the operator has named.</summary>
     public const string NoPolicy = "noeviction";
 
-    private const string VolatileLru = "volatile-lru";
+    /// <summary>The <see cref="Policy"/> under which any key with an expiry may go.</summary>
+    public const string VolatileLru = "volatile-lru";
 
     private readonly string text;
 
@@ -46,6 +48,16 @@ public sealed class CacheKeys
         error = texts.Count == 0 || parts.Length > MaxPrefixes ? $"give 1 to {MaxPrefixes} prefixes or databases, as in cache:,db2"
             : items.Select(ErrorOf).FirstOrDefault(static one => one is not null);
         return error is null ? new CacheKeys(parts, needExpiry: items.Length < texts.Count) : null;
+    }
+
+    /// <summary>Reads a list as people type it, with commas. Returns null without an error for <c>none</c>.</summary>
+    public static CacheKeys? ParseTyped(string list, out string? error)
+    {
+        // Only commas separate: a split at a blank would leave a shorter prefix, and evict more than the operator has named.
+        string[] items = [.. TypedText.Clean(list).Split(',').Select(TypedText.Clean).Where(static item => item.Length > 0)];
+        error = items.Any(static item => TypedText.Split(item).Count > 1) ? "separate the prefixes and databases by commas" : null;
+        bool isNone = items is [var only] && only.Equals("none", StringComparison.OrdinalIgnoreCase);
+        return error is not null || isNone ? null : Parse(items, out error);
     }
 
     /// <summary>Returns true if a stored key may be evicted, as far as its name tells.</summary>

@@ -27,6 +27,9 @@ public sealed class ClusterSettings
     /// <summary>The settings of a cluster in which nothing was ever set.</summary>
     public static ClusterSettings None { get; } = new([]);
 
+    /// <summary>The settings that have a version, also those that went back to the option.</summary>
+    public IReadOnlyCollection<SettingId> Ids => all.Keys;
+
     /// <summary>Reads settings from the rest of the bytes. Returns null if they are malformed, or a value is out of its range.</summary>
     public static ClusterSettings? ReadFrom(ref ByteReader reader)
     {
@@ -70,11 +73,27 @@ public sealed class ClusterSettings
         return With(id, Encoding.UTF8.GetBytes(text), date);
     }
 
+    /// <summary>Returns a copy with a new version of each value of <paramref name="changes"/>, whose own versions do not count.</summary>
+    public ClusterSettings WithAll(ClusterSettings changes, ulong date)
+    {
+        ArgumentNullException.ThrowIfNull(changes);
+        return changes.all.Aggregate(this, (copy, change) => copy.With(change.Key, change.Value.Value, date));
+    }
+
+    /// <summary>Returns true if this copy has each value of another one, in any version.</summary>
+    public bool HasValuesOf(ClusterSettings other)
+    {
+        ArgumentNullException.ThrowIfNull(other);
+        return other.all.All(theirs => theirs.Value.Value.AsSpan().SequenceEqual(all.GetValueOrDefault(theirs.Key).Value));
+    }
+
     /// <summary>Returns the settings that the log of a shard of this feature level can hold.</summary>
     public ClusterSettings ForLevel(uint level) => level >= FeatureLevels.Fifth ? this : Only(static id => (int)id < FixedCount);
 
     /// <summary>Returns the settings that a backup holds. The options of a restored cluster come from its own command line.</summary>
-    public ClusterSettings ForBackup() => Only(static id => id != SettingId.LastBackup && ClusterOption.All.All(option => option.Id != id));
+    /// <remarks>That includes its memory and its eviction: the old values could remove keys that were just restored.</remarks>
+    public ClusterSettings ForBackup() => Only(static id =>
+        id is not (SettingId.LastBackup or SettingId.MaxStoreBytes or SettingId.Evict) && ClusterOption.All.All(option => option.Id != id));
 
     /// <summary>Returns some of the settings. That is this object if none is left out.</summary>
     public ClusterSettings Only(Func<SettingId, bool> isWanted) =>

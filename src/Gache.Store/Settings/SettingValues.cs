@@ -37,6 +37,21 @@ public enum SettingId
 
     /// <summary><see cref="SettingValues.LastBackupSeconds"/>.</summary>
     LastBackup = 10,
+
+    /// <summary><see cref="SettingValues.MaxStoreBytes"/>; 0 for as much as each node can hold.</summary>
+    MaxStoreBytes = 11,
+
+    /// <summary><see cref="SettingValues.IdleSeconds"/>.</summary>
+    IdleSeconds = 12,
+
+    /// <summary><see cref="SettingValues.SubscriberBuffer"/>, as a text.</summary>
+    SubscriberBuffer = 13,
+
+    /// <summary><see cref="SettingValues.Evict"/>, in the form of <see cref="EvictOption"/>, which it overrides.</summary>
+    Evict = 14,
+
+    /// <summary>The first of 32 ids for Redis's tuning of encodings. Clients only read these numbers back.</summary>
+    FirstOfEncodings = 64,
 }
 
 /// <summary>A value for each <see cref="SettingId"/>. A new object has the defaults.</summary>
@@ -72,6 +87,9 @@ public sealed record SettingValues
     /// <summary>When the last complete backup ended, in seconds since 1970; 0 if there was none.</summary>
     public long LastBackupSeconds { get; init; }
 
+    /// <summary>The limit of the store that a client has set, and that this node can hold; null if the node uses its option.</summary>
+    public long? MaxStoreBytes { get; init; }
+
     /// <summary>A Redis client that is idle for this long is disconnected; 0 for never.</summary>
     public long IdleSeconds { get; init; }
 
@@ -85,10 +103,12 @@ public sealed record SettingValues
         SettingId.MaxCommandTime => (100, 300_000),
         SettingId.SlowLogMicroseconds => (-1, long.MaxValue),
         SettingId.MaxTrackedKeys => (0, long.MaxValue),
+        SettingId.IdleSeconds => (0, int.MaxValue),
         _ => (0, 1_024),
     };
 
     /// <summary>Returns these values, with those in their place that the cluster has set.</summary>
+    /// <remarks><see cref="MaxStoreBytes"/> stays, because it depends on the node's memory.</remarks>
     public SettingValues With(ClusterSettings set)
     {
         ArgumentNullException.ThrowIfNull(set);
@@ -100,6 +120,9 @@ public sealed record SettingValues
             SlowLogLength = (int?)set.ValueOf(SettingId.SlowLogLength) ?? SlowLogLength,
             MaxTrackedKeys = set.ValueOf(SettingId.MaxTrackedKeys) ?? MaxTrackedKeys,
             LastBackupSeconds = set.ValueOf(SettingId.LastBackup) ?? LastBackupSeconds,
+            IdleSeconds = set.ValueOf(SettingId.IdleSeconds) ?? IdleSeconds,
+            SubscriberBuffer = SubscriberBuffer.Parse(set.TextOf(SettingId.SubscriberBuffer)) ?? SubscriberBuffer,
+            Evict = set.TextOf(SettingId.Evict) is { } list ? ClusterOption.Evict.Read(this, list).Evict : Evict,
         };
     }
 }

@@ -35,13 +35,19 @@ public sealed class PasswordChangeTests
         Assert.Equal(0, await ReadWithToolAsync(New));
         Assert.Equal(1, await ReadWithToolAsync(Old));
 
-        await RollAsync($"{New}\nnopass", ofClients: New);
+        foreach (Node node in nodes)
+        {
+            await SetAsync(node, $"{New}\nnopass");
+            await Wait.UntilAsync($"{node.Name} has read its file again", () => node.Process.Log.Contains("password file has changed"));
+        }
+
         await RollAsync(null, ofClients: null);
 
         Task SetAsync(Node node, string? lines)
         {
-            node.More = lines is null ? [] : ["--requirepass-file", folder["password"]];
-            return File.WriteAllTextAsync(folder["password"], lines, TestContext.Current.CancellationToken);
+            string file = folder[$"password of {node.Name}"];
+            node.More = lines is null ? [] : ["--requirepass-file", file];
+            return File.WriteAllTextAsync(file, lines, TestContext.Current.CancellationToken);
         }
 
         async Task RollAsync(string? lines, string? ofClients)

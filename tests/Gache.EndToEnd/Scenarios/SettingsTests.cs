@@ -54,6 +54,29 @@ public sealed class SettingsTests
     });
 
     [Fact]
+    public async Task A_full_node_gets_more_memory_and_a_cache_without_a_restart_and_keeps_its_subscriber()
+    {
+        await using Shard shard = await Shard.StartAsync(1, [.. Options, "--max-memory", "16MiB"]);
+        using RespClient subscriber = await RespClient.OpenAsync(shard.First.Port), client = await RespClient.OpenAsync(shard.First.Port);
+        await subscriber.AskLineAsync("SUBSCRIBE news");
+        string value = new('v', 200_000);
+        int keys = 0;
+        while (keys < 200 && await client.AskAsync("SET", $"cache:{keys}", value) == "OK") keys++;
+        Assert.InRange(keys, 40, 90);
+        Assert.Equal("OK", await client.AskLineAsync("CONFIG SET maxmemory 32mb"));
+        for (int i = 0; i < 10; i++) Assert.Equal("OK", await client.AskAsync("SET", $"kept:{i}", value));
+
+        Assert.Equal("OK", await client.AskLineAsync("CONFIG SET maxmemory default evict cache:"));
+        for (int i = 10; i < 20; i++) Assert.Equal("OK", await client.AskAsync("SET", $"kept:{i}", value));
+        Assert.Matches(@"(?s)maxmemory:16777216\b.*evicted_keys:[1-9]", await client.AskLineAsync("INFO"));
+        Assert.Equal(":20", await client.AskAsync(["EXISTS", .. Enumerable.Range(0, 20).Select(static i => $"kept:{i}")]));
+
+        Assert.Equal("OK", await client.AskLineAsync("CONFIG SET timeout 1"));
+        Assert.True(await client.IsClosedAsync());
+        Assert.Contains("pong", await subscriber.AskLineAsync("PING"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Writes_of_every_kind_notify_in_order_with_messages_and_undone_ones_do_not()
     {
         await using Shard shard = await Shard.StartAsync(1, [.. Options, "--redis-notify", "EAn", "--redis-flush"]);

@@ -13,6 +13,7 @@ public sealed class MessageQueuesTests
     private static readonly SlotPlace[] Since = [new(0, 99, 1, 50), new(100, 16_383, 1, 7)];
 
     private readonly ByteBudget budget = new(1 << 20);
+    private readonly MovedClock time = new();
 
     [Theory]
     [InlineData(99, 50, false)]
@@ -21,7 +22,7 @@ public sealed class MessageQueuesTests
     [InlineData(100, 8, true)]
     public void A_message_from_before_a_subscription_is_not_delivered(int slot, ulong revision, bool isDelivered)
     {
-        var queues = new MessageQueues(budget);
+        var queues = new MessageQueues(budget, time);
         Subscriber subscriber = Subscribe(queues);
         queues.Deliver(new ChannelMessage(News, [], key: null), slot, revision);
         Assert.Equal(isDelivered, queues.TryTake(subscriber, out _));
@@ -30,7 +31,7 @@ public sealed class MessageQueuesTests
     [Fact]
     public void A_large_message_counts_once_for_all_its_subscribers()
     {
-        var queues = new MessageQueues(budget);
+        var queues = new MessageQueues(budget, time);
         Subscriber[] all = [.. Enumerable.Range(0, 1_000).Select(_ => Subscribe(queues))];
         for (int i = 0; i < 2; i++) queues.Deliver(new ChannelMessage(News, new byte[400_000], key: null), 0, 100);
         Assert.All(all, static one => Assert.Equal(2, one.Waiting.Count));
@@ -44,13 +45,13 @@ public sealed class MessageQueuesTests
     public void A_subscriber_that_reads_nothing_is_cut_off_and_the_others_go_on(int limitBytes)
     {
         var limit = new ByteBudget(limitBytes);
-        var queues = new MessageQueues(limit);
+        var queues = new MessageQueues(limit, time);
         (Subscriber slow, Subscriber quick) = (Subscribe(queues), Subscribe(queues));
         byte[] payload = new byte[100_000];
         for (int i = 0; i < 400; i++)
         {
             queues.Deliver(new ChannelMessage(News, payload, key: null), 0, 100);
-            Assert.InRange(limit.Taken, 1, Math.Min(limitBytes, MessageQueues.MaxBytesOfOne) + payload.Length);
+            Assert.InRange(limit.Taken, 1, Math.Min(limitBytes, queues.Buffer.HardBytes) + payload.Length);
             Assert.True(queues.TryTake(quick, out _));
             queues.Release(quick);
         }
@@ -61,7 +62,7 @@ public sealed class MessageQueuesTests
     [Fact]
     public void Messages_that_are_being_written_count_too()
     {
-        var queues = new MessageQueues(budget);
+        var queues = new MessageQueues(budget, time);
         List<Subscriber> all = [];
         for (byte i = 0; i < 20; i++)
         {
@@ -79,7 +80,7 @@ public sealed class MessageQueuesTests
     [InlineData("*/user", 5)]
     public void Patterns_are_bounded_by_what_they_cost_a_publisher(string form, int least)
     {
-        var queues = new MessageQueues(budget);
+        var queues = new MessageQueues(budget, time);
         int count = 0;
         for (; queues.HasSpaceFor([Pattern(count)]); count++) Subscribe(queues, Pattern(count));
         Assert.InRange(count, least, 2 * least);
@@ -90,10 +91,31 @@ public sealed class MessageQueuesTests
         byte[] Pattern(int number) => Topics.Of(TopicKind.Pattern, System.Text.Encoding.ASCII.GetBytes($"{number,1900}{form}"));
     }
 
+    [Fact]
+    public void The_soft_limit_cuts_off_only_a_subscriber_that_stays_above_it()
+    {
+        var queues = new MessageQueues(budget, time) { Buffer = new(HardBytes: 0, SoftBytes: 1_000, SoftSeconds: 60) };
+        (Subscriber slow, Subscriber quick) = (Subscribe(queues), Subscribe(queues));
+        foreach (int seconds in (int[])[0, 60, 61])
+        {
+            time.Seconds = seconds;
+            queues.Deliver(new ChannelMessage(News, new byte[2_000], key: null), 0, 100);
+            queues.Drop(quick);
+            Assert.Equal((seconds > 60, false), (slow.IsCutOff, quick.IsCutOff));
+        }
+    }
+
     private static Subscriber Subscribe(MessageQueues queues, byte[]? topic = null)
     {
         var subscriber = new Subscriber(static () => { });
         queues.Add(new Subscription(subscriber, topic ?? News, Since));
         return subscriber;
+    }
+
+    private sealed class MovedClock : TimeProvider
+    {
+        public long Seconds { get; set; }
+
+        public override long GetTimestamp() => Seconds * TimestampFrequency;
     }
 }

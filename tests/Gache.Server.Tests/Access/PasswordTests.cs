@@ -97,7 +97,7 @@ public sealed class PasswordTests
     public async Task A_node_tries_both_of_its_passwords_at_another_node(string own, HttpStatusCode expected)
     {
         await using TestNode node = await StartAsync("new");
-        using HttpClient http = JoinClient.CreateHttpClient(passwords: PasswordOptionTests.ReadFile(own, out _));
+        using HttpClient http = JoinClient.CreateHttpClient(passwords: new(PasswordOptionTests.ReadFile(own, out _)!));
         using var body = new StringContent("1");
         var url = new Uri($"http://{node.EndPoint}/key/a");
         using HttpResponseMessage answer = await http.PostAsync(url, body, TestContext.Current.CancellationToken);
@@ -110,9 +110,41 @@ public sealed class PasswordTests
     public async Task A_refused_password_is_no_unclear_report(string? own)
     {
         await using TestNode node = await StartAsync("new");
-        using HttpClient http = JoinClient.CreateHttpClient(passwords: own is null ? null : PasswordOptionTests.ReadFile(own, out _));
+        using HttpClient http =
+            JoinClient.CreateHttpClient(passwords: own is null ? null : new(PasswordOptionTests.ReadFile(own, out _)!));
         FolderReport? report = await new JoinClient(http).ReportAsync(node.EndPoint.ToString(), TestContext.Current.CancellationToken);
         Assert.Equal(FolderReport.NeedsPassword, report);
+    }
+
+    [Fact]
+    public async Task A_password_is_replaced_while_clients_stay_and_the_users_of_the_old_one_can_be_found()
+    {
+        await using TestNode node = await StartAsync("old\nnopass");
+        using RespClient stays = await RespClient.OpenAsync(node.EndPoint), moves = await RespClient.OpenAsync(node.EndPoint);
+        using RawConnection http = await node.ConnectAsync();
+        Assert.Equal("OK", await stays.AskLineAsync("AUTH old"));
+        Assert.Matches("^PONG-WRONGPASS", string.Concat(await moves.AskLinesAsync("PING", "AUTH new")));
+
+        Replace("new\nold");
+        Assert.Matches("^-NOAUTH.*OK$", string.Concat(await moves.AskLinesAsync("PING", "AUTH new")));
+        Assert.Equal(404, await StatusWithOldAsync());
+        Assert.Equal(2, (await moves.AskLineAsync("CLIENT LIST")).Split(" password=second").Length);
+        string metrics = (await node.AskAsync("GET", "/metrics", Basic("default", "new"))).Text;
+        Assert.Matches(@"gache_redis_second_password_clients\S* 1\b", metrics);
+        Assert.Matches(@"gache_access_second_password_total\S* 1\b", metrics);
+
+        Replace("new");
+        Assert.Equal(401, await StatusWithOldAsync());
+        Assert.StartsWith("-WRONGPASS", await moves.AskLineAsync("AUTH old"), StringComparison.Ordinal);
+        Assert.Equal(2, (await stays.AskLineAsync("CLIENT LIST")).Split(" password=removed").Length);
+
+        void Replace(string file) => node.Host.Settings.RequiredPasswords!.Replace(PasswordOptionTests.ReadFile(file, out _)!);
+
+        async Task<int> StatusWithOldAsync()
+        {
+            await http.SendAsync($"GET /key/a HTTP/1.1\r\nHost: localhost\r\n{Basic("default", "old")}\r\n");
+            return (await http.ReadAsync()).Status;
+        }
     }
 
     [Fact]

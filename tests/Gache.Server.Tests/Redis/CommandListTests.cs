@@ -84,7 +84,8 @@ public sealed class CommandListTests
         await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal(
-            """["config" "config|get" "config|set" "config|help"]""", await client.AskLineAsync("COMMAND LIST FILTERBY PATTERN conf*"));
+            """["config" "config|get" "config|set" "config|resetstat" "config|help"]""",
+            await client.AskLineAsync("COMMAND LIST FILTERBY PATTERN conf*"));
         Assert.Equal("""["bitop"]""", await client.AskLineAsync("COMMAND LIST FILTERBY PATTERN bitop*"));
         Assert.Equal(
             """["multi" "exec" "discard" "watch" "unwatch"]""", await client.AskLineAsync("COMMAND LIST FILTERBY ACLCAT Transaction"));

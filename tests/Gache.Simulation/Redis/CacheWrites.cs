@@ -2,6 +2,7 @@ using Gache.Replication;
 using Gache.Simulation.Nodes;
 using Gache.Store;
 using Gache.Store.Eviction;
+using Gache.Store.Settings;
 
 namespace Gache.Simulation.Redis;
 
@@ -10,10 +11,12 @@ internal sealed class CacheWrites(RedisWorld redis) : IRedisWorkload
 {
     private const int KnownKeys = 100;
     private const int Members = 12;
+    private const int WritesPerLimit = 50;
 
     private static readonly string Items = string.Join(' ', Enumerable.Range(0, Members).Select(static i => $"{i}{new string('x', 128)}"));
 
     private readonly Queue<string> written = new();
+    private int writes;
 
     /// <summary>True if only keys with an expiry may go.</summary>
     private bool NeedExpiry => redis.World.ReplicaOptions.Evict!.Policy != CacheKeys.NoPolicy;
@@ -31,6 +34,7 @@ internal sealed class CacheWrites(RedisWorld redis) : IRedisWorkload
     public async Task ActAsync(RedisSocket connection, int focus)
     {
         if (!redis.IsUpgraded) return;
+        if (++writes % WritesPerLimit == 0) ChangeLimit(writes / WritesPerLimit);
         string key = $"cache:{redis.NewKey()}";
         string add = $"SADD {key} {Items}";
         Task<RedisReply[]> sent = NeedExpiry ? connection.ExecAsync(add, $"EXPIRE {key} 100000") : connection.SendAsync(add);
@@ -42,5 +46,14 @@ internal sealed class CacheWrites(RedisWorld redis) : IRedisWorkload
         if (!left.IsExecuted) return;
         if (left.Number == 0) redis.Count(RedisCounts.Evictions);
         else if (left.Number != Members) redis.World.Fail(new("a part of a key was evicted", $"{left}"));
+    }
+
+    /// <summary>Raises the limit or takes that back. Only the leaders are told, so the other members learn it from their logs.</summary>
+    private void ChangeLimit(int round)
+    {
+        long? limit = round % 2 == 0 ? null : redis.World.ReplicaOptions.MaxStoreBytes + (32 << 10);
+        ClusterSettings change = ClusterSettings.None.With(SettingId.MaxStoreBytes, limit, date: (ulong)round);
+        foreach (SimulatedNode? leader in redis.World.Shards.Select(static shard => shard.Leader?.Run))
+            leader?.Run(() => leader.Settings?.Merge(change));
     }
 }

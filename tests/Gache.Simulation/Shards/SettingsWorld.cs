@@ -10,18 +10,20 @@ using Gache.Store.Settings;
 namespace Gache.Simulation.Shards;
 
 /// <summary>
-/// Runs the exchange of settings at every node, and an operator who changes one at any node. In the end all nodes and logs must have the
+/// Runs the exchange of settings at every node, and an operator who changes some at any node. In the end all nodes and logs must have the
 /// last confirmed value, or one that was never confirmed. All nodes must run with the options that only the first machine was given.
 /// </summary>
 internal sealed class SettingsWorld(World world, SeededRandom random) : IServerPart
 {
     private const SettingId Changed = SettingId.SlowLogMicroseconds;
+    private const long LeastLimitBytes = 1L << 30;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan MostPause = TimeSpan.FromSeconds(3);
 
     private readonly Dictionary<Machine, (Router Router, SettingsExchange Exchange)> parts = [];
     private readonly HashSet<long?> unconfirmed = [];
+    private readonly HashSet<long?> withLimits = [];
     private long? confirmed;
     private long last;
 
@@ -82,12 +84,32 @@ internal sealed class SettingsWorld(World world, SeededRandom random) : IServerP
         // The operator ends with the faults.
     }
 
+    /// <summary>Derives all values of a change from one number. The limits need feature level 5.</summary>
+    private ClusterSettings ChangesOf(long value)
+    {
+        ClusterSettings changes = ClusterSettings.None.With(Changed, value, date: 0);
+        if (!world.Shards.TrueForAll(shard => shard.Leader?.Run?.Store is { FeatureLevel: >= FeatureLevels.Fifth })) return changes;
+        withLimits.Add(value);
+        return changes.With(SettingId.MaxStoreBytes, LeastLimitBytes + value, date: 0)
+            .With(SettingId.IdleSeconds, value, date: 0)
+            .WithText(SettingId.SubscriberBuffer, new SubscriberBuffer(value).ToString(), date: 0)
+            .WithText(SettingId.Evict, $"cache{value}:", date: 0);
+    }
+
+    /// <summary>Returns true if a node and its replica use the limits of one whole change, and no confirmed one is lost.</summary>
+    private bool UsesFinalLimits(SimulatedNode node, SettingValues values) => values.IdleSeconds is > 0 and var value
+        ? (value >= confirmed || unconfirmed.Contains(value) || !withLimits.Contains(confirmed))
+            && node.Shard!.Status.MaxStoreBytes == LeastLimitBytes + value
+            && values.SubscriberBuffer.HardBytes == value
+            && values.Evict?.ToString() == $"db0/cache{value}:*"
+        : !withLimits.Contains(confirmed);
+
     private async Task ChangeAsync(SimulatedNode node, SettingsExchange exchange, long value)
     {
         unconfirmed.Add(value);
         long began = node.Time.GetTimestamp();
         bool isConfirmed = await exchange
-            .ChangeAsync(new Dictionary<SettingId, long?> { [Changed] = value }, () => Timeout - node.Time.GetElapsedTime(began))
+            .ChangeAsync(ChangesOf(value), () => Timeout - node.Time.GetElapsedTime(began))
             .ConfigureAwait(false);
         if (!isConfirmed || value != last) return; // a paused node may overlap with a later change
         unconfirmed.Remove(value);
@@ -100,6 +122,7 @@ internal sealed class SettingsWorld(World world, SeededRandom random) : IServerP
         long? value = live.Known.Cluster.ValueOf(Changed);
         bool isStored = store.FeatureLevel < FeatureLevels.Fourth || store.Settings.Includes(live.Known.ForLevel(store.FeatureLevel));
         return isStored && value == other.Known.Cluster.ValueOf(Changed) && (value == confirmed || unconfirmed.Contains(value))
+            && live.Values.IdleSeconds == other.Values.IdleSeconds && UsesFinalLimits(machine.Run, live.Values)
             && OptionTexts.Of(live.Options) == OptionTexts.Of(StartLines.Given) && !parts[machine].Exchange.Options.Alarms().Any();
     }
 

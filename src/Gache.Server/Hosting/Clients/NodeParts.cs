@@ -57,7 +57,7 @@ internal sealed class NodeParts
         ClusterAlarms = new ClusterAlarms(Alarms, AllNodes, Router);
         if (!settings.HasLogins) return;
         if (settings.Access is { } options) Access = new AccessKeeper(options, options.Time, log);
-        Logins = new Authenticator(Access, settings.Passwords, TimeProvider.System);
+        Logins = new Authenticator(Access, settings.RequiredPasswords, TimeProvider.System);
         AccessLog = new AccessLog(log, settings.LoggedKeys, TimeProvider.System);
     }
 
@@ -97,6 +97,9 @@ internal sealed class NodeParts
     /// <summary>The subscriptions of this node's clients.</summary>
     public ChannelHub Channels { get; }
 
+    /// <summary>Limits the connections of clients.</summary>
+    public required ClientConnections Connections { get; init; }
+
     /// <summary>The slow clients that hold a part of a budget.</summary>
     public SlowClients Clients { get; }
 
@@ -127,12 +130,16 @@ internal sealed class NodeParts
     /// <summary>Counts and logs refusals and changes of rights; null if everybody may do everything.</summary>
     public AccessLog? AccessLog { get; }
 
-    private IEnumerable<Alarm> OtherAlarms(ApiSettings settings) =>
-        SettingsExchange.Options.Alarms().Concat(settings.Alarms()).Concat(Access?.Alarm is { } alarm ? [alarm] : []);
+    private IEnumerable<Alarm> OtherAlarms(ApiSettings settings)
+    {
+        Alarm?[] single = [Access?.Alarm, SettingsExchange.Capacity.Alarm, Channels.Alarm, Connections.Alarm];
+        return SettingsExchange.Options.Alarms().Concat(settings.Alarms()).Concat(single.OfType<Alarm>());
+    }
 
     private void Use(SettingValues values)
     {
         Commands.Limits = Commands.Limits! with { LongTime = values.MaxCommandTime };
         Channels.Events = values.Events;
+        Channels.Limit(values.SubscriberBuffer);
     }
 }

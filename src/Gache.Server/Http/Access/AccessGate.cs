@@ -53,6 +53,7 @@ internal sealed class AccessGate(AccessOptions? options, Authenticator logins, A
             return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "keys are at /key/{key}; see / for the rest");
         bool isForAll = needs == Rights.None && path is not "/access/me";
         if (fault is null && grant.IsAnonymous && !isForAll) log.CountAnonymous(); // probes never log in
+        logins.Required?.CountUse(grant);
         if (!isForAll && !login.Trust.IsEncrypted && !login.IsLocal && options is { AllowsClearText: false })
             return RefuseClearText(context);
         if (fault is not null && !isForAll) return Refuse(context, login, fault);

@@ -28,7 +28,7 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
     /// <param name="keys">The cluster's key, with which the client speaks TLS; null for clear text.</param>
     /// <param name="allowsClearText">True if nodes without the key are asked too.</param>
     /// <param name="passwords">The passwords for nodes without the key; null if there are none.</param>
-    public static HttpClient CreateHttpClient(ClusterKeys? keys = null, bool allowsClearText = false, Passwords? passwords = null)
+    public static HttpClient CreateHttpClient(ClusterKeys? keys = null, bool allowsClearText = false, RequiredPasswords? passwords = null)
     {
         var handler = new SocketsHttpHandler
         {
@@ -40,8 +40,9 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
             PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5), // joins are rare: keep nothing open
         };
         HttpMessageHandler sender = keys is null ? handler : PeerHttp.Secure(handler, () => keys.Current, allowsClearText);
-        if (passwords is not null && keys is null) sender = new PasswordSender(sender, [.. passwords.Authorizations]);
-        else if (passwords is not null && allowsClearText) sender = new PasswordSender(sender, [null, .. passwords.Authorizations]);
+        if (passwords is not null && keys is null) sender = new PasswordSender(sender, () => [.. passwords.Current.Authorizations]);
+        else if (passwords is not null && allowsClearText)
+            sender = new PasswordSender(sender, () => [null, .. passwords.Current.Authorizations]);
         return new HttpClient(new ConnectFaults(sender))
         {
             Timeout = Timeout,
@@ -169,10 +170,11 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
     private static JoinAnswer TryAgain(RefusalCode code, string detail) => new(new Refusal(code, detail), JoinRefusal.None, detail);
 
     /// <summary>Tries logins in turn, because the other node may know only one of two passwords. Null leaves it to the key.</summary>
-    private sealed class PasswordSender(HttpMessageHandler inner, string?[] authorizations) : DelegatingHandler(inner)
+    private sealed class PasswordSender(HttpMessageHandler inner, Func<string?[]> present) : DelegatingHandler(inner)
     {
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
+            string?[] authorizations = present();
             for (int turn = 0; ; turn++)
             {
                 request.Headers.Authorization = authorizations[turn] is { } header ? AuthenticationHeaderValue.Parse(header) : null;

@@ -1,0 +1,81 @@
+using System.Security.Cryptography;
+using Gache.Primitives.Keys;
+
+namespace Gache.Node.Access;
+
+/// <summary>Where the password of a login stands in the node's file now.</summary>
+internal enum PasswordLine
+{
+    /// <summary>The client has not logged in with such a password.</summary>
+    None,
+
+    /// <summary>It is the first or only password.</summary>
+    First,
+
+    /// <summary>It is the second password.</summary>
+    Second,
+
+    /// <summary>The file does not have it any more.</summary>
+    Removed,
+}
+
+/// <summary>The passwords of <c>--requirepass</c>, which may change while the node runs. One thread replaces them, and any reads.</summary>
+/// <remarks>Each password has its own grant, which ends when the password goes (P13). So has the line <c>nopass</c>.</remarks>
+internal sealed class RequiredPasswords
+{
+    private volatile State state;
+    private long secondUses;
+
+    /// <summary>Takes the passwords of the start.</summary>
+    public RequiredPasswords(Passwords first)
+    {
+        state = new State(first, [], Anyone: null, Version: 0);
+        Replace(first);
+    }
+
+    /// <summary>The valid passwords.</summary>
+    public Passwords Current => state.Passwords;
+
+    /// <summary>Rises with each change, after which a wrong password may be right.</summary>
+    public int Version => state.Version;
+
+    /// <summary>The rights of a client without a login.</summary>
+    public Grant Anyone => state.Anyone ?? Grant.Nobody;
+
+    /// <summary>The HTTP requests and Redis logins that came with the second password.</summary>
+    public long SecondUses => Interlocked.Read(ref secondUses);
+
+    /// <summary>Returns the grant of the password with this <see cref="Authenticator.DigestOf"/>; null if it is not valid.</summary>
+    public Grant? Find(byte[] digest) =>
+        Array.Find(state.Logins, login => CryptographicOperations.FixedTimeEquals(login.Digest, digest)).Grant;
+
+    /// <summary>Returns where the password of a grant stands now.</summary>
+    public PasswordLine LineOf(Grant? grant) => grant?.Token != Grant.OfPassword.Token ? PasswordLine.None
+        : grant.HasEnded ? PasswordLine.Removed
+        : state.Logins is [_, var second] && second.Grant == grant ? PasswordLine.Second
+        : PasswordLine.First;
+
+    /// <summary>Counts a request or a login, if it has the second password.</summary>
+    public void CountUse(Grant grant)
+    {
+        if (LineOf(grant) == PasswordLine.Second) Interlocked.Increment(ref secondUses);
+    }
+
+    /// <summary>Takes other passwords. A password that stays keeps its grant, also on another line.</summary>
+    public void Replace(Passwords next)
+    {
+        State last = state;
+        (byte[] Digest, Grant Grant)[] logins =
+        [
+            .. next.All.Distinct().Select(Authenticator.DigestOf)
+                .Select(digest => (digest, Find(digest) ?? NewGrant(Passwords.DefaultUser, Grant.OfPassword.Token))),
+        ];
+        state = new State(next, logins, next.IsOptional ? last.Anyone ?? NewGrant(AccessDocument.Anyone, "") : null, last.Version + 1);
+        foreach ((_, Grant removed) in last.Logins.Where(old => Find(old.Digest) is null)) removed.End();
+        if (!next.IsOptional) last.Anyone?.End();
+    }
+
+    private static Grant NewGrant(string name, string token) => new(name, token, Grant.OfPassword.User, ends: null);
+
+    private sealed record State(Passwords Passwords, (byte[] Digest, Grant Grant)[] Logins, Grant? Anyone, int Version);
+}

@@ -1,0 +1,85 @@
+using System.Globalization;
+using Gache.Node.Access;
+using Gache.Node.Channels;
+using Gache.Node.Sessions;
+using Gache.Store;
+using Gache.Store.Settings;
+
+namespace Gache.Server.Resp;
+
+/// <summary>A setting under Redis's name.</summary>
+/// <param name="Name">The name, in lower case.</param>
+/// <param name="Value">Its present value.</param>
+/// <param name="Id">The cluster's setting that CONFIG SET changes; null if the command takes only the present value.</param>
+internal sealed record ConfigRow(string Name, string Value, SettingId? Id = null);
+
+/// <summary>Lists every setting once. So CONFIG GET and CONFIG SET know the same names.</summary>
+internal static class ConfigTable
+{
+    /// <summary>The name of Redis's policy, which gache derives from the list of <c>--evict</c>.</summary>
+    public const string Policy = "maxmemory-policy";
+
+    /// <summary>Redis's tuning of encodings, with its defaults. The position gives the id in the log, so add only at the end.</summary>
+    private static readonly (string Name, long Default, string? OldName)[] OfEncodings =
+    [
+        ("hash-max-listpack-entries", 512, "hash-max-ziplist-entries"),
+        ("hash-max-listpack-value", 64, "hash-max-ziplist-value"),
+        ("zset-max-listpack-entries", 128, "zset-max-ziplist-entries"),
+        ("zset-max-listpack-value", 64, "zset-max-ziplist-value"),
+        ("list-max-listpack-size", -2, "list-max-ziplist-size"),
+        ("list-compress-depth", 0, null),
+        ("set-max-intset-entries", 512, null),
+        ("set-max-listpack-entries", 128, null),
+        ("set-max-listpack-value", 64, null),
+        ("hll-sparse-max-bytes", 3_000, null),
+        ("stream-node-max-bytes", 4_096, null),
+        ("stream-node-max-entries", 100, null),
+    ];
+
+    /// <summary>Returns the settings that a client may see.</summary>
+    public static IEnumerable<ConfigRow> RowsOf(RedisSession session)
+    {
+        RedisServer server = session.Server;
+        SettingValues values = server.Live.Values;
+        session.Login.Identify(out Grant grant);
+        yield return new("databases", Text(Databases.Count));
+        string isCluster = session.SeenAs(grant).IsCluster ? "yes" : "no";
+        yield return new("replica-read-only", isCluster); // a node that appears as one server forwards each write
+        yield return new("slave-read-only", isCluster);
+        yield return new("timeout", Text(values.IdleSeconds), SettingId.IdleSeconds);
+        yield return new("save", "");
+        yield return new("appendonly", "yes");
+        yield return new("appendfsync", "always");
+        yield return new("port", server.AdvertisedPort);
+        yield return new("cluster-enabled", isCluster);
+        yield return new("maxclients", Text(server.MaxClients));
+        if (grant.For(Rights.Observe) is not null)
+        {
+            yield return new("maxmemory", Text(values.MaxStoreBytes ?? server.Shard?.Status.MaxStoreBytes ?? 0), SettingId.MaxStoreBytes);
+            yield return new("evict", ClusterOption.Evict.Write(values), SettingId.Evict);
+        }
+
+        yield return new(Policy, server.Settings.EvictionPolicy);
+        yield return new("notify-keyspace-events", KeyspaceEvents.LettersOf(values.Events), SettingId.Events);
+        string buffers = $"normal 0 0 0 slave 0 0 0 pubsub {values.SubscriberBuffer}";
+        yield return new("client-output-buffer-limit", buffers, SettingId.SubscriberBuffer);
+        yield return new("busy-reply-threshold", Text((long)values.MaxCommandTime.TotalMilliseconds), SettingId.MaxCommandTime);
+        yield return new("lua-time-limit", Text((long)values.MaxCommandTime.TotalMilliseconds), SettingId.MaxCommandTime);
+        yield return new("proto-max-bulk-len", Text(server.Settings.MaxValueBytes));
+        yield return new("max-key-len", Text(Databases.MaxNameBytes(0, takesLongKeys: !server.Settings.Levels.IsAnyBelowFifth)));
+        yield return new("slowlog-log-slower-than", Text(values.SlowLogMicroseconds), SettingId.SlowLogMicroseconds);
+        yield return new("slowlog-max-len", Text(values.SlowLogLength), SettingId.SlowLogLength);
+        yield return new("tracking-table-max-keys", Text(values.MaxTrackedKeys), SettingId.MaxTrackedKeys);
+        yield return new("latency-monitor-threshold", "0");
+        yield return new("latency-tracking", "no");
+        for (int i = 0; i < OfEncodings.Length; i++)
+        {
+            SettingId id = SettingId.FirstOfEncodings + i;
+            var row = new ConfigRow(OfEncodings[i].Name, Text(server.Live.Known.Cluster.ValueOf(id) ?? OfEncodings[i].Default), id);
+            yield return row;
+            if (OfEncodings[i].OldName is { } old) yield return row with { Name = old };
+        }
+    }
+
+    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+}
