@@ -77,6 +77,17 @@ public sealed class DumpTests : IDisposable
         keys.Play("SMEMBERS k => *1 old");
     }
 
+    [Theory]
+    [InlineData("02FFFF 0131", CommandEnd.Done, 600)]
+    [InlineData("020007 0131", CommandEnd.Failed, 0)]
+    [InlineData("020007 0132", CommandEnd.Failed, 0)]
+    public void A_large_sorted_set_must_not_name_a_member_twice(string last, CommandEnd expected, int count)
+    {
+        string others = string.Concat(Enumerable.Range(0, 599).Select(static i => $"02{i:X4} 0131"));
+        Assert.Equal(expected, Restore(Hex($"03 80{600:X8} {others} {last}")).End);
+        keys.Play($"ZCARD k => :{count}");
+    }
+
     [Fact]
     public void A_string_cannot_pose_as_a_collection()
     {

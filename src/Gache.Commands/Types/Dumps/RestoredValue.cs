@@ -1,3 +1,4 @@
+using Gache.Commands.Scratch;
 using Gache.Commands.Types.Hashes;
 using Gache.Commands.Types.Lists;
 using Gache.Commands.Types.Sets;
@@ -29,7 +30,7 @@ internal static class RestoredValue
                 RdbKind.Hash => TryStoreHash(context, key, value.Items, out hasItems),
                 RdbKind.List => TryStoreList(context, key, value.Items),
                 RdbKind.Set => context.TryOpen(key, ValueKind.Set, out Collection? set) && TryFill(set, value.Items),
-                RdbKind.SortedSet => SortedSetItems.TryOpen(context, key, out SortedSetItems sorted) && TryFill(sorted, value.Items),
+                RdbKind.SortedSet => TryStoreSortedSet(context, key, value.Items),
                 _ => StoredStream.TryOpen(context, key, out StoredStream stream) && TryFill(stream, value.Items),
             };
             return isValid ? hasItems : context.Refuse(CheckedPayload.BadFormat);
@@ -103,17 +104,22 @@ internal static class RestoredValue
     private static bool TryFill(Collection set, IEnumerable<RdbItem> members) =>
         members.All(member => SetItems.Add(set, ((RdbElement)member).Bytes));
 
-    private static bool TryFill(SortedSetItems set, IEnumerable<RdbItem> members)
+    private static bool TryStoreSortedSet(CommandContext context, ReadOnlyMemory<byte> key, IEnumerable<RdbItem> members)
     {
-        Span<byte> buffer = stackalloc byte[SortedSetItems.KeyBytes];
+        var names = new CopiedValues(context.Stored);
+        var scores = new ChunkedList<double>();
         foreach (RdbMember member in members.Cast<RdbMember>())
         {
-            MemberPlace place = set.Find(member.Name, buffer);
-            if (place.Score is not null) return false;
-            set.Put(place, member.Score);
+            names.Add(member.Name);
+            scores.Add(member.Score);
         }
 
-        return true;
+        if (!SortedSetItems.TryCreate(context, key, scores.Count, out SortedSetItems set)) return false;
+        Weighed[] order = MergeSort.Sort(context.Stored, scores.Count, i => Scores.ToOrdered(scores[i]), names.Compare);
+        var writer = new SortedSetWriter(context.Keys, set);
+        for (int i = 0; i < order.Length && !context.Keys.IsRefused; i++) writer.Add(names[order[i].Index], scores[order[i].Index]);
+        writer.Finish();
+        return set.Count == scores.Count;
     }
 
     /// <remarks>The reader has checked ids and counters, and gives each pending entry behind its consumer.</remarks>

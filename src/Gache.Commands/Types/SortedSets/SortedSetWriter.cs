@@ -21,7 +21,7 @@ internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
         Span<byte> buffer = stackalloc byte[SortedSetItems.KeyBytes];
         if (isSmall)
         {
-            target.Put(target.Find(name, buffer), score);
+            if (target.Find(name, buffer) is { Score: null } place) target.Put(place, score);
             return;
         }
 
@@ -44,15 +44,17 @@ internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
         target.Items.PutAll(range.Set.Items, range.First, range.Count);
     }
 
-    /// <summary>Stores the items of the second range, and the count.</summary>
+    /// <summary>Stores the items of the second range, and the count. A name that came twice counts once, and spoils the set.</summary>
     public void Finish()
     {
         if (isSmall) return;
         Span<byte> buffer = stackalloc byte[sizeof(double)];
         Weighed[] order = MergeSort.Sort(keys.Stored, scores.Count, i => BinaryPrimitives.ReadUInt32BigEndian(memberKeys[i][1..]));
+        long count = 0;
         for (int i = 0; i < order.Length && !keys.IsRefused; i++)
-            target.Items.Put(memberKeys[order[i].Index], Scores.Pack(scores[order[i].Index], buffer));
-        target.Items.Count = order.Length;
+            if (target.Items.Put(memberKeys[order[i].Index], Scores.Pack(scores[order[i].Index], buffer))) count++;
+
+        target.Items.Count = count;
     }
 
     private void Note(ReadOnlySpan<byte> memberKey, double score)
