@@ -1,6 +1,6 @@
 namespace Gache.Rdb;
 
-/// <summary>The first byte of a record: the encoding of a value, or from 242 on something else.</summary>
+/// <summary>The first byte of a record: the encoding of a value, or from 241 on something else.</summary>
 internal enum RdbCode : byte
 {
     String = 0,
@@ -24,8 +24,10 @@ internal enum RdbCode : byte
     SetListpack = 20,
     StreamWithActiveDates = 21,
 
-    /// <summary>Valkey and the release candidates of Redis 7.4 have different layouts for this. Valkey has no later encoding.</summary>
+    /// <summary>Valkey and the release candidates of Redis 7.4 have different layouts for this.</summary>
     HashWithWholeDates = 22,
+
+    /// <summary>In Valkey, a path hash. Valkey has no later encoding.</summary>
     EarlyHashListpackWithDates = 23,
     HashWithDates = 24,
     HashListpackWithDates = 25,
@@ -36,7 +38,15 @@ internal enum RdbCode : byte
     HashListpackOfTemplate = 30,
     HashWithTemplate = 31,
     HashOfTemplate = 32,
+    Bitmap = 33,
+    SetListpackWithDates = 34,
+    SetWithDates = 35,
+    RateLimiter = 36,
 
+    /// <summary>Redis must not evict the next key. The record has no further bytes.</summary>
+    NoEviction = 241,
+
+    /// <summary>In Redis, the names of fields that hashes share. In Valkey, a command that ran while a replica got the file.</summary>
     Template = 242,
 
     /// <summary>In Redis, data that modules have attached to the next key. In Valkey, slots that are being imported.</summary>
@@ -69,9 +79,12 @@ internal static class RdbVersions
     /// <summary>Redis 7.4 adds the expiry of fields. Valkey refuses this version and the later ones of Redis.</summary>
     public const int WithFieldExpiry = 12;
 
-    /// <summary>The version of Redis 8.10.</summary>
-    public const int LatestOfRedis = 15;
+    /// <summary>The version of Redis 8.12.</summary>
+    public const int LatestOfRedis = 17;
 
-    /// <summary>The version of Valkey 9.</summary>
-    public const int OfValkey = 80;
+    /// <summary>The versions of Valkey 9.0 and 9.2.</summary>
+    public const int FirstOfValkey = 80, LatestOfValkey = 81;
+
+    /// <summary>Returns true for a known version of Valkey.</summary>
+    public static bool IsOfValkey(int version) => version is >= FirstOfValkey and <= LatestOfValkey;
 }

@@ -8,12 +8,13 @@ namespace Gache.Rdb;
 /// <summary>Reads and writes the replies of <c>DUMP</c> and <c>FUNCTION DUMP</c>. Each ends with a version and a checksum.</summary>
 public static class RdbPayload
 {
-    private const int FootBytes = sizeof(ushort) + sizeof(ulong);
+    /// <summary>The length of the version and the checksum.</summary>
+    internal const int FootBytes = sizeof(ushort) + sizeof(ulong);
 
     /// <summary>Returns true if a payload has a known version and the right checksum. Call it before reading one.</summary>
     /// <remarks>A checksum of 0 stands for none, as in Redis 8. Redis 8.10 sends such payloads to its replicas.</remarks>
     public static bool IsIntact(ReadOnlySpan<byte> payload) => payload.Length >= FootBytes
-        && VersionOf(payload) is <= RdbVersions.LatestOfRedis or RdbVersions.OfValkey
+        && (VersionOf(payload) <= RdbVersions.LatestOfRedis || RdbVersions.IsOfValkey(VersionOf(payload)))
         && (BinaryPrimitives.ReadUInt64LittleEndian(payload[^sizeof(ulong)..]) == 0 || RdbChecksum.Of(payload) == 0);
 
     /// <summary>Begins to read the value of a key. Like a server, it ignores bytes behind the value.</summary>
@@ -26,15 +27,15 @@ public static class RdbPayload
     {
         RdbInput input = Open(payload, mayUse);
         var code = (RdbCode)input.ReadByte();
-        if (code == RdbCode.Attachment)
+        while (code is RdbCode.Attachment or RdbCode.NoEviction)
         {
-            ForeignValues.SkipAttachments(input);
+            if (code == RdbCode.Attachment) ForeignValues.SkipAttachments(input);
             code = (RdbCode)input.ReadByte();
         }
 
         // Migration tools label every payload with an old version. No released Redis writes the encoding that both families have.
         int version = VersionOf(payload.Span);
-        bool isValkey = version == RdbVersions.OfValkey || (code == RdbCode.HashWithWholeDates && version < RdbVersions.WithFieldExpiry);
+        bool isValkey = RdbVersions.IsOfValkey(version) || (code == RdbCode.HashWithWholeDates && version < RdbVersions.WithFieldExpiry);
         return new ValueDecoder(input, isValkey).Open(code) ?? throw input.Fault($"the value has the unknown type {(int)code}");
     }
 
@@ -82,7 +83,8 @@ public static class RdbPayload
         return Seal([], body.Written, RdbVersions.WithFunctions);
     }
 
-    private static int VersionOf(ReadOnlySpan<byte> payload) => BinaryPrimitives.ReadUInt16LittleEndian(payload[^FootBytes..]);
+    /// <summary>Returns the version of a payload.</summary>
+    internal static int VersionOf(ReadOnlySpan<byte> payload) => BinaryPrimitives.ReadUInt16LittleEndian(payload[^FootBytes..]);
 
     private static RdbInput Open(ReadOnlyMemory<byte> payload, Func<long, bool>? mayUse)
     {

@@ -18,20 +18,23 @@ public sealed class RdbReader(Stream file)
     /// <summary>The number of bytes that were decoded.</summary>
     public long Offset => input.Offset;
 
+    private static ReadOnlySpan<byte> CompressedStart => "VCS\u0001"u8;
+
     /// <summary>Returns true if a file begins like RDB. Seven bytes are enough.</summary>
-    public static bool Recognizes(ReadOnlySpan<byte> start) => start.StartsWith("REDIS0"u8) || start.StartsWith("VALKEY0"u8);
+    public static bool Recognizes(ReadOnlySpan<byte> start) =>
+        start.StartsWith("REDIS0"u8) || start.StartsWith("VALKEY0"u8) || start.StartsWith(CompressedStart);
 
     /// <summary>Returns the records. Items that nobody reads are passed over. The checksum is compared after the last record.</summary>
     /// <exception cref="RdbException">The file is cut off, damaged, or of a newer version.</exception>
     public IEnumerable<RdbRecord> ReadAll()
     {
         int version = ReadVersion();
-        bool isValkey = version == RdbVersions.OfValkey;
+        bool isValkey = RdbVersions.IsOfValkey(version);
         var values = new ValueDecoder(input, isValkey);
         (int database, long? expiresAt) = (0, null);
         for (RdbCode code; (code = (RdbCode)input.ReadByte()) != RdbCode.End;)
         {
-            if (code < RdbCode.Template)
+            if (code < RdbCode.NoEviction)
             {
                 byte[] name = input.ReadString();
                 RdbValue value = values.Open(code) ?? throw UnknownType(name, code);
@@ -63,12 +66,16 @@ public sealed class RdbReader(Stream file)
     private int ReadVersion()
     {
         ReadOnlySpan<byte> head = input.Take(HeadBytes);
+        if (head.StartsWith(CompressedStart))
+            throw new RdbException(0, "Valkey has compressed it as a whole: save it again after CONFIG SET rdbcompression yes");
+
         bool isValkey = head[0] == 'V';
         if (!Recognizes(head) || !int.TryParse(head[^3..], NumberStyles.None, CultureInfo.InvariantCulture, out int version))
             throw new RdbException(0, "it is no RDB file");
-        if (isValkey ? version == RdbVersions.OfValkey : version is > 0 and <= RdbVersions.LatestOfRedis) return version;
+        if (isValkey ? RdbVersions.IsOfValkey(version) : version is > 0 and <= RdbVersions.LatestOfRedis) return version;
         throw input.Fault(
-            $"it has version {version}; known are 1 to {RdbVersions.LatestOfRedis} of Redis, and {RdbVersions.OfValkey} of Valkey");
+            $"it has version {version}; known are 1 to {RdbVersions.LatestOfRedis} of Redis, "
+            + $"and {RdbVersions.FirstOfValkey} to {RdbVersions.LatestOfValkey} of Valkey");
     }
 
     private RdbRecord? ReadOther(RdbCode code, bool isValkey)
@@ -92,6 +99,10 @@ public sealed class RdbReader(Stream file)
             case RdbCode.ModuleState:
                 ForeignValues.SkipModule(input);
                 return null;
+            case RdbCode.NoEviction when !isValkey:
+                return null;
+            case RdbCode.Template when isValkey:
+                throw input.Fault("Valkey sent it to a replica, with commands between the keys: use the file that SAVE or BGSAVE writes");
             case RdbCode.Attachment when isValkey:
                 throw input.Fault("it was saved while slots moved to its server, and has only a part of them: save it again");
             case RdbCode.Attachment:

@@ -52,7 +52,7 @@ public sealed class RdbWriter(Action<ReadOnlySpan<byte>> write, Func<Stream> ope
             }
 
             if (!hasItems) return null;
-            WriteHead(key, encoder.Finish(keepsCounters: false));
+            WriteHead(output, key, encoder.Finish(keepsCounters: false), ref database);
             encoder.WriteHead(output);
             if (spool is not null) Copy(spool);
             Append(body.Written);
@@ -67,8 +67,7 @@ public sealed class RdbWriter(Action<ReadOnlySpan<byte>> write, Func<Stream> ope
     /// <summary>Writes the end of the file. No server loads a file without it.</summary>
     public void Finish()
     {
-        output.Write(RdbCode.End);
-        output.WriteInt64((long)RdbChecksum.Of(output.Written, checksum));
+        WriteEnd(output, checksum);
         write(output.Written);
     }
 
@@ -79,7 +78,15 @@ public sealed class RdbWriter(Action<ReadOnlySpan<byte>> write, Func<Stream> ope
         return output;
     }
 
-    private void WriteHead(RdbKey key, RdbCode code)
+    /// <summary>Writes the end of a file, given the checksum of the bytes before the output.</summary>
+    internal static void WriteEnd(RdbOutput output, ulong checksum)
+    {
+        output.Write(RdbCode.End);
+        output.WriteInt64((long)RdbChecksum.Of(output.Written, checksum));
+    }
+
+    /// <summary>Writes all that precedes the value of a key, given the database of the key before it.</summary>
+    internal static void WriteHead(RdbOutput output, RdbKey key, RdbCode code, ref int database)
     {
         if (key.Database != database)
         {

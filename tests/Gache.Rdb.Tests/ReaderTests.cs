@@ -49,6 +49,18 @@ public sealed class ReaderTests
         Assert.Equal("a=b@5", Show(RdbPayload.Read(Sealed(Hex("16 01 0161 0162 0500000000000000"), version: 6))));
     }
 
+    [Theory]
+    [InlineData("REDIS0017", "F1 00 0178 0161", "Bytes: a")]
+    [InlineData("REDIS0017", "21 0178 09 020000", "Other: bitmap")]
+    [InlineData("REDIS0017", "22 0178 0500000000000000 0C 0C000000 0200 816102 0501 FF", "Other: set with expiring members")]
+    [InlineData("REDIS0017", "23 0178 0500000000000000 02 01 0161 00 0162", "Other: set with expiring members")]
+    [InlineData("REDIS0017", "24 0178 810006000000000000", "Other: gcra")]
+    [InlineData("VALKEY081", "16 0178 01 0161 0162 0500000000000000", "Hash: a=b@5")]
+    [InlineData("VALKEY081", "17 0178 02 0170 01 0161 0162 00 02 0161 0162 0163 C001", "Other: path hash")]
+    public void The_newest_formats_are_read_past_the_types_that_gache_lacks(string head, string record, string value) => Assert.Equal(
+        [$"0 x {value}", "0 y Bytes: b"],
+        KeysOf([.. Bytes(head), .. Hex($"{record} 00 0179 0162 FF 0000000000000000")]).Select(Show).ToList());
+
     [Fact]
     public void A_cut_file_is_an_error_with_its_offset_and_a_changed_byte_is_noticed()
     {
@@ -63,7 +75,10 @@ public sealed class ReaderTests
     }
 
     [Theory]
-    [InlineData("REDIS0016", "at byte 9: it has version 16")]
+    [InlineData("REDIS0018", "at byte 9: it has version 18")]
+    [InlineData("VALKEY082", "at byte 9: it has version 82")]
+    [InlineData("VALKEY081\u00F2", "at byte 10: Valkey sent it to a replica")]
+    [InlineData("VCS\u0001\u0001\0\u0001\u0004\"", "at byte 0: Valkey has compressed it")]
     [InlineData("REDIS0012\u0063\u0001k", "at byte 12: the key \"k\" has the unknown type 99")]
     [InlineData("VALKEY080\u0018\u0001k", "at byte 12: the key \"k\" has the unknown type 24")]
     [InlineData("VALKEY080\u00F3", "at byte 10: it was saved while slots moved")]

@@ -40,6 +40,51 @@ internal static class ForeignValues
         return "array";
     }
 
+    /// <summary>Passes over a compressed bitmap of Redis 8.12. Returns the name of the type.</summary>
+    public static string SkipBitmap(RdbInput input)
+    {
+        input.ReadNumber(); // the length as a string
+        input.SkipString();
+        return "bitmap";
+    }
+
+    /// <summary>Passes over a set of Redis 8.12 whose members expire. Returns the name of the type.</summary>
+    public static string SkipSetWithDates(RdbInput input, RdbCode code)
+    {
+        bool isPacked = code == RdbCode.SetListpackWithDates;
+        input.ReadInt64(); // the earliest date
+        for (long left = isPacked ? 1 : input.ReadCount(); left > 0; left--)
+        {
+            if (!isPacked) input.ReadNumber(); // the member's date
+            input.SkipString();
+        }
+
+        return "set with expiring members";
+    }
+
+    /// <summary>Passes over a rate limiter of Redis 8.12, which is one date. Returns the name of the type.</summary>
+    public static string SkipRateLimiter(RdbInput input)
+    {
+        input.ReadNumber();
+        return "gcra";
+    }
+
+    /// <summary>Passes over a path hash of Valkey 9.2: paths, each with fields and values. Returns the name of the type.</summary>
+    public static string SkipPathHash(RdbInput input)
+    {
+        for (long paths = input.ReadCount(); paths > 0; paths--)
+        {
+            input.SkipString();
+            for (long fields = input.ReadCount(); fields > 0; fields--)
+            {
+                input.SkipString();
+                input.SkipString();
+            }
+        }
+
+        return "path hash";
+    }
+
     private static void SkipTagged(RdbInput input)
     {
         const int End = 0, Signed = 1, Unsigned = 2, Float = 3, Double = 4, Text = 5;

@@ -23,6 +23,7 @@ internal sealed class ValueDecoder(RdbInput input, bool isValkey)
     public RdbValue? Open(RdbCode code) => code switch
     {
         RdbCode.HashWithWholeDates when isValkey => new(RdbKind.Hash, Hashes.ReadPlain(endsWithDates: true)),
+        RdbCode.EarlyHashListpackWithDates when isValkey => new(RdbKind.Other, [], ForeignValues.SkipPathHash(input)),
         > RdbCode.HashWithWholeDates when isValkey => null,
         RdbCode.String => new(RdbKind.Bytes, ReadPieces()),
         RdbCode.List => new(RdbKind.List, ReadElements()),
@@ -46,6 +47,9 @@ internal sealed class ValueDecoder(RdbInput input, bool isValkey)
             or RdbCode.StreamWithReleases => new(RdbKind.Stream, new StreamDecoder(input, code).Read()),
         RdbCode.Module => new(RdbKind.Other, [], ForeignValues.SkipModule(input)),
         RdbCode.Array => new(RdbKind.Other, [], ForeignValues.SkipArray(input)),
+        RdbCode.Bitmap => new(RdbKind.Other, [], ForeignValues.SkipBitmap(input)),
+        RdbCode.SetListpackWithDates or RdbCode.SetWithDates => new(RdbKind.Other, [], ForeignValues.SkipSetWithDates(input, code)),
+        RdbCode.RateLimiter => new(RdbKind.Other, [], ForeignValues.SkipRateLimiter(input)),
         _ => null,
     };
 
