@@ -28,6 +28,9 @@ public sealed record Blocking(Func<RespArgs, long?> TimeoutOf, Func<RespArgs, Ke
     /// </summary>
     public Func<RespArgs, RespArgs?>? PinnedBy { get; init; }
 
+    /// <summary>For a command that mere time can give items, returns the most milliseconds between two tries; else null.</summary>
+    public Func<RespArgs, long?>? PollIntervalOf { get; init; }
+
     /// <summary>Returns the blocking of a command that takes elements from a key of one type, and has its timeout in seconds.</summary>
     /// <param name="kind">The type.</param>
     /// <param name="timeoutAt">The index of the timeout; -1 for the last argument.</param>

@@ -58,8 +58,10 @@ public static class Imports
         if (keys.IsRefused) return null;
         RespError? error = context.IsErrorAt(from) ? context.Reply.LastError : null;
         context.Replies.Truncate(from);
-        if (context.HasChosenAmongEquals) error ??= "the source may have chosen other members among equal ones";
-        return error;
+        if (error is not null || !context.HasChosenAmongEquals) return error;
+        return row.Group == CommandGroup.Streams
+            ? "the source may have trimmed fewer entries behind the pending ones"
+            : "the source may have chosen other members among equal ones";
     }
 
     private static int? SlotOf(in RespArgs args) =>

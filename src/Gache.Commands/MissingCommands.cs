@@ -5,6 +5,9 @@ namespace Gache.Commands;
 /// <summary>Hints for Redis commands that gache does not have: what to use instead.</summary>
 public static class MissingCommands
 {
+    /// <summary>The hint for a replica of Redis.</summary>
+    public const string NoReplicas = "gache cannot be the primary of a Redis replica: gache export copies its keys";
+
     private static readonly (string Instead, string Names)[] Table =
     [
         ("gache loads no modules, so it has no JSON, search or vector commands",
@@ -14,7 +17,7 @@ public static class MissingCommands
         ("use DUMP and RESTORE, or gache export --to", "MIGRATE"),
         ("a node answers it at its --sentinel-port", "SENTINEL"),
         ("nodes find each other, and a client may ask any of them", "REPLICAOF SLAVEOF FAILOVER"),
-        ("gache cannot be the primary of a Redis replica: gache export copies its keys", "PSYNC SYNC REPLCONF"),
+        (NoReplicas, "PSYNC"),
         ("it works on Redis's internals, which gache does not have: see MONITOR, SLOWLOG and /metrics", "DEBUG"),
         ("stop the process instead; only gache --temporary and gache redis-server have it", "SHUTDOWN"),
     ];
@@ -25,7 +28,7 @@ public static class MissingCommands
     /// <summary>Further commands of Redis 7 and 8, and of Valkey, that gache does not have.</summary>
     private static readonly string[] WithoutHint =
     [
-        "LOLWUT", "PFDEBUG", "PFSELFTEST", "RESTORE-ASKING", "XACKDEL", "XDELEX",
+        "LOLWUT", "PFDEBUG", "PFSELFTEST", "RESTORE-ASKING", "XNACK", "XCFGSET", "XIDMPRECORD",
     ];
 
     /// <summary>Returns the name of a missing command that a Redis server would execute; null for any other name.</summary>

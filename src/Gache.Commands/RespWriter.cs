@@ -163,8 +163,9 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     /// <summary>Writes a floating-point number that is formatted already.</summary>
     public void Real(ReadOnlySpan<byte> text)
     {
-        if (IsVersion3) Line((byte)',', text);
-        else Bulk(text);
+        if (!IsVersion3) Bulk(text);
+        else if (text.Length <= Numbers.MaxRealBytes) Line((byte)',', text);
+        else Raw([(byte)',', .. text, .. "\r\n"u8]); // a long double may have more digits than a line
     }
 
     /// <summary>Writes the digits of an integer of any size. In version 2 they are text.</summary>

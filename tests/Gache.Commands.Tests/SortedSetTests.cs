@@ -32,6 +32,14 @@ public sealed class SortedSetTests : IDisposable
         keys.Play($"ZADD z {given} a => :1 | ZSCORE z a => {printed} | ZRANGE z 0 0 WITHSCORES => *2 a {printed}");
 
     [Fact]
+    public void Aggregate_count_adds_the_weights_of_the_keys_that_have_a_member()
+    {
+        using var own = new TestKeys();
+        own.Play("ZADD y 7 a 0 b => :2 | ZADD z inf a => :1 | ZUNION 2 y z AGGREGATE COUNT WITHSCORES => *4 b 1 a 2");
+        own.Play("ZINTER 2 y z WEIGHTS 2 3 AGGREGATE COUNT WITHSCORES => *2 a 5");
+    }
+
+    [Fact]
     public void Every_printed_number_reads_back_as_itself()
     {
         var random = new Random(1);

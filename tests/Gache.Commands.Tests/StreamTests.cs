@@ -19,6 +19,35 @@ public sealed class StreamTests : IDisposable
         own.Play("XDEL x 1-1 => :1 | XREAD STREAMS x + => *-1 | XREAD.PIN STREAMS x + => *4 XREAD STREAMS x 2-1");
     }
 
+    [Theory]
+    [InlineData("XACKDEL s g ACKED IDS 3 1-0 1-0 1-5 => *3 :2 :-1 :-1 | XACKDEL s h ACKED IDS 1 1-0 => *1 :1 | XLEN s => :5")]
+    [InlineData("XACKDEL s g IDS 1 1-0 => *1 :1 | XACKDEL s g DELREF IDS 1 1-1 => *1 :1 | XACK s h 1-0 => :1 | XACK s h 1-1 => :0")]
+    [InlineData("XDELEX s ACKED IDS 2 1-0 1-5 => *2 :2 :2 | XDELEX s DELREF IDS 2 1-0 1-0 => *2 :1 :-1 | XACK s g 1-0 => :0")]
+    [InlineData("XTRIM s MAXLEN 5 KEEPREF => :1 | XTRIM s MINID 1-3 DELREF => :2 | XACK s g 1-1 1-2 => :0 | XACK s h 1-0 1-3 => :2")]
+    [InlineData("XACK s g 1-0 1-1 1-3 => :3 | XACK s h 1-1 1-2 1-3 => :3 | XTRIM s MAXLEN 0 ACKED => :2 | XDEL s 1-1 1-3 => :0")]
+    [InlineData("XACK s g 1-1 1-2 => :2 | XACK s h 1-1 1-2 => :2 | XADD s ACKED MAXLEN 6 2 a b => 2-0 | XDEL s 1-1 => :0 | XLEN s => :6")]
+    public void A_removal_treats_the_pending_entries_of_all_groups_as_its_mode_says(string story)
+    {
+        Fill(6);
+        keys.Play("XGROUP CREATE s g 0 => +OK | XGROUP CREATE s h 0 => +OK");
+        keys.Ask("XREADGROUP GROUP g ann COUNT 4 STREAMS s >");
+        keys.Ask("XREADGROUP GROUP h bob COUNT 4 STREAMS s >");
+        keys.Play(story);
+    }
+
+    [Fact]
+    public void A_reader_claims_the_entries_that_were_idle_longest_before_it_gets_new_ones()
+    {
+        Fill(5);
+        keys.Play("XGROUP CREATE s g 0 => +OK");
+        keys.Ask("XREADGROUP GROUP g ann COUNT 4 STREAMS s >");
+        keys.Play("XCLAIM s g ann 0 1-3 IDLE 50 JUSTID => *1 1-3 | XDEL s 1-0 => :1");
+        keys.Pass(100, 100);
+        keys.Play("XREADGROUP GROUP g bob COUNT 2 CLAIM 100 STREAMS s > => *1 *2 s *2 *4 1-3 *2 a b :150 :1 *4 1-1 *2 a b :100 :1");
+        keys.Play("XREADGROUP GROUP g bob CLAIM 100 STREAMS s > => *1 *2 s *2 *4 1-2 *2 a b :100 :1 *4 1-4 *2 a b :0 :0");
+        keys.Play("XREADGROUP GROUP g bob CLAIM 1 STREAMS s > => *-1 | XPENDING s g - + 2 => *2 *4 1-0 ann :100 :1 *4 1-1 bob :0 :2");
+    }
+
     [Fact]
     public void An_id_from_the_date_never_goes_back()
     {

@@ -37,6 +37,18 @@ public sealed class StringTests : IDisposable
     public void Set_with_IFEQ_changes_only_the_expected_value(string story) => keys.Play(story);
 
     [Theory]
+    [InlineData("SET k a IFNE a => +OK | SET k c IFNE a => $-1 | SET k b IFNE x GET => a | SET k c IFNE a IFEQ b => -ERR syntax error")]
+    [InlineData("SET k b IFDNE 575a0b1c44d8843f => +OK | SET k c IFDNE 575a0b1c44d8843f => $-1 | SET k c IFDEQ 575a0b1c44d8843f => +OK")]
+    [InlineData("SET k b => +OK | SET k c IFDNE 57 GET => -ERR must be exactly 16 hexadecimal characters | GET k => b")]
+    [InlineData("INCREX k EX 50 ENX => *2 :1 :1 | INCREX k EX 9 ENX => *2 :2 :1 | TTL k => :50 | INCREX k => *2 :3 :1 | TTL k => :50")]
+    [InlineData("INCREX k BYINT 7 UBOUND 5 => *2 :0 :0 | EXISTS k => :0 | INCREX k BYINT 7 UBOUND 5 SATURATE => *2 :5 :5 | GET k => 5")]
+    [InlineData("SETEX k 9 1 => +OK | INCREX k BYFLOAT -3 LBOUND -0.5 SATURATE PERSIST => *2 -0.5 -1.5 | TTL k => :-1")]
+    [InlineData("INCREX k XX => *2 :0 :0 | INCREX k NX => *2 :1 :1 | INCREX k NX => *2 :1 :0 | INCREX k XX => *2 :2 :1")]
+    [InlineData("MSET a qa b 2 c 4 => +OK | BITOP DIFF k a b c => :2 | GET k => Aa | BITOP ONE k a b c => :2 | GET k => Ga")]
+    [InlineData("MSET a 3 b a c t => +OK | BITOP DIFF1 k a b c => :1 | GET k => D | BITOP ANDOR k a b c => :1 | GET k => 1")]
+    public void Options_of_Redis_8_and_Valkey_9_work(string story) => keys.Play(story);
+
+    [Theory]
     [InlineData("0.1", "0.2", "0.3")]
     [InlineData("10.5", "0.1", "10.6")]
     [InlineData("5.0e3", "2.0e2", "5200")]

@@ -1,5 +1,4 @@
 using Gache.Store;
-using Gache.Store.Effects;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.StringCommands;
@@ -18,10 +17,7 @@ internal static class BitCommands
         Row("GETBIT", "key offset", 3, "returns a bit", Read, Get, Fast | Bitmap),
         Row("BITCOUNT", $"key [first last {Units}]", -2, "counts the bits that are 1", Read, Count, Bitmap),
         Row("BITPOS", $"key bit [first [last {Units}]]", -3, "finds the first bit that is 0, or 1", Read, Find, Bitmap),
-        Row("BITOP", "AND \\| OR \\| XOR \\| NOT target source…", -4, "combines strings bit by bit", ReadWrite, Combine, Bitmap) with
-        {
-            Keys = new KeyPositions(2, -1, 1), AccessByPlace = (Write, Read),
-        },
+        BitOperationCommand.Row,
     ];
 
     private static void Set(CommandContext context, in RespArgs args)
@@ -131,63 +127,6 @@ internal static class BitCommands
         (long start, long end) = RangeCommands.RangeOf(first, last, length * 8L / unitBits);
         range = new BitRange(start * unitBits, end * unitBits, count > 1 && RangeCommands.IsBackwards(first, last));
         return wrongUnit;
-    }
-
-    private static void Combine(CommandContext context, in RespArgs args)
-    {
-        BitOperator? named = args.Is(1, "AND"u8) ? BitOperator.And
-            : args.Is(1, "OR"u8) ? BitOperator.Or
-            : args.Is(1, "XOR"u8) ? BitOperator.Xor
-            : args.Is(1, "NOT"u8) ? BitOperator.Not
-            : null;
-        if (named is not { } how || (how == BitOperator.Not && args.Count > 4))
-        {
-            context.Reply.Error(named is null ? CommandErrors.Syntax : "ERR BITOP NOT must be called with a single source key.");
-            return;
-        }
-
-        int length = 0;
-        for (int i = 3; i < args.Count; i++)
-        {
-            if (!context.TryFindString(args[i], out StoredString source)) return;
-            length = Math.Max(length, source.Length);
-        }
-
-        if (!StringDraft.TryBegin(context, default, length, out StringDraft draft)) return;
-        Span<byte> result = draft.Bytes;
-        for (int i = 3; i < args.Count && StoredString.TryFind(context, args[i], out StoredString source); i++)
-        {
-            if (i == 3)
-                foreach (StringPiece piece in source.Pieces(0, source.Length)) piece.Bytes.CopyTo(result[piece.Start..]);
-            else result = CombineWith(context, result, source, how);
-        }
-
-        if (how == BitOperator.Not) Bits.Combine(result, result, how);
-        if (length == 0) context.Keys.Remove(args[2]);
-        else if (!draft.TryStore(args[2], Expiry.Never)) return;
-        context.Keys.NotifyOfResult(KeyEvents.Strings, "set"u8, args[2]);
-        context.Reply.Number(length);
-    }
-
-    /// <summary>Combines a result with a further source. Returns the part of the result that later sources can still change.</summary>
-    private static Span<byte> CombineWith(CommandContext context, Span<byte> result, scoped StoredString source, BitOperator how)
-    {
-        int end = 0;
-        foreach (StringPiece piece in source.Pieces(0, Math.Min(source.Length, result.Length)))
-        {
-            if (how == BitOperator.And) // missing bytes count as zeros
-            {
-                context.Keys.Spend(piece.Start - end);
-                result[end..piece.Start].Clear();
-            }
-
-            Bits.Combine(result[piece.Start..piece.End], piece.Bytes, how);
-            end = piece.End;
-        }
-
-        if (how != BitOperator.And) return result;
-        result[end..].Clear();
-        return result[..end];
     }
 
     /// <summary>The bits from a start up to, but without, an end.</summary>

@@ -90,6 +90,7 @@ internal static class Bits
                 BitOperator.And => target[i] & source[i],
                 BitOperator.Or => target[i] | source[i],
                 BitOperator.Xor => target[i] ^ source[i],
+                BitOperator.AndNot => target[i] & ~source[i],
                 _ => ~source[i],
             };
         }
@@ -109,6 +110,9 @@ internal enum BitOperator
 
     /// <summary>Gives 1 if they differ.</summary>
     Xor,
+
+    /// <summary>Gives 1 if only the first is 1.</summary>
+    AndNot,
 
     /// <summary>Gives the opposite of the second bit.</summary>
     Not,

@@ -7,10 +7,17 @@ using static Gache.Commands.Types.StringCommands;
 
 namespace Gache.Commands.Types;
 
+/// <summary>A condition on the value of a string.</summary>
+/// <param name="WantsEqual">True if the value must match; false if it must not.</param>
+/// <param name="IsOfDigest">True if the client gives the digest of a value.</param>
+internal readonly record struct ValueComparison(bool WantsEqual, bool IsOfDigest);
+
 /// <summary>Commands that remove a string only if it has, or does not have, a value. Locks are released with them.</summary>
 internal static class CompareCommands
 {
-    private const string Conditions = "IFEQ value \\| IFNE value \\| IFDEQ digest \\| IFDNE digest";
+    /// <summary>The options that name a <see cref="ValueComparison"/>.</summary>
+    public const string Conditions = "IFEQ value \\| IFNE value \\| IFDEQ digest \\| IFDNE digest";
+
     private const int DigestDigits = 16;
 
     /// <summary>The rows of the table.</summary>
@@ -28,6 +35,26 @@ internal static class CompareCommands
         Row("DIGEST", "key", 2, "returns the XXH3 hash of the value", Read, GetDigest, Fast),
     ];
 
+    /// <summary>Returns the comparison that an option names; null for another option.</summary>
+    public static ValueComparison? ComparisonOf(in RespArgs args, int index) =>
+        args.Is(index, "IFEQ"u8) ? new(WantsEqual: true, IsOfDigest: false)
+        : args.Is(index, "IFNE"u8) ? new(WantsEqual: false, IsOfDigest: false)
+        : args.Is(index, "IFDEQ"u8) ? new(WantsEqual: true, IsOfDigest: true)
+        : args.Is(index, "IFDNE"u8) ? new(WantsEqual: false, IsOfDigest: true)
+        : null;
+
+    /// <summary>Tests a condition. A missing key matches nothing. If the digest is malformed, writes the error and returns false.</summary>
+    public static bool TryCompare(CommandContext context, StoredString key, ValueComparison how, ReadOnlySpan<byte> given, out bool holds)
+    {
+        holds = !how.WantsEqual;
+        if (!key.Exists) return true;
+        if (how.IsOfDigest && given.Length != DigestDigits)
+            return context.Fail($"ERR must be exactly {DigestDigits} hexadecimal characters");
+
+        holds = how.WantsEqual == (how.IsOfDigest ? Ascii.EqualsIgnoreCase(given, DigestOf(context, key)) : key.Holds(given));
+        return true;
+    }
+
     private static void RemoveIfEqual(CommandContext context, in RespArgs args)
     {
         if (context.TryFindString(args[1], out StoredString key)) Finish(context, args[1], key.Holds(args.Span(2)));
@@ -35,16 +62,13 @@ internal static class CompareCommands
 
     private static void RemoveIf(CommandContext context, in RespArgs args)
     {
-        bool wantsEqual = args.Is(2, "IFEQ"u8) || args.Is(2, "IFDEQ"u8);
         if (args.Count == 2) Finish(context, args[1], removes: true);
         else if (args.Count != 4) context.Fail(CommandErrors.WrongCount("DELEX"));
         else if (!StoredString.TryFind(context, args[1], out StoredString key))
             context.Fail("ERR Key should be of string type if conditions are specified");
         else if (!key.Exists) context.Reply.Number(0);
-        else if (args.Is(2, "IFEQ"u8) || args.Is(2, "IFNE"u8)) Finish(context, args[1], key.Holds(args.Span(3)) == wantsEqual);
-        else if (!wantsEqual && !args.Is(2, "IFDNE"u8)) context.Fail("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
-        else if (args.Span(3).Length != DigestDigits) context.Fail($"ERR must be exactly {DigestDigits} hexadecimal characters");
-        else Finish(context, args[1], Ascii.EqualsIgnoreCase(args.Span(3), DigestOf(context, key)) == wantsEqual);
+        else if (ComparisonOf(args, 2) is not { } how) context.Fail("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
+        else if (TryCompare(context, key, how, args.Span(3), out bool holds)) Finish(context, args[1], holds);
     }
 
     private static void Finish(CommandContext context, ReadOnlyMemory<byte> key, bool removes) =>

@@ -19,6 +19,7 @@ internal static class CounterCommands
         Counter("INCRBY", "key number", 3, "adds to a number", sign: 1),
         Counter("DECRBY", "key number", 3, "subtracts from a number", sign: -1),
         Row("INCRBYFLOAT", "key number", 3, "adds to a number that may have a fraction", ReadWrite, AddFloat, Fast),
+        BoundedCounterCommand.Row,
     ];
 
     private static CommandRow Counter(string name, string syntax, int arity, string summary, int sign)

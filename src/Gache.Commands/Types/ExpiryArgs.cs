@@ -49,8 +49,11 @@ internal static class ExpiryArgs
 internal readonly record struct SetOptions(
     bool OnlyNew, bool OnlyPresent, bool Returns, bool Keeps, bool Persists, ExpiryUnit? Unit, int TimeAt, int ExpectedAt)
 {
-    /// <summary>True if the key must have the value of the argument at <see cref="ExpectedAt"/>.</summary>
-    public bool OnlyEqual => ExpectedAt > 0;
+    /// <summary>Compares the key with the argument at <see cref="ExpectedAt"/>; null if the value does not matter.</summary>
+    public ValueComparison? Comparison { get; private init; }
+
+    /// <summary>True if the command needs the key's old value.</summary>
+    public bool ReadsValue => Returns || Comparison is not null;
 
     /// <summary>Reads the options. Returns false if they are not valid.</summary>
     /// <param name="args">The command.</param>
@@ -63,11 +66,12 @@ internal readonly record struct SetOptions(
         for (int i = first ?? (isSet ? 3 : 2); i < args.Count; i++)
         {
             bool mayExpire = options is { Keeps: false, Persists: false } && i + 1 < args.Count;
-            bool mayTest = isSet && !options.OnlyEqual;
-            bool mayCompare = mayTest && options is { OnlyNew: false, OnlyPresent: false } && i + 1 < args.Count;
+            bool mayTest = isSet && options.Comparison is null;
+            bool mayCompare = isSet && options is { OnlyNew: false, OnlyPresent: false } && i + 1 < args.Count;
             if (mayTest && args.Is(i, "NX"u8) && !options.OnlyPresent) options = options with { OnlyNew = true };
             else if (mayTest && args.Is(i, "XX"u8) && !options.OnlyNew) options = options with { OnlyPresent = true };
-            else if (mayCompare && args.Is(i, "IFEQ"u8)) options = options with { ExpectedAt = ++i };
+            else if (mayCompare && CompareCommands.ComparisonOf(args, i) is { } how && (options.Comparison ?? how) == how)
+                options = options with { Comparison = how, ExpectedAt = ++i };
             else if (isSet && args.Is(i, "GET"u8)) options = options with { Returns = true };
             else if (isSet && args.Is(i, "KEEPTTL"u8) && options.Unit is null) options = options with { Keeps = true };
             else if (!isSet && args.Is(i, "PERSIST"u8) && options.Unit is null) options = options with { Persists = true };

@@ -26,6 +26,9 @@ internal readonly record struct LongDouble(BigInteger Mantissa, int Exponent)
     private static readonly LongDouble Infinity = new(1, MaxBits);
     private static readonly BigInteger Scale = BigInteger.Pow(10, Decimals);
 
+    /// <summary>The greatest finite number.</summary>
+    public static LongDouble MaxValue { get; } = new(ulong.MaxValue, MaxBits - Precision);
+
     /// <summary>True if the number is infinite, with either sign.</summary>
     public bool IsInfinite => BigInteger.Abs(Mantissa).GetBitLength() + Exponent > MaxBits;
 
@@ -37,7 +40,7 @@ internal readonly record struct LongDouble(BigInteger Mantissa, int Exponent)
     {
         if (text.Length > MaxTextBytes) return null;
         int sign = TakeSign(ref text);
-        if (Ascii.EqualsIgnoreCase(text, "inf"u8) || Ascii.EqualsIgnoreCase(text, "infinity"u8)) return Infinity;
+        if (Ascii.EqualsIgnoreCase(text, "inf"u8) || Ascii.EqualsIgnoreCase(text, "infinity"u8)) return new(sign, MaxBits);
         bool isHex = text.StartsWith("0x"u8) || text.StartsWith("0X"u8);
         if (isHex) text = text[2..];
         int mark = text.IndexOfAny(isHex ? "pP"u8 : "eE"u8), exponent = 0;
@@ -64,6 +67,16 @@ internal readonly record struct LongDouble(BigInteger Mantissa, int Exponent)
         if (IsInfinite || other.IsInfinite) return Infinity;
         int exponent = Math.Min(Exponent, other.Exponent);
         return Round((Mantissa << (Exponent - exponent)) + (other.Mantissa << (other.Exponent - exponent)), exponent);
+    }
+
+    /// <summary>Returns the number with the other sign.</summary>
+    public LongDouble Negate() => new(-Mantissa, Exponent);
+
+    /// <summary>Returns true if this number is greater than another one.</summary>
+    public bool IsAbove(LongDouble other)
+    {
+        int exponent = Math.Min(Exponent, other.Exponent);
+        return Mantissa << (Exponent - exponent) > other.Mantissa << (other.Exponent - exponent);
     }
 
     /// <summary>Prints the number without an exponent, rounded to 17 decimals, and without zeros at their end.</summary>

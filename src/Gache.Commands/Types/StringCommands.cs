@@ -9,7 +9,10 @@ namespace Gache.Commands.Types;
 /// <summary>Commands on strings.</summary>
 public static class StringCommands
 {
-    private const string Times = "EX s \\| PX ms \\| EXAT time \\| PXAT ms";
+    /// <summary>The options that name an expiry.</summary>
+    internal const string Times = "EX s \\| PX ms \\| EXAT time \\| PXAT ms";
+
+    private const string Conditions = $"NX \\| XX \\| {CompareCommands.Conditions}";
 
     private static readonly KeyPositions Pairs = new(1, -1, 2);
     private static readonly KeyPositions CountedPairs = KeyPositions.Counted(1) with { Step = 2 };
@@ -20,10 +23,10 @@ public static class StringCommands
     internal static IEnumerable<CommandRow> All =>
     [
         Row("GET", "key", 2, "returns the value", Read, Get, Fast | PlainRead),
-        Row("SET", $"key value [NX \\| XX \\| IFEQ old] [GET] [{Times} \\| KEEPTTL]", -3, "sets the value", Write, Set) with
+        Row("SET", $"key value [{Conditions}] [GET] [{Times} \\| KEEPTTL]", -3, "sets the value", Write, Set) with
         {
-            AccessOf = static args => args.HasFrom(3, "GET"u8) || args.HasFrom(3, "IFEQ"u8) ? ReadWrite : Write,
-            HasCondition = static args => args.HasFrom(3, "NX"u8) || args.HasFrom(3, "XX"u8) || args.HasFrom(3, "IFEQ"u8),
+            AccessOf = static args => args.HasFrom(3, "GET"u8) || HasComparison(args) ? ReadWrite : Write,
+            HasCondition = static args => args.HasFrom(3, "NX"u8) || args.HasFrom(3, "XX"u8) || HasComparison(args),
             Plain = new(EncodeSet, ReplyOkOrNull),
         },
         Row("SETNX", "key value", 3, "sets the value if the key does not exist", Write, SetIfNew, Fast) with
@@ -82,6 +85,14 @@ public static class StringCommands
         if (remaining == 0) keys.Notify(KeyEvents.Expired, "expired"u8, key);
     }
 
+    private static bool HasComparison(in RespArgs args)
+    {
+        for (int i = 3; i < args.Count; i++)
+            if (CompareCommands.ComparisonOf(args, i) is not null) return true;
+
+        return false;
+    }
+
     private static void Reply(CommandContext context, StoredString key)
     {
         if (key.Exists) key.Reply(0, key.Length);
@@ -114,11 +125,12 @@ public static class StringCommands
         }
 
         StoredString key = default;
-        bool reads = options.Returns || options.OnlyEqual;
+        bool reads = options.ReadsValue;
         if (!context.Fits(args.Span(2).Length) || (reads && !context.TryFindString(args[1], out key))) return;
         bool exists = !reads && (options.OnlyNew || options.OnlyPresent) ? context.Keys.Find(args[1]).Exists : key.Exists;
         bool isSet = exists ? !options.OnlyNew : !options.OnlyPresent;
-        if (options.OnlyEqual) isSet = key.Holds(args.Span(options.ExpectedAt));
+        if (options.Comparison is { } how && !CompareCommands.TryCompare(context, key, how, args.Span(options.ExpectedAt), out isSet))
+            return;
 
         if (options.Returns) Reply(context, key);
         else if (isSet) context.Reply.Ok();
@@ -130,7 +142,7 @@ public static class StringCommands
     private static byte[]? EncodeSet(in RespArgs args, in PlainOptions plain)
     {
         if (args.Count == 3) return plain.Encode(CommandKind.Set, args.Span(1), args.Span(2));
-        if (!SetOptions.TryParse(args, isSet: true, out SetOptions options) || options.Returns || options.OnlyEqual) return null;
+        if (!SetOptions.TryParse(args, isSet: true, out SetOptions options) || options.ReadsValue) return null;
         if (options.ReadExpiry(args, plain.Date, out Expiry expiry) is not null) return null;
         if (options.Unit is not null && plain.TtlOf(expiry) is null or 0) return null;
         return plain.Encode(CommandKind.Set, args.Span(1), args.Span(2), new WriteOptions
@@ -222,7 +234,7 @@ public static class StringCommands
         (SetOptions options, Expiry expiry) = (default, default);
         string? error = !Numbers.TryParse(args.Span(1), out long count) || count is < 1 or > int.MaxValue ? "ERR invalid numkeys value"
             : keys.Count == 0 ? "ERR wrong number of key-value pairs"
-            : !SetOptions.TryParse(args, isSet: true, out options, keys.End) || options.Returns || options.OnlyEqual ? CommandErrors.Syntax
+            : !SetOptions.TryParse(args, isSet: true, out options, keys.End) || options.ReadsValue ? CommandErrors.Syntax
             : options.ReadExpiry(args, context.Keys.Date, out expiry);
         if (!context.Passes(error)) return;
         bool isSet = true;

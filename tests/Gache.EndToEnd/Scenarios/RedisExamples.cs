@@ -13,6 +13,7 @@ internal static class RedisExamples
     {
         ["AUTH"] = "a node without users refuses every login, and a login asks no leader",
         ["MONITOR"] = "it asks no leader, and its replies never end",
+        ["SYNC"] = "its answer is a file, and no reply of the protocol",
         ["FLUSHALL"] = "it would remove the keys of all other examples, so it has a test of its own",
     };
 
@@ -39,7 +40,7 @@ internal static class RedisExamples
         "GET @s", "SET @s 1", "SET @o 1 NX", "SETNX @o 1", "SETEX @s 900 1", "PSETEX @s 900000 1", "GETSET @s 1", "GETDEL @s",
         "GETEX @s EX 900", "MGET @s @o", "MSET @s 1 @o 2", "MSETNX @o 1", "APPEND @s 1", "STRLEN @s", "GETRANGE @s 0 0", "SUBSTR @s 0 0",
         "SETRANGE @s 1 1", "LCS @s @e", "INCR @s", "DECR @s", "INCRBY @s 2", "DECRBY @s 2", "INCRBYFLOAT @s 0.5",
-        "MSETEX 1 @o 1 NX EX 900", "DELIFEQ @s 10", "DELEX @s IFNE 1", "DIGEST @s", "SET @s 1 | WAITAOF 1 1 0",
+        "MSETEX 1 @o 1 NX EX 900", "DELIFEQ @s 10", "DELEX @s IFNE 1", "DIGEST @s", "SET @s 1 | WAITAOF 1 1 0", "INCREX @s EX 900",
         "GET @b | EXPIRE @b 900", "INCR @s | GET @b | GET @s",
         "SETBIT @s 0 1", "GETBIT @s 2", "BITCOUNT @s", "BITPOS @s 1", "BITOP NOT @o @s", "BITFIELD @s INCRBY u8 0 1",
         "BITFIELD_RO @s GET u8 0", "PFADD @p b", "PFCOUNT @p", "PFMERGE @o @p",
@@ -72,6 +73,7 @@ internal static class RedisExamples
         "XADD @x 1-* f 3", "XLEN @x", "XRANGE @x - +", "XREVRANGE @x + -", "XDEL @x 1-2", "XTRIM @x MAXLEN 1", "XSETID @x 1-50",
         "XREAD STREAMS @x 1-1", "XREAD BLOCK 10 STREAMS @x $", "XGROUP CREATE @x other 0", "XINFO GROUPS @x",
         "XREADGROUP GROUP g d BLOCK 0 STREAMS @x >", "XACK @x g 1-1", "XPENDING @x g", "XCLAIM @x g d 0 1-1", "XAUTOCLAIM @x g d 0 0",
+        "XACKDEL @x g ACKED IDS 1 1-1", "XDELEX @x DELREF IDS 1 1-1",
 
         "DUMP @z", "RESTORE @o 0 \u0002\u0001\u0006126043\u0006\u00007X9eAvbI", // a set
         "DEL @s @l", "UNLINK @s", "EXISTS @s @o", "TOUCH @s", "TYPE @s", "RENAME @s @o", "RENAMENX @s @o", "COPY @s @o", "MOVE @s 1",
@@ -89,7 +91,7 @@ internal static class RedisExamples
         "~PUBSUB SHARDCHANNELS", "SUBSCRIBE @o | UNSUBSCRIBE", "PSUBSCRIBE @o | PUNSUBSCRIBE", "SSUBSCRIBE @o | SUNSUBSCRIBE",
 
         "~HELLO 3", "PING", "ECHO text", "QUIT", "RESET", "CLIENT SETNAME name", "READONLY | GET @o | READWRITE", "ASKING", "~ROLE",
-        "ACL WHOAMI", "~IMPORT STATE 0", "~CLIENT LIST TYPE pubsub", "LASTSAVE",
+        "ACL WHOAMI", "~IMPORT STATE 0", "REPLCONF capa eof", "~CLIENT LIST TYPE pubsub", "LASTSAVE",
         "CLUSTER KEYSLOT key", "~CLUSTER COUNTKEYSINSLOT 1", "~CLUSTER SLOTS", "~CLUSTER SHARDS", "~CLUSTER NODES", "~CLUSTER INFO",
         "COMMAND COUNT", "CONFIG GET databases", "~INFO", "~SLOWLOG LEN", "LATENCY LATEST", "~TIME", "SET @s 1 | WAIT 1 0",
     ];

@@ -39,6 +39,7 @@ internal sealed class LargeCases(int all)
         new($"MSETEX {half} [0 {half} k:% b] NX") { Equivalent = $"MSETNX [0 {half} k:% b]" },
         new("DIGEST k:1") { Equivalent = "ECHO 575a0b1c44d8843f" }, $"MSET k:1 {Text(all)} k:2 {Text(all)}",
         new($"DELIFEQ k:1 {Text(all)}") { Equivalent = "DEL k:1" }, new($"DELEX k:2 IFEQ {Text(all)}") { Equivalent = "DEL k:2" },
+        new("INCREX k:1 BYINT 7") { Equivalent = "EVAL \"return {redis.call('INCRBY', KEYS[1], 7), 7}\" 1 k:1" },
         $"DEL [0 {half} k:%]",
         $"SET a {Text(all)}", $"SETNX b {Text(all)}", $"SETEX c 9999 {Text(all)}", $"PSETEX d 9999999 {Text(all)}", "GETSET d x",
         $"APPEND a {Text(all)}", $"SETRANGE a {half} {Text(all)}", "STRLEN a", "GETRANGE a 1 -2", $"SUBSTR a {half} -1", "GETEX c PERSIST",
@@ -107,6 +108,9 @@ internal sealed class LargeCases(int all)
         "ZRANGE r 0 -1 WITHSCORES", "DEL z y u r",
     ];
 
+    private static string AcknowledgeAndDelete => "EVAL \"local r = {} for i, id in ipairs(ARGV) do "
+        + "redis.call('XACK', 'x', 'g', id) r[i] = redis.call('XDEL', 'x', id) end return r\" 1 x";
+
     private LargeCase[] Streams =>
     [
         $"EVAL \"for i = 1, {all} do redis.call('XADD', KEYS[1], i, 'n', i) end\" 1 x", "XLEN x", "XREVRANGE x + -", "XREAD STREAMS x 0",
@@ -114,6 +118,8 @@ internal sealed class LargeCases(int all)
         .. Enumerable.Repeat<LargeCase>($"XREADGROUP GROUP g ann COUNT {Math.Min(tenth, 100_000)} STREAMS x >", 10),
         new($"XPENDING x g - + {all}", Shape), $"XAUTOCLAIM x g bob 0 0 COUNT {half} JUSTID", $"XCLAIM x g eve 0 [0 {tenth} %]",
         "XINFO GROUPS x", "XPENDING x g",
+        new($"XACKDEL x g ACKED IDS {tenth} [0 {tenth} %]") { Equivalent = $"{AcknowledgeAndDelete} [0 {tenth} %]" },
+        new($"XDELEX x DELREF IDS {tenth} [{tenth} {2 * tenth} %]") { Equivalent = $"{AcknowledgeAndDelete} [{tenth} {2 * tenth} %]" },
         $"XACK x g [0 {half} %]", "XGROUP DELCONSUMER x g ann", "XPENDING x g", "XGROUP DESTROY x g",
         $"XDEL x [{half} {half + tenth} %]", $"XSETID x {all + 1}", $"XADD x MAXLEN {half} {all + 2} n 1", "XRANGE x - +",
         $"XTRIM x MAXLEN {few}", "XRANGE x - +", "DEL x",

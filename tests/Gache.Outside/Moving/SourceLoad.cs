@@ -39,6 +39,15 @@ internal sealed class SourceLoad(RespClient source, int keys)
         "HGETEX h# PERSIST FIELDS 1 b", "HSETEX h# EX 90000 FIELDS 1 d v", "MSETEX 2 m# 1 n# 2 EX 90000",
     ];
 
+    private static readonly string[] ChangesOfRedis8 =
+    [
+        "INCREX i# UBOUND 3 EX 90000 ENX", "INCREX f# BYFLOAT 0.1", "SET t# w IFNE w", "SET u# w IFDNE 0000000000000000 EX 90000",
+        "BITOP ONE o# o# s# bits", "BITOP DIFF d# s# d#", "ZUNIONSTORE c# 2 z# e# AGGREGATE COUNT", "XADD x# ACKED MAXLEN 2 * f 1",
+        "XREADGROUP GROUP g e COUNT 2 CLAIM 5 STREAMS x# >", "XTRIM x# MAXLEN ~ 2 DELREF",
+        "EVAL redis.call('XDELEX','x#','DELREF','IDS',1,redis.call('XADD','x#','*','f',1)) 0",
+        "EVAL redis.call('XACKDEL','x#','g','ACKED','IDS',1,redis.call('XPENDING','x#','g')[2]or'1') 0",
+    ];
+
     /// <summary>The number of changes that were answered without an error.</summary>
     public long Writes { get; private set; }
 
@@ -51,6 +60,8 @@ internal sealed class SourceLoad(RespClient source, int keys)
     public async Task WriteAsync(int perSecond, CancellationToken stop)
     {
         (var random, var time) = (new Random(1), Stopwatch.StartNew());
+        bool isRedis8 = (await source.AskLineAsync("COMMAND INFO XNACK")).Contains("xnack", StringComparison.Ordinal); // 8.8 or later
+        string[] changes = isRedis8 ? [.. Changes, .. ChangesOfRedis8] : Changes;
         while (!stop.IsCancellationRequested)
         {
             if (Writes > time.Elapsed.TotalSeconds * perSecond)
@@ -59,11 +70,11 @@ internal sealed class SourceLoad(RespClient source, int keys)
                 continue;
             }
 
-            IEnumerable<string> lines = Changes.SelectMany(
+            IEnumerable<string> lines = changes.SelectMany(
                 change => change.Replace("#", $"{random.Next(keys / Types)}", StringComparison.Ordinal).Split(';'));
             string[] errors = [.. (await source.AskLinesAsync([.. lines])).Where(static reply => reply.StartsWith('-'))];
             Assert.All(errors, static error => Assert.StartsWith("-ERR unknown command", error, StringComparison.Ordinal));
-            Writes += Changes.Length - errors.Length;
+            Writes += changes.Length - errors.Length;
         }
     }
 }

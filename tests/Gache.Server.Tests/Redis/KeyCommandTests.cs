@@ -17,6 +17,7 @@ public sealed class KeyCommandTests
     [InlineData("BITOP OR w r b", "BITOP OR b r w", "BITOP NOT w w", "BITOP OR r b")]
     [InlineData("LCS r b", "LCS r w", "LCS w r")]
     [InlineData("SET b 2 IFEQ 1", "SET w 2 IFEQ 1", "SET r 2 IFEQ 1")]
+    [InlineData("SET b 2 IFNE 1", "SET w 2 ifne 1", "SET w 2 IFDEQ 0", "SET w 2 IFDNE 0", "INCREX w", "XDELEX r IDS 1 1")]
     [InlineData("BITFIELD r GET u8 0", "BITFIELD w SET u8 0 1", "BITFIELD r GET u8 0 incrby u8 0 1", "BITFIELD w GET u8 0")]
     [InlineData("SETBIT b 0 1", "SETBIT w 0 1", "SETRANGE w 0 a", "INCRBYFLOAT w 0")]
     [InlineData("MEMORY USAGE r", "MEMORY USAGE w", "OBJECT ENCODING w", "EXPIRETIME w")]
@@ -29,6 +30,16 @@ public sealed class KeyCommandTests
         Assert.Equal("OK", await client.AskLineAsync("SET b 1"));
         Assert.All(await client.AskLinesAsync(refused), reply => Assert.StartsWith("-NOPERM", reply, StringComparison.Ordinal));
         Assert.NotEqual('-', (await client.AskLineAsync(allowed))[0]);
+    }
+
+    [Fact]
+    public async Task A_waiting_reader_claims_an_entry_that_becomes_idle_without_any_write()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLinesAsync("XADD s 1-1 a b", "XGROUP CREATE s g 0", "XREADGROUP GROUP g dead STREAMS s >");
+        string reply = await client.AskLineAsync("XREADGROUP GROUP g c BLOCK 25000 CLAIM 300 STREAMS s >");
+        Assert.Contains("1-1", reply, StringComparison.Ordinal);
     }
 
     [Theory]

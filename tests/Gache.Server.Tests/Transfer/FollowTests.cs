@@ -77,6 +77,9 @@ public sealed class FollowTests
         using RespClient client = await node.ConnectAsync();
         string at = $"127.0.0.1:{node.Node.EndPoint.Port}", payload = "\u001f\u0001\u0001\u0001f\u0001v\u000f" + new string('\0', 9);
         string writes = Encode("SET a 1 ifne ex", "SET b 2 IFDNE 0000000000000000 PXAT 4000000000000", $"RESTORE h 0 {payload} REPLACE");
+        writes = Encode(
+            "XADD x KEEPREF 1 a b", "XADD x 2 a b", "XADD x 3 a b", "XADD x ACKED MAXLEN = 3 LIMIT 9 4 a b", "XGROUP CREATE x g 4",
+            "XCLAIM x g c 0 2 FORCE", "XACKDEL x g IDS 1 2", "XDELEX x DELREF IDS 1 3") + writes;
         using var redis = new ScriptedRedis { Status = () => $"master_replid:id master_repl_offset:{writes.Length}" };
         redis.Replace = line => line.Split(' ') switch
         {
@@ -90,6 +93,7 @@ public sealed class FollowTests
         await UntilAsync(following, async () => await client.AskLineAsync("EXISTS h") == ":1");
         Assert.Equal((0, 0), ((await ImportAsync(at, "--finish")).ExitCode, (await following).ExitCode));
         Assert.Equal([":-1", ":4000000000000", "\"v\""], await client.AskLinesAsync("TTL a", "PEXPIRETIME b", "HGET h f"));
+        Assert.Equal(":1", await client.AskLineAsync("XLEN x"));
     }
 
     [Fact]

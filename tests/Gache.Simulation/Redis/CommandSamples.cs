@@ -45,6 +45,9 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
         "XADD x 1-* f n", "XADD x MAXLEN 4 1-* f n", "XLEN x", "XRANGE x - +", "XREVRANGE x + - COUNT 2", "XDEL x 1-2", "XTRIM x MAXLEN 2",
         "XSETID x 1-50", "XREAD STREAMS x 1-1", "XGROUP CREATE x g 0 MKSTREAM", "XGROUP DELCONSUMER x g f", "XINFO GROUPS x",
         "XREADGROUP GROUP g f COUNT 2 STREAMS x >", "XACK x g 1-0 1-1", "XPENDING x g", "XCLAIM x g f 0 1-1 1-2", "XAUTOCLAIM x g f 0 0",
+        "XACKDEL x g ACKED IDS 2 1-0 1-1", "XDELEX x DELREF IDS 1 1-1", "XTRIM x MAXLEN 1 ACKED", "XADD x DELREF MAXLEN 3 1-* f n",
+        "EVAL claim 1 x f", "INCREX s BYINT n UBOUND 99 SATURATE EX 900000 ENX", "SET s n IFNE 1", "SET s n IFDNE 0000000000000000",
+        "BITOP ONE w s s", "BITOP DIFF w s s", "ZUNIONSTORE o 2 z t AGGREGATE COUNT",
         "SORT l ALPHA LIMIT 0 9 STORE o", "SORT_RO t ALPHA DESC",
         "RENAME k o", "RENAME h o", "RENAME t o", "RENAME z o", "COPY l o REPLACE", "COPY x o REPLACE", "EVAL there-and-back 2 k o",
         "DUMP k", "EVAL dump-and-restore 2 k o", "RESTORE t 0 \u0002\u0001\u0006126043\u0006\u00007X9eAvbI REPLACE", // a set

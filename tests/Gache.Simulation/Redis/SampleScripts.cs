@@ -39,6 +39,10 @@ internal static class SampleScripts
             redis.pcall('XGROUP', 'CREATE', KEYS[1], 'g', 0, 'MKSTREAM')
             for i = 1, 8 do redis.call('XADD', KEYS[1], 'MAXLEN', 8, '1-*', 'f', i) end
             """),
+        ["claim"] = Compile("""
+            local found = redis.call('XREADGROUP', 'GROUP', 'g', ARGV[1], 'CLAIM', 0, 'STREAMS', KEYS[1], '>')
+            return found and #found[1][2] -- the entries have idle times
+            """),
         ["transfer"] = Compile(Transfer),
         ["long-transfer"] = Compile($"for i = 1, 3e6 do end {Transfer}"),
         ["publish"] = Compile("redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', ARGV[1], ARGV[2])"),

@@ -95,7 +95,7 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
             _ => [this],
         };
 
-        // IFEQ and its kin. gache lacks some of them, and the value behind one may look like an option.
+        // IFEQ and its kin. A condition has held if it is sent, and the value behind one may look like an option.
         static bool IsComparison(byte[] option) => option.Length > 2 && Ascii.EqualsIgnoreCase(option.AsSpan(0, 2), "IF");
 
         byte[] DateOf(int index, bool isSeconds) =>

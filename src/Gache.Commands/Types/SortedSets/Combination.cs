@@ -29,6 +29,9 @@ internal enum Aggregate
 
     /// <summary>The highest.</summary>
     Max,
+
+    /// <summary>Their number. Each counts with the weight of its key.</summary>
+    Count,
 }
 
 /// <summary>A key that is combined with others.</summary>
@@ -108,7 +111,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
             for (int i = 1; i < bySize.Length; i++)
             {
                 if (keys.IsRefused || ScoreIn(bySize[i], name) is not { } other) return true;
-                score = Combine(score, other * bySize[i].Weight);
+                score = Combine(score, Weigh(other, bySize[i]));
             }
 
             return found(name, score);
@@ -145,7 +148,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
             foreach (ScoredMember member in new SortedSetItems(keys, source.Items).Read())
             {
                 keys.Spend(2L * member.Rest.Length);
-                if (!visit(member.Name, OrZero(member.Score * source.Weight))) return;
+                if (!visit(member.Name, OrZero(Weigh(member.Score, source)))) return;
             }
         }
     }
@@ -157,9 +160,11 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
         return SetItems.Contains(source.Items, name) ? 1 : null;
     }
 
+    private double Weigh(double score, Source source) => aggregate == Aggregate.Count ? source.Weight : score * source.Weight;
+
     private double Combine(double score, double other) => aggregate switch
     {
-        Aggregate.Sum => OrZero(score + other),
+        Aggregate.Sum or Aggregate.Count => OrZero(score + other),
         Aggregate.Min => other < score ? other : score,
         _ => other > score ? other : score,
     };

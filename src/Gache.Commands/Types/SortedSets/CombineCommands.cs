@@ -8,7 +8,7 @@ namespace Gache.Commands.Types.SortedSets;
 internal static class CombineCommands
 {
     private const string Keys = "count key…";
-    private const string Weighted = $"{Keys} [WEIGHTS weight…] [AGGREGATE SUM \\| MIN \\| MAX]";
+    private const string Weighted = $"{Keys} [WEIGHTS weight…] [AGGREGATE SUM \\| MIN \\| MAX \\| COUNT]";
 
     private enum Output
     {
@@ -122,6 +122,7 @@ internal static class CombineCommands
                     if (args.Is(++i, "SUM"u8)) Aggregate = Aggregate.Sum;
                     else if (args.Is(i, "MIN"u8)) Aggregate = Aggregate.Min;
                     else if (args.Is(i, "MAX"u8)) Aggregate = Aggregate.Max;
+                    else if (args.Is(i, "COUNT"u8)) Aggregate = Aggregate.Count;
                     else return CommandErrors.Syntax;
                 }
                 else if (output == Output.Reply && args.Is(i, "WITHSCORES"u8)) WithScores = true;

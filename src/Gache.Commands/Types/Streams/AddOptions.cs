@@ -20,6 +20,7 @@ internal struct AddOptions
     private UInt128? minId;
     private long? limit;
     private bool isApproximate;
+    private RemovalMode? mode;
 
     /// <summary>True if a missing key stays missing.</summary>
     public bool NeedsKey { get; private set; }
@@ -46,6 +47,7 @@ internal struct AddOptions
             string? error = null;
             if (hasValue && (args.Is(at, "MAXLEN"u8) || args.Is(at, "MINID"u8))) error = ReadThreshold(args, ref at);
             else if (hasValue && args.Is(at, "LIMIT"u8)) error = ReadCount(args.Span(++at), "LIMIT", out limit);
+            else if (mode is null && EntryReferences.ModeOf(args, at) is { } named) mode = named;
             else if (!adds) error = CommandErrors.Syntax;
             else if (args.Is(at, "NOMKSTREAM"u8)) NeedsKey = true;
             else if (TryReadId(args.Span(at))) break;
@@ -61,12 +63,15 @@ internal struct AddOptions
     }
 
     /// <summary>Removes the oldest entries as the options say. Returns their number.</summary>
-    public readonly long Trim(StoredStream stream)
+    public readonly long Trim(CommandContext context, StoredStream stream)
     {
         long count = minId is { } id ? stream.CountBefore(id) : stream.Length - (maxLength ?? long.MaxValue);
+        long excess = count;
         if (count > 0 && isApproximate) count = Approximate(stream, count);
         if (count <= 0) return 0;
-        stream.RemoveOldest(count);
+        if (mode == RemovalMode.OnlyAcknowledged) return TrimAcknowledged(context, stream, count, minId is null ? stream.Length : excess);
+        if (mode == RemovalMode.DeleteReferences) new EntryReferences(stream).RemoveOfOldest(count);
+        stream.RemoveRange(0, count);
         return count;
     }
 
@@ -77,14 +82,42 @@ internal struct AddOptions
         return !isNumber ? CommandErrors.NotANumber : number < 0 ? $"ERR The {option} argument must be >= 0." : null;
     }
 
+    /// <summary>Removes up to so many of the oldest entries before an index, and passes over those that a group needs.</summary>
+    private readonly long TrimAcknowledged(CommandContext context, StoredStream stream, long most, long end)
+    {
+        var references = new EntryReferences(stream);
+        end = Math.Min(end, stream.CountThrough(references.ReadByAll));
+        long removed = 0, kept = 0, keptBeforeLast = 0;
+        while (removed < most && kept + removed < end && !stream.Keys.IsRefused)
+        {
+            long run = references.CountNotPending(kept, Math.Min(end, kept + most) - removed);
+            if (run > 0)
+            {
+                stream.RemoveRange(kept, run);
+                (removed, keptBeforeLast) = (removed + run, kept);
+            }
+
+            foreach (Item entry in stream.Read(kept, removed < most ? end - removed - kept : 0))
+            {
+                if (!references.IsNeeded(StreamEntry.IdOf(entry.Key))) break;
+                kept++;
+            }
+        }
+
+        // Redis gives up at the end of one of its nodes if that keeps more entries than are still to go. gache cannot see these ends.
+        context.HasChosenAmongEquals |= minId is null && keptBeforeLast > most - removed + 1 && stream.State.Added > StepEntries;
+        return removed;
+    }
+
     private readonly long Approximate(StoredStream stream, long count)
     {
         if (limit != 0) count = Math.Min(count, limit ?? DefaultLimit);
+        int step = mode is null or RemovalMode.KeepReferences ? StepEntries : 1; // as in Redis
         long taken = 0, bytes = 0, bytesBeforeStep = 0, read = 0;
         foreach (Item entry in stream.Read(0, count))
         {
             (read, bytes) = (read + 1, bytes + entry.Value.Length);
-            if (read - taken < StepEntries && bytes - bytesBeforeStep < StepBytes && read < stream.Length) continue;
+            if (read - taken < step && bytes - bytesBeforeStep < StepBytes && read < stream.Length) continue;
             (taken, bytesBeforeStep) = (read, bytes);
             if (limit is null && bytes >= DefaultLimitBytes) break;
         }

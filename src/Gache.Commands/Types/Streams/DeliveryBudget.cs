@@ -16,10 +16,14 @@ internal struct DeliveryBudget(ReplyBuffer reply)
     private long bytes = Math.Min(MaxBytes, reply.Capacity * 3L / 4);
     private int entries = MaxEntries;
 
+    /// <summary>True if no further entry may follow.</summary>
+    public readonly bool IsSpent => entries <= 0 || bytes <= 0;
+
     /// <summary>Counts an entry. Returns false if no further one may follow.</summary>
     public bool Take(StreamEntry entry)
     {
         bytes -= BytesOfEntry + entry.Bytes + (BytesOfField * (long)entry.Count);
-        return --entries > 0 && bytes > 0;
+        entries--;
+        return !IsSpent;
     }
 }

@@ -15,6 +15,9 @@ internal static class ReadCommands
     /// <summary>The work of passing one argument (see <see cref="DatabaseKeys.Spend"/>).</summary>
     private const int WorkOfArgument = 64;
 
+    /// <summary>No key changes when an entry becomes idle, so a reader that waits with <c>CLAIM</c> polls.</summary>
+    private const int PollsPerIdleTime = 10, MinPollMilliseconds = 50, MaxPollMilliseconds = 1_000;
+
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
@@ -24,11 +27,11 @@ internal static class ReadCommands
             Blocking = new Blocking(TimeoutOf, EntriesBehindIds) { PinnedBy = PinnedBy },
         },
         Row(
-            "XREADGROUP", $"GROUP group consumer {Options} [NOACK] {Streams}", -7,
+            "XREADGROUP", $"GROUP group consumer {Options} [CLAIM min-idle-milliseconds] [NOACK] {Streams}", -7,
             "delivers new entries for the id `>`, and else the consumer's pending ones", KeyAccess.ReadWrite, Read) with
         {
             Keys = AfterKeyword,
-            Blocking = new Blocking(TimeoutOf, EntriesOfGroup),
+            Blocking = new Blocking(TimeoutOf, EntriesOfGroup) { PollIntervalOf = PollIntervalOf },
         },
     ];
 
@@ -41,6 +44,9 @@ internal static class ReadCommands
     private static KeyPositions AfterKeyword => new(2, 0, 1) { Find = static args => new ReadOptions(args).Keys };
 
     private static long? TimeoutOf(RespArgs args) => new ReadOptions(args) is { Error: null } options ? options.Timeout : null;
+
+    private static long? PollIntervalOf(RespArgs args) =>
+        new ReadOptions(args).MinIdle is { } idle ? Math.Clamp(idle / PollsPerIdleTime, MinPollMilliseconds, MaxPollMilliseconds) : null;
 
     private static RespArgs? PinnedBy(RespArgs args)
     {
@@ -120,7 +126,7 @@ internal static class ReadCommands
 
             // A reader that does not wait may take its one reply for the whole stream. So it gets all entries, or an error.
             if (options is { GroupAt: 0, Timeout: not null }) entries = entries with { Count = IdsOf(stream, entries, ref budget).Count };
-            if (entries.Count > 0 || entries.Repeated is not null) (found ??= []).Add((i, stream, entries));
+            if (entries.HasAny || entries.Repeated is not null) (found ??= []).Add((i, stream, entries));
         }
 
         RespWriter reply = context.Reply;
@@ -194,19 +200,26 @@ internal static class ReadCommands
         ReadOnlySpan<byte> name = args.Span(options.GroupAt + 1);
         Consumer consumer = group.Join(name);
         bool wantsNew = !StreamIds.TryParse(options.IdOf(args, keyIndex), out UInt128 after) || after == UInt128.MaxValue;
-        Delivery entries = wantsNew
-            ? DeliverNew(group, consumer, options, ref budget)
-            : DeliverAgain(group, consumer, after, options.Most, ref budget);
+        Delivery entries = !wantsNew ? DeliverAgain(group, consumer, after, options.Most, ref budget)
+            : options.MinIdle is not null ? DeliverIdleAndNew(group, consumer, options, ref budget)
+            : DeliverNew(group, consumer, options, options.Most, ref budget);
 
-        bool gotEntries = entries.Count > 0;
-        group.NoteVisit(name, consumer, gotEntries, isActive: gotEntries && wantsNew && !options.SkipsAcknowledgement);
+        bool isActive = entries.Claimed is [_, ..] || (entries.HasAny && wantsNew && !options.SkipsAcknowledgement);
+        group.NoteVisit(name, consumer, entries.HasAny, isActive);
         return entries;
     }
 
-    private static Delivery DeliverNew(ConsumerGroup group, Consumer consumer, in ReadOptions options, ref DeliveryBudget budget)
+    private static Delivery DeliverIdleAndNew(ConsumerGroup group, Consumer consumer, in ReadOptions options, ref DeliveryBudget budget)
+    {
+        List<PendingEntry> claimed = IdleEntries.Claim(group, consumer, options.MinIdle!.Value, options.Most, ref budget);
+        long left = claimed.Count > 0 && budget.IsSpent ? 0 : options.Most - claimed.Count;
+        return DeliverNew(group, consumer, options, left, ref budget) with { Claimed = claimed };
+    }
+
+    private static Delivery DeliverNew(ConsumerGroup group, Consumer consumer, in ReadOptions options, long most, ref DeliveryBudget budget)
     {
         StoredStream stream = group.Stream;
-        Delivery entries = Behind(stream, group.LastId, options.Most);
+        Delivery entries = Behind(stream, group.LastId, most);
         List<UInt128> ids = IdsOf(stream, entries, ref budget); // pending entries change the ranks of all entries
         if (ids.Count == 0 || stream.Keys.IsRefused) return default;
 
@@ -246,9 +259,15 @@ internal static class ReadCommands
     /// <param name="Repeated">The ids of pending entries that are delivered again; null if the index counts.</param>
     private readonly record struct Delivery(long First, long Count, List<UInt128>? Repeated = null)
     {
+        /// <summary>The idle entries that come before the counted ones; null without <c>CLAIM</c>.</summary>
+        public List<PendingEntry>? Claimed { get; init; }
+
+        public bool HasAny => Count > 0 || Claimed is [_, ..];
+
         public void WriteTo(RespWriter reply, StoredStream stream)
         {
-            if (Repeated is null) stream.WriteEntries(reply, First, Count);
+            if (Claimed is not null) IdleEntries.Write(reply, stream, Claimed, First, Count);
+            else if (Repeated is null) stream.WriteEntries(reply, First, Count);
             else stream.WriteEntries(reply, Repeated);
         }
     }

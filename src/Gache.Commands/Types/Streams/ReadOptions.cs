@@ -24,6 +24,9 @@ internal struct ReadOptions
     /// <summary>The milliseconds of <c>BLOCK</c>; null without that option.</summary>
     public long? Timeout { get; private set; }
 
+    /// <summary>The milliseconds of <c>CLAIM</c>; null without that option.</summary>
+    public long? MinIdle { get; private set; }
+
     /// <summary>The index of the group's name, which the consumer's name follows; 0 if there is none.</summary>
     public int GroupAt { get; private set; }
 
@@ -44,6 +47,14 @@ internal struct ReadOptions
             if (!Numbers.TryParse(args.Span(++at), out long timeout)) return "ERR timeout is not an integer or out of range";
             Timeout = timeout;
             return timeout < 0 ? "ERR timeout is negative" : timeout >= long.MaxValue / 2 ? "ERR timeout is out of range" : null;
+        }
+
+        if (left > 0 && args.Is(at, "CLAIM"u8))
+        {
+            if (!isOfGroup) return OnlyOfGroup("CLAIM");
+            if (!Numbers.TryParse(args.Span(++at), out long idle)) return "ERR min-idle-time is not an integer or out of range";
+            MinIdle = idle;
+            return idle < 0 ? "ERR min-idle-time must be a positive integer" : null;
         }
 
         if (left > 0 && args.Is(at, "COUNT"u8))

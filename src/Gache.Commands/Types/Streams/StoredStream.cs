@@ -113,11 +113,11 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
         return true;
     }
 
-    /// <summary>Removes the oldest entries.</summary>
-    public void RemoveOldest(long count)
+    /// <summary>Removes entries from an index on.</summary>
+    public void RemoveRange(long index, long count)
     {
         if (Keys.IsRefused) return;
-        Items.RemoveRange(FirstRank, count);
+        Items.RemoveRange(FirstRank + index, count);
         Items.Count -= count;
     }
 
@@ -152,7 +152,7 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
         reply.Array((int)Math.Min(count, int.MaxValue));
         ReadOnlySpan<byte> shared = count > 0 ? SharedFields : default;
         foreach (Item entry in isBackwards ? Items.ReadBackwards(FirstRank + index, count) : Read(index, count))
-            Write(reply, StreamEntry.IdOf(entry.Key), entry.Value, shared);
+            Write(reply, StreamEntry.IdOf(entry.Key), entry.Value, shared, []);
     }
 
     /// <summary>Writes an array of the entries that have these ids.</summary>
@@ -160,17 +160,17 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
     {
         reply.Array(ids.Count);
         ReadOnlySpan<byte> shared = ids.Count > 0 ? SharedFields : default;
-        for (int i = 0; i < ids.Count && !Keys.IsRefused; i++) WriteEntry(reply, ids[i], shared);
+        for (int i = 0; i < ids.Count && !Keys.IsRefused; i++) WriteFound(reply, ids[i], shared, []);
     }
 
-    /// <summary>Writes the entry that has this id. If it is missing, a null stands for its fields.</summary>
-    public void WriteEntry(RespWriter reply, UInt128 id) => WriteEntry(reply, id, SharedFields);
+    /// <summary>Writes the entry that has this id, and numbers behind its fields. If it is missing, a null stands for these.</summary>
+    public void WriteEntry(RespWriter reply, UInt128 id, params ReadOnlySpan<long> numbers) => WriteFound(reply, id, SharedFields, numbers);
 
-    private void WriteEntry(RespWriter reply, UInt128 id, ReadOnlySpan<byte> shared)
+    private void WriteFound(RespWriter reply, UInt128 id, ReadOnlySpan<byte> shared, ReadOnlySpan<long> numbers)
     {
         TryGet(id, out ReadOnlySpan<byte> packed);
         Keys.Spend(packed.Length);
-        Write(reply, id, packed, shared);
+        Write(reply, id, packed, shared, numbers);
     }
 
     private Span<byte> KeyOf(UInt128 id, Span<byte> buffer) =>
@@ -191,15 +191,16 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
         return value.Written;
     }
 
-    private void Write(RespWriter reply, UInt128 id, ReadOnlySpan<byte> packed, ReadOnlySpan<byte> shared)
+    private void Write(RespWriter reply, UInt128 id, ReadOnlySpan<byte> packed, ReadOnlySpan<byte> shared, ReadOnlySpan<long> numbers)
     {
         var entry = new StreamEntry(packed, shared);
         Keys.Spend(((2L + entry.Count) * WorkOfField) + entry.Bytes - packed.Length);
-        reply.Array(2);
+        reply.Array(2 + numbers.Length);
         reply.Id(id);
         if (packed.IsEmpty) reply.NullArray();
         else reply.Array(entry.Count);
         for (int i = 0; i < entry.Count && !Keys.IsRefused; i++) reply.Bulk(entry.Next());
+        foreach (long number in numbers) reply.Number(number);
     }
 }
 

@@ -6,7 +6,7 @@ namespace Gache.Commands.Types.Streams;
 /// <summary>Commands on the entries of one stream.</summary>
 internal static class StreamCommands
 {
-    private const string TrimSyntax = "(MAXLEN \\| MINID) [= \\| ~] threshold [LIMIT count]";
+    private const string TrimSyntax = $"(MAXLEN \\| MINID) [= \\| ~] threshold [LIMIT count] {EntryReferences.Syntax}";
 
     /// <summary>The rows of all commands on streams.</summary>
     public static IEnumerable<CommandRow> All =>
@@ -19,7 +19,7 @@ internal static class StreamCommands
         Row("XDEL", "key id…", -3, "removes entries", Write, Delete, Fast | Removes),
         Row("XTRIM", $"key {TrimSyntax}", -4, "removes the oldest entries", Write, Trim, Removes),
         Row("XSETID", "key id [ENTRIESADDED count] [MAXDELETEDID id]", -3, "sets the last id and the counters", Write, SetId, Fast),
-        .. ReadCommands.All, GroupCommand.Row, .. PendingCommands.All, .. ClaimCommands.All, DescribeCommand.Row,
+        .. DeleteCommands.All, .. ReadCommands.All, GroupCommand.Row, .. PendingCommands.All, .. ClaimCommands.All, DescribeCommand.Row,
     ];
 
     /// <summary>Returns the row of a command whose key follows its name.</summary>
@@ -44,7 +44,7 @@ internal static class StreamCommands
         {
             stream.Append(id, entry);
             stream.Notify("xadd"u8);
-            if (options.Trim(stream) > 0) stream.Notify("xtrim"u8);
+            if (options.Trim(context, stream) > 0) stream.Notify("xtrim"u8);
             context.Reply.Id(id);
         }
     }
@@ -105,7 +105,7 @@ internal static class StreamCommands
     {
         AddOptions options = default;
         if (!context.Passes(options.Read(args, adds: false)) || !StoredStream.TryOpen(context, args[1], out StoredStream stream)) return;
-        long removed = options.Trim(stream);
+        long removed = options.Trim(context, stream);
         if (removed > 0) stream.Notify("xtrim"u8);
         context.Reply.Number(removed);
     }

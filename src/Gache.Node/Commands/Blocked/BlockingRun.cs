@@ -88,13 +88,15 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         // The end of the time stops only a wait, never a try. A try that commits after the client got a null would lose its item.
         unblocked = beginWaiting();
         var nothing = new ShardResult(ShardResultKind.Replied, Value: Replies.NullArray(operation.Options.IsVersion3));
+        TimeSpan poll = command.Row.Blocking!.PollIntervalOf?.Invoke(command.Args) is { } interval ? Milliseconds(interval) : LongestWait;
         for (bool wasEmpty = false; !operation.IsDone || HasFoundNothing(operation);)
         {
             wasEmpty |= operation is { IsDone: true, Error: null };
             CommandCall call = NextTry();
             setTrying?.Invoke(false);
+            TimeSpan most = Left() < poll ? Left() : poll;
             bool isWoken = MayGoOn()
-                && await WaitAsync(own, operation, call, Left(), [gone, unblocked, operation.Permit.Ended]).ConfigureAwait(false);
+                && await WaitAsync(own, operation, call, most, [gone, unblocked, operation.Permit.Ended]).ConfigureAwait(false);
 
             while (MayGoOn() && isAway?.Invoke() is true)
                 await Task.Delay(Pause, router.Time, CancellationToken.None).ConfigureAwait(false);
