@@ -39,6 +39,12 @@ public sealed class RdbFileTests
         Assert.Equal("OK", await real.AskLineAsync("DEBUG RELOAD NOSAVE"));
         Assert.Equal(expected, await real.AskLinesAsync(Reads));
 
+        File.Delete(shard.Folder["dump.rdb"]);
+        await using var cli = new ChildProcess("cli", "redis-cli", ["-p", $"{shard.First.Port}", "--rdb", "dump.rdb"], shard.Folder.Path);
+        Assert.True(await cli.ExitAsync(TimeSpan.FromMinutes(2)) == 0, cli.Log.ToString());
+        Assert.Equal("OK", await real.AskLineAsync("DEBUG RELOAD NOSAVE"));
+        Assert.Equal(expected, await real.AskLinesAsync(Reads));
+
         foreach ((RespClient from, RespClient to) in new[] { (real, gache), (gache, real) })
         {
             foreach (string key in "s l h t z x".Split(' '))

@@ -40,6 +40,9 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
     /// <summary>True if the node has called itself a replica only because of an outage. Clients remember that.</summary>
     public bool WasToldOfOutage { get; set; }
 
+    /// <summary>The content that REPLCONF has chosen for SYNC.</summary>
+    public Dumps.SyncRequest Sync { get; set; }
+
     /// <summary>The client's machine.</summary>
     public IPAddress? Host => (remote as IPEndPoint)?.Address;
 

@@ -15,6 +15,7 @@ internal static class RedisCommands
             .Append(new RedisCommand(Imports.Row) { NeedsInManual = "`--read ''`, `--write ''`" })
             .Concat(ConnectionCommands.All)
             .Concat(ServerCommands.All)
+            .Concat(Dumps.SyncCommands.All)
             .Select(static (command, i) => Subcommands.WithHelp(command) with { Index = i })
             .Select(LocalPubSub.AddTo),
     ];

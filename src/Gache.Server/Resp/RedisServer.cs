@@ -16,6 +16,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Resp.Dumps;
 using Gache.Server.Resp.Sentinel;
 using Microsoft.AspNetCore.Connections;
 
@@ -186,6 +187,9 @@ internal sealed class RedisServer : SessionHost
 
     /// <summary>Limits the flushes that run at once (P10).</summary>
     public SemaphoreSlim Flushes { get; } = new(ManyLimits.MaxDeletions);
+
+    /// <summary>Limits the dumps that are made or sent at once (P10).</summary>
+    public SemaphoreSlim Dumps { get; } = new(SyncCommands.MostAtOnce);
 
     /// <summary>The number of connections whose command waits for items.</summary>
     public int BlockedClients => Sessions.Count(static one => one.Value.Blocked is not null);

@@ -12,6 +12,9 @@ internal sealed class BackupSpool(Func<IFile>? create, Func<ReplicaStatus> statu
 
     private static readonly long ReservedBytes = 2 * new ReplicaOptions().ReservedDiskBytes;
 
+    /// <summary>All spools of a node have the same name for a moment.</summary>
+    private static readonly Lock Creating = new();
+
     private IFile? file;
     private byte[] piece = [];
     private long maxBytes;
@@ -31,7 +34,9 @@ internal sealed class BackupSpool(Func<IFile>? create, Func<ReplicaStatus> statu
     /// <exception cref="FileFailedException">The disk failed or is full.</exception>
     public void Write(ReadOnlySpan<byte> page)
     {
-        if (file is null) (maxBytes, piece, file) = (SpareBytes, new byte[PieceBytes], create!());
+        if (file is null)
+            lock (Creating) (maxBytes, piece, file) = (SpareBytes, new byte[PieceBytes], create!());
+
         file.Write(written, page);
         written += page.Length;
     }
