@@ -27,7 +27,8 @@ internal static class BitOperationCommand
         "BITOP", $"{string.Join(" \\| ", Operations.Select(static one => one.Name))} target source…", -4, "combines strings bit by bit",
         ReadWrite, Combine, CommandTraits.Bitmap) with
     {
-        Keys = new KeyPositions(2, -1, 1), AccessByPlace = (Write, Read),
+        Keys = new KeyPositions(2, -1, 1),
+        AccessByPlace = (Write, Read),
     };
 
     private static void Combine(CommandContext context, in RespArgs args)

@@ -1,6 +1,5 @@
 using System.Text;
 using Gache.Store;
-using Gache.Store.Commands;
 using Gache.Store.Effects;
 
 namespace Gache.Commands.Types;

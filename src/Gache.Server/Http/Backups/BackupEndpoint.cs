@@ -6,6 +6,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Past;
 using Gache.Replication.Reads;
+using Gache.Server.Hosting;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Store;

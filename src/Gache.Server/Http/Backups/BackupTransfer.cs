@@ -4,6 +4,7 @@ using Gache.Log.Files;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
+using Gache.Server.Hosting;
 using Gache.Server.Http.Problems;
 using Gache.Store.Backups;
 using Gache.Store.Slots;

@@ -6,7 +6,7 @@ using Gache.Node.Sessions;
 using Gache.Primitives;
 using Gache.Rdb;
 using Gache.Replication.Node;
-using Gache.Server.Http.Backups;
+using Gache.Server.Hosting;
 
 namespace Gache.Server.Resp.Dumps;
 

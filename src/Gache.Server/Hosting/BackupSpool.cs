@@ -1,7 +1,7 @@
 using Gache.Log.Files;
 using Gache.Replication;
 
-namespace Gache.Server.Http.Backups;
+namespace Gache.Server.Hosting;
 
 /// <summary>A queue on the disk for pages of a backup that the client has not read yet. Most backups never create its file.</summary>
 /// <param name="create">Creates a file that has no name; null if the node has no disk.</param>
