@@ -90,7 +90,6 @@ public class PlantedFaultsTests
     private static ulong LikelySeed(PlantedFault fault) => fault switch
     {
         PlantedFault.WaitMissesEarlierPush => 2,
-        PlantedFault.RehearsedRevisionKept => 2,
         PlantedFault.NotAppliedOnTruncation => 25,
         PlantedFault.ReadConfirmedByEarlierRound => 2,
         PlantedFault.ChangeDuringReadMissed => 2,
@@ -103,7 +102,7 @@ public class PlantedFaultsTests
         PlantedFault.RenamedHeadDropped => 3,
         PlantedFault.LateReleaseErases => 17,
         PlantedFault.RehearsedBeforeApplied => 4,
-        PlantedFault.RequestRunInLaterTerm => 5,
+        PlantedFault.RequestRunInLaterTerm => 7,
         PlantedFault.ExpiredEarly => 2,
         PlantedFault.ReadJoinsSentQuestion => 5,
         PlantedFault.RevisionNotAwaited => 2,
