@@ -43,7 +43,7 @@ internal static class RandomLines
 
         T Pick<T>(T[] choices) => choices[random.Next(choices.Length)];
 
-        static bool IsName(string word) => word.Length > 1 && word.All(char.IsUpper);
+        static bool IsName(string word) => word.Length > 1 && word.All(static one => char.IsUpper(one) || char.IsDigit(one));
     }
 
     /// <summary>Returns a command as a function gets it.</summary>

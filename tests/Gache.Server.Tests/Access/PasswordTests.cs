@@ -37,6 +37,7 @@ public sealed class PasswordTests
             Assert.StartsWith("-WRONGPASS", await client.AskAsync("AUTH", "wrong"), StringComparison.Ordinal);
             string wrong = await client.AskAsync(words);
             Assert.Equal("OK", await client.AskAsync("AUTH", SecretBytes));
+            if (command.Name == "SYNC") await client.AskLineAsync("REPLCONF listening-port 1"); // so it gets a reply, and no file
             string right = await client.AskAsync(words);
             Assert.Equal(
                 (command.Name, "-NOAUTH", "-NOAUTH", false),
