@@ -8,10 +8,12 @@ public static class MissingCommands
     /// <summary>The hint for a replica of Redis.</summary>
     public const string NoReplicas = "gache cannot be the primary of a Redis replica: gache export copies its keys";
 
+    /// <summary>The hint for commands of modules.</summary>
+    public const string NoModules = "gache loads no modules, so it has no JSON, search or vector commands";
+
     private static readonly (string Instead, string Names)[] Table =
     [
-        ("gache loads no modules, so it has no JSON, search or vector commands",
-            "MODULE VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VREM VSETATTR VSIM"),
+        (NoModules, "VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VREM VSETATTR VSIM"),
         ("a database is a part of its keys, so two cannot be swapped: let clients SELECT the other one", "SWAPDB"),
         ("use gache backup and restore", "SAVE BGSAVE BGREWRITEAOF"),
         ("use DUMP and RESTORE, or gache export --to", "MIGRATE"),
@@ -56,6 +58,6 @@ public static class MissingCommands
     {
         ReadOnlySpan<byte> given = args.Span(0);
         name = Encoding.UTF8.GetString(given[..Math.Min(given.Length, CommandErrors.ShownNameBytes)]);
-        return ByName.GetValueOrDefault(name.Contains('.', StringComparison.Ordinal) ? "MODULE" : name.ToUpperInvariant()); // as JSON.GET
+        return name.Contains('.', StringComparison.Ordinal) ? NoModules : ByName.GetValueOrDefault(name.ToUpperInvariant()); // as JSON.GET
     }
 }

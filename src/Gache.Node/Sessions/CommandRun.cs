@@ -84,7 +84,8 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     private void ShowToMonitors()
     {
         for (int at = Math.Max(first, session.Monitored); at < end; session.Monitored = ++at)
-            if (RefusalOf(at) is null) session.ShowToMonitors(session.RowAt(at)!, session.Arrived[at], session.Database);
+            if (RefusalOf(at) is null || commands[at - first].HasWrongScript)
+                session.ShowToMonitors(session.RowAt(at)!, session.Arrived[at], session.Database);
     }
 
     private void Plan(Grant grant, string? unknown, Script? foundScript)
@@ -102,6 +103,12 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
                 : session.OnlyReceives ? command.ErrorWhileReceiving
                 : null;
             if (error is null && (!command!.IsOnKeys || session.Queue is not null)) return;
+            if (error is not null && command?.Has(CommandTraits.RunsTransaction) is true)
+            {
+                if (at > first) return; // the earlier commands still use the watched keys
+                error = TransactionCommands.Abort(session, error);
+            }
+
             Invocation invocation = session.InvocationOf(command!, args);
             Permit? permit = (error ??= unknown) is null ? RedisLogin.Authorize(grant, invocation, host.Settings.Levels, out error) : null;
             error ??= session.MovedTo(invocation);
@@ -116,7 +123,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             if (error is not null)
             {
                 session.Queue?.IsBroken = true;
-                commands.Add(new PlannedCommand(command, null, error));
+                commands.Add(new PlannedCommand(command, null, error) { HasWrongScript = invocation.Script?.Error?.IsTemporary is false });
                 continue;
             }
 
@@ -365,5 +372,9 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     }
 
     /// <summary>A command with its operation, or with the error that refuses it. An unknown command has no row.</summary>
-    private readonly record struct PlannedCommand(RedisCommand? Row, CommandOperation? Operation, RespError? Error);
+    private readonly record struct PlannedCommand(RedisCommand? Row, CommandOperation? Operation, RespError? Error)
+    {
+        /// <summary>True if its script is missing or does not compile. For MONITOR it has run and failed.</summary>
+        public bool HasWrongScript { get; init; }
+    }
 }

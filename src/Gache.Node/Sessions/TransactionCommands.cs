@@ -66,6 +66,13 @@ internal static class TransactionCommands
         },
     ];
 
+    /// <summary>Ends the transaction of a refused EXEC, and returns its reply. The client takes the transaction for ended.</summary>
+    public static RespError Abort(RedisSession session, RespError refusal)
+    {
+        session.EndTransaction();
+        return refusal with { Text = $"EXECABORT Transaction discarded because of:{refusal.Text[refusal.Code.Length..]}" };
+    }
+
     private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
         new(name, CommandGroup.Transactions, syntax, arity, summary) { Traits = traits, IsNeverQueued = true };
 
@@ -120,11 +127,11 @@ internal static class TransactionCommands
         Invocation[] onKeys = [.. queue.Calls.Where(IsForShard)];
         var result = new ShardResult(ShardResultKind.Replied, Value: "*0\r\n"u8.ToArray());
         CommandOperation? operation = null;
+        if (session.Watch.Count == 0) ShowToMonitors(session, queue); // before the commands of their scripts
         if (onKeys.Length + session.Watch.Count > 0)
         {
             CallOptions options = session.Options;
             if (Array.Exists(onKeys, static call => call.Row.ReachOf is not null)) options = options with { Rights = grant.KeyRights };
-            if (session.Watch.Count == 0) ShowToMonitors(session, onKeys); // before the commands of their scripts
             var call = new CommandCall(onKeys, [.. session.Watch.All]) { IsTransaction = true, Options = options };
             operation = await session.CallAsync(permit, call).ConfigureAwait(false);
             result = operation.Result;
@@ -137,14 +144,17 @@ internal static class TransactionCommands
             }
         }
 
-        if (session.Watch.Count > 0) ShowToMonitors(session, onKeys); // only now is it sure that they have run
+        if (session.Watch.Count > 0) ShowToMonitors(session, queue); // only now is it sure that they have run
         await WriteRepliesAsync(session, queue, result, reply).ConfigureAwait(false);
         session.Tracking?.Ended(operation); // after a CLIENT CACHING among the commands
     }
 
-    private static void ShowToMonitors(RedisSession session, ReadOnlySpan<Invocation> commands)
+    /// <summary>Shows the commands on keys, also those whose script is missing. The others are shown when they are answered.</summary>
+    private static void ShowToMonitors(RedisSession session, CommandQueue queue)
     {
-        foreach (Invocation one in commands) session.ShowToMonitors((RedisCommand)one.Row, one.Args, one.Database);
+        if (!session.Host.Monitor.IsOn) return;
+        foreach (Invocation one in queue.Calls)
+            if (one.Row.Run is not null) session.ShowToMonitors((RedisCommand)one.Row, one.Args, one.Database);
     }
 
     /// <summary>Checks the rights again, because they may have ended since the commands were queued.</summary>
@@ -188,7 +198,7 @@ internal static class TransactionCommands
             RespError? error = reply.Errors > errors ? reply.LastError : result.ErrorAt(place, next.Span);
             if (IsForShard(call)) place++;
             CommandOutcome outcome = error is null ? new(CommandOutcomeKind.Done, Reply: next) : CommandOutcome.OfError(error);
-            if (error is null && !IsForShard(call)) ShowToMonitors(session, [call]);
+            if (error is null && !IsForShard(call)) session.ShowToMonitors(command, call.Args, call.Database);
             session.Host.EndedInTransaction(call, outcome);
         }
     }

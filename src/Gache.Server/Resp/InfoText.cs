@@ -6,12 +6,18 @@ using Gache.Node.Access;
 using Gache.Node.Sessions;
 using Gache.Replication;
 using Gache.Server.Resp.Sentinel;
+using Gache.Store.Scans;
 
 namespace Gache.Server.Resp;
 
 /// <summary>Writes the answer to INFO, with the lines that clients and monitoring tools read. All figures are those of this node.</summary>
 internal sealed class InfoText
 {
+    /// <summary>How long INFO waits for a busy store. It then shows the last known numbers of keys.</summary>
+    private static readonly TimeSpan LongestCount = TimeSpan.FromMilliseconds(250);
+
+    private static readonly Section Keyspace = new("Keyspace", Rights.Observe, static info => info.WriteKeyspace());
+
     private static readonly Section[] Sections =
     [
         new("Server", Rights.None, static info => info.WriteServer()),
@@ -24,7 +30,7 @@ internal sealed class InfoText
         new("Commandstats", Rights.Observe, static info => info.WriteCommands(), IsDefault: false),
         new("Errorstats", Rights.Observe, static info => info.WriteErrors()),
         new("Cluster", Rights.None, static info => info.Line("cluster_enabled", info.isCluster ? 1 : 0)),
-        new("Keyspace", Rights.Observe, static info => info.WriteKeyspace()),
+        Keyspace,
     ];
 
     private static readonly Section[] SentinelSections =
@@ -39,6 +45,7 @@ internal sealed class InfoText
     private readonly Grant grant;
     private readonly bool isCluster;
     private readonly bool isReplica;
+    private IReadOnlyList<DatabaseSize>? databases; // newer than those of the status
 
     private InfoText(RedisServer server, Grant grant, (bool IsCluster, bool IsReplica) seenAs)
     {
@@ -47,10 +54,34 @@ internal sealed class InfoText
     }
 
     /// <summary>Returns the wanted sections. It leaves out those that are unknown, or that the client may not see.</summary>
-    public static string Write(RedisSession session, in RespArgs args)
+    public static string Write(RedisSession session, in RespArgs args, IReadOnlyList<DatabaseSize>? databases = null)
     {
         session.Login.Identify(out Grant grant);
-        return Write(new InfoText(session.Server, grant, session.SeenAs(grant)), args);
+        return Write(new InfoText(session.Server, grant, session.SeenAs(grant)) { databases = databases }, args);
+    }
+
+    /// <summary>Returns true if the wanted sections have the numbers of keys.</summary>
+    public static bool CountsKeys(RespArgs args) => Keyspace.IsWantedBy(args);
+
+    /// <summary>Answers with the keys that the store has at present. The status may lack the last acknowledged writes.</summary>
+    public static async Task AnswerWithKeysAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        IReadOnlyList<DatabaseSize>? databases = null;
+        session.Login.Identify(out Grant grant);
+        if (session.Server is { Sentinel: null, Shard: { Status.IsStopped: false } own } && grant.For(Keyspace.Needs) is { } permit)
+        {
+            var counting = own.InspectOwnAsync(permit, static (store, _) => store.DatabaseSizes());
+            if (!counting.IsCompleted)
+            {
+                Task waiting = counting.WaitAsync(LongestCount, session.Server.Router.Time);
+                await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await session.Server.Router.Yield(); // the replica needs its thread
+            }
+
+            if (counting.IsCompleted) databases = (await counting.ConfigureAwait(false)).Seen;
+        }
+
+        reply.Bulk(Write(session, args, databases));
     }
 
     /// <summary>Returns the sections for a script. A call carries no roles, so a script may observe only if there are no users.</summary>
@@ -65,12 +96,9 @@ internal sealed class InfoText
 
     private static string Write(InfoText info, in RespArgs args)
     {
-        bool wantsAll = args.HasFrom(1, "ALL"u8) || args.HasFrom(1, "EVERYTHING"u8);
-        bool wantsDefault = args.Count == 1 || args.HasFrom(1, "DEFAULT"u8);
         foreach (Section section in info.server.Sentinel is null ? Sections : SentinelSections)
         {
-            bool isWanted = wantsAll || (wantsDefault && section.IsDefault) || args.HasFrom(1, Encoding.ASCII.GetBytes(section.Name));
-            if (!isWanted || info.grant.For(section.Needs) is null) continue;
+            if (!section.IsWantedBy(args) || info.grant.For(section.Needs) is null) continue;
             info.text.Append(info.text.Length > 0 ? "\r\n# " : "# ").Append(section.Name).Append("\r\n");
             section.Write(info);
         }
@@ -202,7 +230,7 @@ internal sealed class InfoText
 
     private void WriteKeyspace()
     {
-        foreach (Store.Scans.DatabaseSize size in status?.Databases ?? [])
+        foreach (DatabaseSize size in databases ?? status?.Databases ?? [])
             Line($"db{size.Database}", $"keys={size.Keys},expires={size.ExpiringKeys},avg_ttl=0");
     }
 
@@ -219,5 +247,10 @@ internal sealed class InfoText
 
     private void Line(string name, string value) => text.Append(name).Append(':').Append(value).Append("\r\n");
 
-    private sealed record Section(string Name, Rights Needs, Action<InfoText> Write, bool IsDefault = true);
+    private sealed record Section(string Name, Rights Needs, Action<InfoText> Write, bool IsDefault = true)
+    {
+        public bool IsWantedBy(in RespArgs args) =>
+            args.HasFrom(1, "ALL"u8) || args.HasFrom(1, "EVERYTHING"u8) || args.HasFrom(1, Encoding.ASCII.GetBytes(Name))
+            || (IsDefault && (args.Count == 1 || args.HasFrom(1, "DEFAULT"u8)));
+    }
 }

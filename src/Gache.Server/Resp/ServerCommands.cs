@@ -25,6 +25,7 @@ internal static class ServerCommands
         Of("INFO", "[section…]", -1, "describes the node; counters, memory, CPU and keys need `--observe`", Dangerous) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) => reply.Bulk(InfoText.Write(session, args)),
+            Later = InfoText.AnswerWithKeysAsync, WaitsIf = InfoText.CountsKeys,
         },
         Of("SLOWLOG", "GET [count] \\| LEN \\| RESET", -2, "shows the last slow commands; RESET also needs `--operate`", Admin) with
         {
@@ -34,14 +35,25 @@ internal static class ServerCommands
             Answer = static (RedisSession _, in RespArgs args, RespWriter reply) => reply.Error(RedisCommands.UnknownSubcommand(args)),
         },
         ClientMonitor.Row,
-        Of("LATENCY", "LATEST \\| HISTOGRAM [name…]", -2, "returns nothing, as Redis does with its latency monitor off", Admin) with
+        Of("LATENCY", "LATEST \\| HISTORY event \\| RESET [event…] \\| HISTOGRAM [name…]", -2,
+            "returns nothing, as Redis does with its latency monitor off", Admin) with
         {
             Needs = Rights.Observe,
             Answer = static (RedisSession _, in RespArgs args, RespWriter reply) =>
             {
                 if (args.Is(1, "LATEST"u8) && args.Count == 2) reply.Array(0);
+                else if (args.Is(1, "HISTORY"u8) && args.Count == 3) reply.Array(0);
+                else if (args.Is(1, "RESET"u8)) reply.Number(0);
                 else if (args.Is(1, "HISTOGRAM"u8)) reply.Map(0);
                 else reply.Error(RedisCommands.UnknownSubcommand(args));
+            },
+        },
+        Of("MODULE", "LIST", -2, "returns an empty list, because there are no modules", Admin) with
+        {
+            Answer = static (RedisSession _, in RespArgs args, RespWriter reply) =>
+            {
+                if (args.Is(1, "LIST"u8) && args.Count == 2) reply.Array(0);
+                else reply.Error(RedisCommands.UnknownSubcommand(args).FollowedBy($". {MissingCommands.NoModules}"));
             },
         },
         Of("LASTSAVE", "", 1, "returns the time of the last `gache backup`, in seconds since 1970; 0 if there was none", Fast) with

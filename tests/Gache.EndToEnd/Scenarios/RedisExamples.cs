@@ -92,6 +92,7 @@ internal static class RedisExamples
 
         "~HELLO 3", "PING", "ECHO text", "QUIT", "RESET", "CLIENT SETNAME name", "READONLY | GET @o | READWRITE", "ASKING", "~ROLE",
         "ACL WHOAMI", "~IMPORT STATE 0", "REPLCONF capa eof", "~CLIENT LIST TYPE pubsub", "LASTSAVE",
+        "MODULE LIST", "LATENCY HISTORY command | LATENCY RESET",
         "CLUSTER KEYSLOT key", "~CLUSTER COUNTKEYSINSLOT 1", "~CLUSTER SLOTS", "~CLUSTER SHARDS", "~CLUSTER NODES", "~CLUSTER INFO",
         "COMMAND COUNT", "CONFIG GET databases", "~INFO", "~SLOWLOG LEN", "LATENCY LATEST", "~TIME", "SET @s 1 | WAIT 1 0",
     ];

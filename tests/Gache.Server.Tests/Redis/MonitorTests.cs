@@ -44,6 +44,18 @@ public sealed partial class MonitorTests
     }
 
     [Fact]
+    public async Task A_call_is_shown_although_its_script_is_missing_or_wrong()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient monitor = await RespClient.OpenAsync(node.EndPoint), client = await RespClient.OpenAsync(node.EndPoint);
+        await monitor.AskAsync("MONITOR");
+        string missing = $"EVALSHA {new string('0', 40)} 0";
+        string[] lines = [missing, "MULTI", missing, "INCR a", "EXEC", "FCALL missing 0", "EVAL ( 0", "ECHO end"];
+        await client.AskLinesAsync(lines);
+        await ExpectAsync(monitor, [.. lines.Select(line => $"0 {line}")]);
+    }
+
+    [Fact]
     public async Task A_monitor_needs_all_keys_all_the_time_and_sees_no_secret()
     {
         await using TestNode node = await SecuredNode.StartRealAsync(

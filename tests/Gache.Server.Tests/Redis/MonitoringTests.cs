@@ -15,6 +15,15 @@ public sealed partial class MonitoringTests
     private const string All = "Server Clients Memory Persistence Stats Replication CPU Commandstats Errorstats Cluster Keyspace";
 
     [Fact]
+    public async Task INFO_counts_each_acknowledged_key()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        for (int keys = 1; keys <= 10; keys++)
+            Assert.Contains($"db0:keys={keys},", (await client.AskLinesAsync($"SET {keys} v", "INFO"))[1], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Info_has_each_wanted_section_once()
     {
         await using TestNode node = await TestNode.StartRealAsync();

@@ -6,6 +6,17 @@ namespace Gache.Server.Tests.Redis;
 /// <summary>MULTI, WATCH and MSET on the keys of one shard.</summary>
 public sealed class TransactionTests
 {
+    [Fact]
+    public async Task An_EXEC_with_an_argument_ends_the_transaction_and_its_watches()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        const string Aborted = "-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command";
+        Assert.Equal(
+            ["OK", "OK", "QUEUED", Aborted, "OK", "OK", "[]"],
+            await client.AskLinesAsync("WATCH a", "MULTI", "SET a 1", "EXEC x", "SET a 2 NX", "MULTI", "EXEC"));
+    }
+
     private static readonly Way[] Ways = [Way.Leader, Way.Follower, Way.OldLeader, Way.TwoShards];
 
     [Theory]
