@@ -16,6 +16,9 @@ public sealed class Script
 
     private const string Name = "user_script";
 
+    /// <summary>Upstash's flag. It permits a server to lock only the named keys, so running the script alone obeys it.</summary>
+    private const string KeyLocking = "allow-key-locking";
+
     /// <summary>The flags of scripts and functions. Their order is a part of the format of <see cref="LibraryEntry"/>.</summary>
     internal static readonly string[] KnownFlags = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
@@ -113,7 +116,8 @@ public sealed class Script
         {
             if (!option.StartsWith("flags=", StringComparison.Ordinal)) return $"ERR Unknown lua shebang option: {option}";
             string[] flags = option["flags=".Length..].Split(',', StringSplitOptions.RemoveEmptyEntries);
-            if (flags.Except(KnownFlags).FirstOrDefault() is { } unknown) return $"ERR Unexpected flag in script shebang: {unknown}";
+            if (flags.Except([.. KnownFlags, KeyLocking]).FirstOrDefault() is { } unknown)
+                return $"ERR Unexpected flag in script shebang: {unknown}";
             isReadOnly |= flags.Contains("no-writes");
         }
 

@@ -93,8 +93,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
         LoginResult result = await logins.CheckAsync(name, secret, address).ConfigureAwait(false);
         if (result.Grant is { } grant)
         {
-            accepted = grant;
-            login = Password == PasswordLine.None ? grant : Grant.OfPassword; // as in Redis, a connection outlives its password
+            LogInAs(grant);
             logins.Required?.CountUse(grant);
         }
 
@@ -106,6 +105,13 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
             LoginOutcome.Busy => RedisErrors.Of(Refused.Busy),
             _ => $"WRONGPASS {(logins.Keeper is null ? Refused.WrongPassword : Refused.Ended).Detail}",
         };
+    }
+
+    /// <summary>Takes a login that was checked already.</summary>
+    public void LogInAs(Grant grant)
+    {
+        accepted = grant;
+        login = Password == PasswordLine.None ? grant : Grant.OfPassword; // as in Redis, a connection outlives its password
     }
 
     /// <summary>Forgets the login.</summary>

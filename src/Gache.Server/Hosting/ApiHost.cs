@@ -10,6 +10,7 @@ using Gache.Server.Http;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Metrics;
 using Gache.Server.Resp;
+using Gache.Server.Rest;
 using Gache.Server.Tls;
 using Gache.Server.Tracing;
 using Microsoft.AspNetCore.Connections;
@@ -133,8 +134,9 @@ internal sealed class ApiHost : IAsyncDisposable
         {
             Connections = clients,
         };
-        var dispatcher = new Dispatcher(settings, parts, joinClient, counters, page);
         redis = new RedisPorts(settings, parts, meter);
+        var commands = new RestEndpoint(redis.Api);
+        var dispatcher = new Dispatcher(settings, parts, joinClient, counters, page) { AnswerCommands = commands.AnswerAsync };
         var tracing = RequestTracing.Open(settings.OtlpEndpoint, settings, log: log.CreateLogger<RequestTracing>());
         RequestDelegate answer = tracing is null ? dispatcher.AnswerAsync : RequestTracing.Around(dispatcher.AnswerAsync);
         app.Run(clients.Before(answer));

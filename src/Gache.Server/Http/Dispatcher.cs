@@ -90,6 +90,9 @@ internal sealed partial class Dispatcher
         docs = new DocsPage(settings);
     }
 
+    /// <summary>Answers the requests at a <see cref="RedisPath"/>.</summary>
+    public required RedisRequestDelegate AnswerCommands { get; init; }
+
     /// <summary>Makes <c>/readyz</c> say that the node is stopping, so that load balancers send no more requests.</summary>
     /// <remarks>It ends all backups, because they may take long.</remarks>
     public void BeginStop()
@@ -223,6 +226,8 @@ internal sealed partial class Dispatcher
                 return Page.RefuseUnlessRead(context) ?? AccessEndpoint.TellMeAsync(context, grant);
             case "/access" or "/access/me": return AnswerAccess(context, target, grant);
             default:
+                if (RedisPath.Of(target.Path) is not null && ForwardedHop.CountOf(context) == 0) // nodes forward commands, not these
+                    return OriginRule.CheckCommands(context) ?? AnswerCommands(context, grant);
                 if (target.Path.StartsWith("/access/", StringComparison.Ordinal)) return AnswerAccess(context, target, grant);
                 if (target.Path.StartsWith(UiPage.FilePrefix, StringComparison.Ordinal)) return UiPage.AnswerFileAsync(context, target.Path[UiPage.FilePrefix.Length..]);
                 return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "keys are at /key/{key}; see / for the rest");

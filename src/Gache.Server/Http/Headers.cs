@@ -22,6 +22,9 @@ internal static class Headers
     /// <summary>The id of the last event that a returning client has received.</summary>
     public const string LastEventId = "Last-Event-ID";
 
+    /// <summary>Asks for the strings in the replies of Redis commands as base64.</summary>
+    public const string ReplyEncoding = "Upstash-Encoding";
+
     /// <summary>How many more milliseconds a waiting request may wait. A node sets it on a request that it forwards to another node.</summary>
     public const string WaitLeft = ForwardedRequest.WaitLeftHeader;
 

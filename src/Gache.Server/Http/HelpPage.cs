@@ -21,6 +21,7 @@ internal sealed class HelpPage(ApiSettings settings)
         {curl} {address}/key/greeting                      read it; ?level=stale asks this node alone
         {curl} -X DELETE {address}/key/greeting            remove it
         {curl} '{address}/keys?prefix=gree'                list keys; /batch and /txn take many at once
+        {curl} -d '["INCR","n"]' {address}/redis           run a Redis command
 
         {address}/ui         the cluster and its keys, in a browser
         {address}/cluster    the shard, its leader, its members

@@ -48,7 +48,15 @@ internal sealed class OriginRule(ApiSettings settings)
     /// address of an image or a script without an <c>Origin</c>.</summary>
     /// <remarks>Over plain HTTP beyond loopback, browsers leave out <c>Sec-Fetch-Site</c>. A page can also make them leave out <c>Referer</c>.</remarks>
     /// <returns>Null if the request may continue.</returns>
-    public static Task? CheckChangingGet(HttpContext context)
+    public static Task? CheckChangingGet(HttpContext context) =>
+        CheckWithoutOrigin(context, "this GET changes something, and a browser sent it, perhaps for a page of another origin: use POST");
+
+    /// <summary>Refuses Redis commands in the same way, also those that only read: they may take long, or wait for ever.</summary>
+    /// <returns>Null if the request may continue.</returns>
+    public static Task? CheckCommands(HttpContext context) =>
+        CheckWithoutOrigin(context, "a browser sent this command, perhaps for a page of another origin: use curl, or --allow-origin");
+
+    private static Task? CheckWithoutOrigin(HttpContext context, string refusal)
     {
         IHeaderDictionary headers = context.Request.Headers;
         if (headers.Origin.Count > 0) return null; // Check has already decided
@@ -57,7 +65,7 @@ internal sealed class OriginRule(ApiSettings settings)
         bool isOurs = site.Length > 0
             ? site is "same-origin" or "none"
             : referer.Length > 0 ? IsOrigin(referer, headers.Host.ToString()) : !BrowserSigns.AreIn(headers);
-        return isOurs ? null : Refuse(context, "this GET changes something, and a browser sent it, perhaps for a page of another origin: use POST");
+        return isOurs ? null : Refuse(context, refusal);
     }
 
     private static bool IsOrigin(string page, string host) =>

@@ -205,9 +205,13 @@ internal sealed class RedisServer : SessionHost
     }
 
     /// <summary>Serves a connection until it ends.</summary>
-    public async Task ServeAsync(ConnectionContext connection)
+    public Task ServeAsync(ConnectionContext connection) => ServeAsync(connection, prepare: null);
+
+    /// <summary>Serves a connection whose session the caller prepares before the first command.</summary>
+    public async Task ServeAsync(ConnectionContext connection, Action<RedisSession>? prepare)
     {
         var client = new RedisConnection(connection, this);
+        prepare?.Invoke(client.Session);
         Sessions[client.Session.Id] = client.Session;
         try
         {

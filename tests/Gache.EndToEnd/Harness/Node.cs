@@ -47,7 +47,10 @@ internal sealed class Node(string name, string folder, string? join = null, para
 
     public bool IsRunning => processes.Count > 0 && !Process.HasExited;
 
-    public Client Client { get; } = new();
+    public Client Client => field ??= new(token: Password);
+
+    /// <summary>The password that <see cref="Client"/> sends; null for none.</summary>
+    public string? Password { get; init; }
 
     public string Key(string key) => $"{Url}/key/{key}";
 

@@ -17,11 +17,14 @@ internal sealed class Shard : IAsyncDisposable
     private readonly TestFolder folder = new();
     private readonly List<Node> added = [];
 
-    private Shard(int size, string[] extra, bool hasCluster = false, bool namesMembers = true)
+    private Shard(int size, string[] extra, bool hasCluster = false, bool namesMembers = true, string? password = null)
     {
+        Client = new Client(token: password);
         int[] clusterPorts = [.. Enumerable.Range(0, hasCluster ? size : 0).Select(_ => Ports.Free())];
-        var first = new Node("node1", folder["node1"], null, Extra(1)) { From = folder.Path };
-        Nodes = [first, .. Enumerable.Range(2, size - 1).Select(n => new Node($"node{n}", folder[$"node{n}"], first.Api, Extra(n)) { From = folder.Path })];
+        var first = new Node("node1", folder["node1"], null, Extra(1)) { From = folder.Path, Password = password };
+        Nodes = [first, .. Enumerable.Range(2, size - 1).Select(Joiner)];
+
+        Node Joiner(int n) => new($"node{n}", folder[$"node{n}"], first.Api, Extra(n)) { From = folder.Path, Password = password };
 
         string[] Extra(int n) => clusterPorts.Length == 0 ? extra :
         [
@@ -35,13 +38,17 @@ internal sealed class Shard : IAsyncDisposable
 
     public TestFolder Folder => folder;
 
-    public Client Client { get; } = new();
+    public Client Client { get; }
 
     /// <summary>The nodes that run, with those that were added later.</summary>
     public IEnumerable<Node> Running => Nodes.Concat(added).Where(node => node.IsRunning);
 
     /// <summary>Starts the nodes one after the other, and waits until all are voters.</summary>
     public static Task<Shard> StartAsync(int size = 3, params string[] extra) => StartAsync(new Shard(size, extra), size);
+
+    /// <summary>Starts three nodes with a password, which <see cref="Client"/> sends.</summary>
+    public static Task<Shard> StartWithPasswordAsync(string password, params string[] extra) =>
+        StartAsync(new Shard(3, [.. extra, "--requirepass", password], password: password), 3);
 
     /// <summary>Starts nodes with cluster ports: a cluster of one shard, whose nodes can call each other.</summary>
     public static Task<Shard> StartOfClusterAsync(int size, params string[] extra) => StartAsync(new Shard(size, extra, hasCluster: true), size);

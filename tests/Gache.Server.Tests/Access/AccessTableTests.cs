@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.Node.Access;
+using Gache.Server.Http;
 using Gache.Server.Http.Docs;
 using Gache.Server.Http.Parameters;
 using Xunit;
@@ -42,6 +43,8 @@ public sealed class AccessTableTests
                 RawAnswer answer = await AskAsync(node, operation, login);
                 bool isRefused = answer.Status is 401 or 403 || answer.Text.Contains("\"code\":\"forbidden\"", StringComparison.Ordinal); // a line of a batch
                 bool isRight = status == 0 ? !isRefused : isRefused && (answer.Status == status || operation.Path == "/batch") && (operation.Method == "HEAD" || answer.Text.Contains($"\"{code}\"", StringComparison.Ordinal));
+                if (RedisPath.Of(operation.Path) is not null && answer.Status != 401) // each command is checked by itself
+                    isRight = status == (answer.Status != 200 || answer.Text.Contains("NOPERM", StringComparison.Ordinal) ? 403 : 0);
                 if (!isRight) wrong.Add($"{operation.Method} {operation.Path} with {who}: {answer.Status} {answer.Text}");
                 if (answer.Status == 401) Assert.NotNull(answer["WWW-Authenticate"]);
             }
@@ -88,6 +91,7 @@ public sealed class AccessTableTests
         foreach (Parameter parameter in operation.Parameters.Where(parameter => parameter.Place == Place.Path)) target = target.Replace($"{{{parameter.Name}}}", parameter.Example, StringComparison.Ordinal);
         string body = operation.Method is "GET" or "HEAD" ? "" : operation.Body is { Examples: [string example, ..] } ? example : "";
         if (operation.Path == "/batch") body = """{"op":"add","key":"number","value":1}""";
+        if (operation.Path == RedisPath.Spelled) (target, body) = (operation.Method == "POST" ? "/redis/incr/n" : "/redis/get/n", "");
         if (operation.Path == "/watch") target += "?key=greeting&from=x"; // an id that is none, so that the answer has an end
         if (operation is { Path: "/keys", Method: "DELETE" }) target += "?prefix=gr";
         if (operation.Path == "/access/{name}") target = target.Replace("shop", "new", StringComparison.Ordinal);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Gache.Node.Access;
 using Gache.Node.Problems;
+using Gache.Node.Sessions;
 using Gache.Replication.Node;
 using Gache.Server.Http.Docs;
 using Gache.Server.Http.Problems;
@@ -64,6 +65,7 @@ internal sealed class AccessGate(AccessOptions? options, Authenticator logins, A
             return permit is null ? Refuse(context, login, Refused.OfRole(grant, needs)) : null;
         }
 
+        if (!grant.HasKeys && RedisPath.Of(path) is not null && RedisLogin.IsKnown(grant)) return null; // INFO needs no keys
         return needs == Rights.None || grant.HasKeys ? null : Refuse(context, login, Refused.OfKeys(grant, needs));
     }
 

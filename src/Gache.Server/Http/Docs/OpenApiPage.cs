@@ -26,6 +26,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         new("code", "string", "the stable name") { IsRequired = true, Choices = [.. ProblemTable.All.Select(problem => problem.Code)] },
         new("outcome", "string", "whether this request had an effect") { IsRequired = true, Choices = [Outcomes.NotApplied, Outcomes.Unknown] },
         new("retryable", "boolean", "whether it is safe to send the same request again, and it may then succeed") { IsRequired = true },
+        new("error", "string", "at /redis and below: the detail again, where clients of Upstash look for it"),
         new("cursor", "string", "for a scan that was stopped: where to continue"),
         new("skip", "string", "for a listing that was stopped: a cursor that leaves out the keys which no node serves now"),
         new("collection", "object", "for key-is-collection: what the key holds") { Fields = CollectionFields.Size },
@@ -139,7 +140,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
     private static string IdOf(ApiOperation operation) => string.Concat(
         operation.Method.ToLowerInvariant(),
         operation.Path == "/" ? "Help" : string.Concat(
-            operation.Path.Split('/', '.').Where(part => part is not ("" or "{key}")).Select(part => part.Trim('{', '}')).Select(part => char.ToUpperInvariant(part[0]) + part[1..])));
+            operation.Path.Split('/', '.', '-').Where(part => part is not ("" or "{key}")).Select(part => part.Trim('{', '}')).Select(part => char.ToUpperInvariant(part[0]) + part[1..])));
 
     private static void WriteParameters(Utf8JsonWriter json, IReadOnlyList<Parameter> parameters)
     {
@@ -240,7 +241,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         json.WritePropertyName("schema");
         bool isText = content.Type.StartsWith("text/", StringComparison.Ordinal);
         var one = new Field("", content.Fields.Count > 0 ? "object" : isText ? "string" : "", "") { Fields = content.Fields };
-        WriteSchema(json, content.IsArray ? new Field("", "array", "") { Item = one } : one);
+        WriteSchema(json, content.IsArray || content.Item is not null ? new Field("", "array", "") { Item = content.Item ?? one } : one);
         if (content.Examples.Count > 0) WriteExamples(json, content);
         json.WriteEndObject();
     }
@@ -252,7 +253,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         {
             json.WriteStartObject((i + 1).ToString(CultureInfo.InvariantCulture));
             json.WritePropertyName("value");
-            WriteValue(json, content.Fields.Count > 0 ? "object" : "string", content.Examples[i]);
+            WriteValue(json, content.Item is not null ? "array" : content.Fields.Count > 0 ? "object" : "string", content.Examples[i]);
             json.WriteEndObject();
         }
 

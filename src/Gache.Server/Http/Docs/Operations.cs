@@ -553,6 +553,7 @@ internal static class Operations
             Answers = [new(200, "the report on its folder, with the founding that it agreed to", Folder)],
             Problems = [NotServing, BodyMalformed, BodyIncomplete, BodyTooSlow, ValueTooLarge, Overloaded],
         },
+        .. RedisOperations.All,
     ];
 
     /// <summary>Returns the documented path that a path belongs to: <c>/key/{key}</c> for all keys, <c>other</c> for an unknown one.</summary>
@@ -588,6 +589,7 @@ internal static class Operations
     /// </summary>
     private static bool IsOf(string documented, ReadOnlySpan<char> path)
     {
+        if (documented.StartsWith(RedisPath.Root, StringComparison.Ordinal)) return RedisPath.Of(path) == documented;
         int brace = documented.IndexOf('{', StringComparison.Ordinal);
         if (brace < 0) return path.Equals(documented, StringComparison.Ordinal);
         if (!path.StartsWith(documented.AsSpan(0, brace), StringComparison.Ordinal)) return false;

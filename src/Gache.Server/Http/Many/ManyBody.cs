@@ -16,8 +16,10 @@ internal static class ManyBody
     /// <param name="limit">The most bytes that the body may have.</param>
     /// <param name="tooLarge">The problem for a larger body.</param>
     /// <param name="clients">The clients that may have to make room. The sender is one of them while its body arrives.</param>
+    /// <param name="isText">False if the body may have any bytes.</param>
     /// <returns>The body, or null if the request was answered with an error.</returns>
-    public static async Task<ReadOnlyMemory<byte>?> TakeAsync(HttpContext context, BudgetShare share, int limit, Problem tooLarge, SlowClients clients)
+    public static async Task<ReadOnlyMemory<byte>?> TakeAsync(
+        HttpContext context, BudgetShare share, int limit, Problem tooLarge, SlowClients clients, bool isText = true)
     {
         var body = new ByteWriter();
         ValueBody.End end = ValueBody.End.TooLarge;
@@ -27,6 +29,7 @@ internal static class ManyBody
             end = await ValueBody.ReadStreamAsync(context.Request.BodyReader, limit, body, share, sender).ConfigureAwait(false);
         }
 
+        if (end == ValueBody.End.Complete && !isText) return body.WrittenMemory;
         if (end == ValueBody.End.Complete) return await TextOfAsync(context, body.WrittenMemory).ConfigureAwait(false);
         if (end == ValueBody.End.OverBudget) clients.MakeRoom(share.Budget);
         context.Response.Headers.Connection = "close"; // do not wait for the rest

@@ -80,7 +80,7 @@ internal sealed class ManyEndpoints
         router.Cluster is null && !router.MustPassOn(context) ? Router.OtherLeaderOf(shard) : null;
 
     /// <summary>Returns a header that protects a write of one key and would be ignored here; null if there is none.</summary>
-    private static string? HeaderOfOneKey(IHeaderDictionary headers, bool takesIdempotencyKey) =>
+    internal static string? HeaderOfOneKey(IHeaderDictionary headers, bool takesIdempotencyKey) =>
         headers.ContainsKey(HeaderNames.IfMatch) ? HeaderNames.IfMatch
         : headers.ContainsKey(HeaderNames.IfNoneMatch) ? HeaderNames.IfNoneMatch
         : !takesIdempotencyKey && headers.ContainsKey(Headers.IdempotencyKey) ? Headers.IdempotencyKey

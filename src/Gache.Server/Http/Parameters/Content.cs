@@ -9,6 +9,9 @@ internal sealed record Content(string Type, string Words, params IReadOnlyList<F
     /// <summary>True if the body is an array of such objects.</summary>
     public bool IsArray { get; init; }
 
+    /// <summary>The items, if the body is a JSON array of other values than objects; else null.</summary>
+    public Field? Item { get; init; }
+
     /// <summary>True if the request makes no sense without the body.</summary>
     public bool IsRequired { get; init; } = true;
 

@@ -40,7 +40,7 @@ internal static class ProblemAnswer
 
         if (problem.Status == StatusCodes.Status401Unauthorized) response.Headers.WWWAuthenticate = Logins;
 
-        ArrayBufferWriter<byte> body = Write(problem, detail, cursor, skip, collection);
+        ArrayBufferWriter<byte> body = Write(problem, detail, cursor, skip, collection, hasError: RedisPath.Of(context) is not null);
         response.ContentLength = body.WrittenCount;
         return context.Request.Method == HttpMethods.Head ? Task.CompletedTask : response.Body.WriteAsync(body.WrittenMemory).AsTask();
     }
@@ -57,7 +57,8 @@ internal static class ProblemAnswer
 
     /// <summary>Writes a problem as a JSON object, which may be part of another answer.</summary>
     public static void Write(
-        Utf8JsonWriter json, Problem problem, string detail, string? cursor = null, string? skip = null, CollectionSize? collection = null)
+        Utf8JsonWriter json, Problem problem, string detail, string? cursor = null, string? skip = null, CollectionSize? collection = null,
+        bool hasError = false)
     {
         json.WriteStartObject();
         json.WriteString("type", problem.Type);
@@ -67,6 +68,7 @@ internal static class ProblemAnswer
         json.WriteString("code", problem.Code);
         json.WriteString("outcome", problem.Outcome);
         json.WriteBoolean("retryable", problem.IsRetryable);
+        if (hasError) json.WriteString("error", detail); // clients of Upstash show only this field
         if (cursor is not null) json.WriteString("cursor", cursor);
         if (skip is not null) json.WriteString("skip", skip);
         if (collection is { } size)
@@ -94,10 +96,10 @@ internal static class ProblemAnswer
 
     /// <summary>Returns the whole body of the answer.</summary>
     internal static ArrayBufferWriter<byte> Write(
-        Problem problem, string detail, string? cursor, string? skip = null, CollectionSize? collection = null)
+        Problem problem, string detail, string? cursor, string? skip = null, CollectionSize? collection = null, bool hasError = false)
     {
         var body = new ArrayBufferWriter<byte>(512);
-        using (var json = new Utf8JsonWriter(body, JsonText.Options)) Write(json, problem, detail, cursor, skip, collection);
+        using (var json = new Utf8JsonWriter(body, JsonText.Options)) Write(json, problem, detail, cursor, skip, collection, hasError);
 
         body.Write("\n"u8); // so that a terminal's prompt starts on a new line
         return body;

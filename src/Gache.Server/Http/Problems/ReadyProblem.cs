@@ -18,6 +18,7 @@ internal sealed class ReadyProblem(Problem problem, string detail, TimeSpan afte
     /// <summary>Sends the answer.</summary>
     public Task SendAsync(HttpContext context)
     {
+        if (RedisPath.Of(context) is not null) return ProblemAnswer.SendAsync(context, problem, detail, after); // with one more field
         HttpResponse response = context.Response;
         IHeaderDictionary headers = response.Headers;
         response.StatusCode = problem.Status;

@@ -118,6 +118,7 @@ internal static class RequestName
     public static string Of(string rawTarget, LoggedKeys keys)
     {
         ReadOnlySpan<char> path = Target.Parse(rawTarget).Path;
+        if (RedisPath.Of(path) is { } route) return route; // the path may hold keys and values
         if (!path.StartsWith(Dispatcher.KeyPrefix, StringComparison.Ordinal)) return KeyNames.Printable(path);
         ReadOnlySpan<char> key = path[Dispatcher.KeyPrefix.Length..];
         return string.Concat(Dispatcher.KeyPrefix, keys switch
