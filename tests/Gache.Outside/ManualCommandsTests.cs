@@ -75,7 +75,7 @@ public sealed partial class ManualCommandsTests : IDisposable
 
     private async Task CurlsAreAnsweredAsync(int port)
     {
-        Assert.Equal(2, Curls.Length);
+        Assert.Equal(3, Curls.Length);
         foreach ((string command, string answer) in Curls)
         {
             Assert.Contains(OwnPort, command, StringComparison.Ordinal);
