@@ -24,7 +24,9 @@ internal sealed record RedisFolder(string Dir, string DumpName, string AppendFol
 
     /// <summary>Creates <see cref="Home"/>, and keeps other servers out of it.</summary>
     public FolderLock LockHome() =>
-        FolderLock.Take(Home, out FolderLock? held, "--dir or --dbfilename") is { } why ? throw Refuse(why) : held!;
+        FolderLock.Take(Home, out FolderLock? held, "--dir or --dbfilename") is { } why
+            ? throw Refuse($"{why}. With --save \"\" and no appendonly, a server keeps no data and needs no such folder")
+            : held!;
 
     /// <summary>Creates a data folder from Redis's files, if there are any. An existing one must have come from these files.</summary>
     /// <exception cref="StartException">The node would lack keys that the files have.</exception>

@@ -43,7 +43,7 @@ internal static class ConfigValues
                 return events ?? 0;
             case SettingId.MaxStoreBytes:
                 const long Least = OptionTable.SmallestMaxMemoryBytes;
-                error = !RedisSize.TryParse(text, out number) ? "argument must be a memory value"
+                error = !RedisSize.TryParse(text, out number) ? "argument must be a memory value, such as 1536mb"
                     : number is > 0 and < Least ? $"argument must be at least {Least >> 20}mb, or 0 for as much as the nodes can hold"
                     : null;
                 return number;

@@ -47,7 +47,7 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     /// <summary>Takes the commands of a JSON body. Returns null if all may run.</summary>
     public Declined? ReadJson(ReadOnlySpan<byte> body)
     {
-        if (body.Trim(" \t\r\n"u8).IsEmpty) return WrongShape;
+        if (!body.Contains((byte)'[')) return WrongShape;
         try
         {
             var json = new Utf8JsonReader(body);
@@ -84,7 +84,10 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
         }
 
         row = rows.Find(args[0].Span);
-        if (!body.IsEmpty && !IsEndless) args.Insert(path.Length, body); // Upstash's client subscribes with the body []
+
+        // An empty body is a value if the command needs one. Otherwise /set/key?NX would store "NX".
+        bool lacksValue = path.Length > 1 && row is { IsWrite: true } && Math.Abs(row.Arity) == path.Length + 1;
+        if (lacksValue || (!body.IsEmpty && !IsEndless)) args.Insert(path.Length, body); // Upstash's client subscribes with the body []
         Begin(args.Count);
         for (int i = 0; i < args.Count; i++)
             if (Add(i, args[i].Span) is { } declined) return declined;
@@ -162,6 +165,7 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
         writer.Bulk(argument);
         if (index > 1) return null;
         if (index == 0) row = rows.Find(argument);
+        if (index == 0 && argument.Contains((byte)' ')) return Malformed("""give each argument on its own, as in ["SET","a",1]""");
         MayWait |= IsEndless || row?.Blocking is not null;
         return RemedyFor(index == 1 ? argument : default) is { } remedy ? Malformed($"{row!.Name} is not possible here: {remedy}") : null;
     }

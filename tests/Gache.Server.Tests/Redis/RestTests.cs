@@ -39,6 +39,8 @@ public sealed class RestTests
             ("/multi-exec", "[[`INCR`,`c`],[`INCR`,`k`]]", "200 [{`result`:1},{`error`:`WRONGTYPE "),
             ("/multi-exec", "[[`INCR`,`c`],[`NOPE`]]", "400 {`error`:`EXECABORT Transaction discarded because of command 2: ERR unknown"),
             ("", "[`EVAL`,`#!lua flags=allow-key-locking\\nreturn redis.call('INCR',KEYS[1])`,1,`c`]", "200 {`result`:2}"),
+            ("/set/empty?NX", "", "200 {`result`:`OK`}"),
+            ("/getdel/empty", "", "200 {`result`:``}"),
             ("/set/x%2F%FF?EX=100", "\uFEFFv", "200 {`result`:`OK`}"),
             ("/pipeline", "[[`STRLEN`,{`base64`:`eC//`}],[`PERSIST`,{`base64`:`eC//`}]]", "200 [{`result`:4},{`result`:1}]"),
         ];
@@ -56,12 +58,13 @@ public sealed class RestTests
             (",`GET`]", "array of commands"), (",[`GET`,null]]", "argument 1 of command 2"), (",[`GET`,{}]]", "argument 1"),
             (",[`GET`,`\\ud800`]]", "surrogate"), (",[`exec`]]", "multi-exec"), (",[`HELLO`,3]]", "Authorization"),
             (",[`client`,`reply`,`off`]]", "Redis protocol"), (",[`MONITOR`]]", "alone"), (",[`UNSUBSCRIBE`]]", "ends with"),
-            (",[`SYNC`]]", "redis-cli"),
+            (",[`SYNC`]]", "redis-cli"), (",[`SET a 1`]]", "on its own"),
         ];
         foreach ((string end, string cause) in ends)
             Assert.Matches($"^400 .*`error`:.*{cause}", await PostAsync(node, "/pipeline", "[[`INCR`,`a`]" + end));
 
         Assert.Matches("^400 .*pipeline takes several", await PostAsync(node, "", "[[`INCR`,`a`]]"));
+        Assert.Matches("^400 .*as a JSON array", await PostAsync(node, "", "SET a 1"));
         Assert.Matches("^400 .*Bearer", await PostAsync(node, "/rpush/a/b?_token=secret"));
         Assert.Matches("^400 .*percent", await PostAsync(node, "/incr/100%"));
         foreach (string header in (string[])["Idempotency-Key: 1", "Upstash-Encoding: hex", "Upstash-Response-Format: resp2"])
