@@ -111,6 +111,14 @@ public sealed partial class KeyValueStore : IDisposable
     /// <param name="slot">0 to 16,383.</param>
     public long RecordBytesOf(int slot) => table.BytesOf(slot);
 
+    /// <summary>Returns unused pages to the system. A busy store would need them again at once.</summary>
+    public void TrimMemory()
+    {
+        table.Blocks.Trim();
+        table.Dues.Blocks?.Trim();
+        table.DueFields.Trim();
+    }
+
     /// <summary>Returns the memory of each slot in bytes. Free space in blocks, and the order of expiry, are shared out by size.</summary>
     public long[] EstimateSlotBytes()
     {

@@ -29,7 +29,7 @@ public sealed class IdleMemoryTests : IDisposable
     public void After_a_busy_time_a_node_returns_memory_again()
     {
         Allocate(0);
-        Allocate(IdleMemory.WorthwhileBytes);
+        Allocate(IdleMemory.WorthwhileBusyBytes);
         Assert.Equal(1, given); // the node was busy
         Allocate(0);
         Assert.Equal(2, given);

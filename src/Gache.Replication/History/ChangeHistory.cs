@@ -219,6 +219,13 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     /// <summary>Takes a new limit on the store's memory, in bytes. Called by the store's owner, before <see cref="Fit"/>.</summary>
     internal void Limit(long storeBytes) => (memoryBytes, maxBytes) = (storeBytes, Math.Min(capacityBytes, storeBytes / ShareOfMemory));
 
+    /// <summary>Passes all but the very latest changes to the file. The store's owner calls this while there are few changes.</summary>
+    internal void TrimMemory()
+    {
+        // Near the memory's limit the freed bytes would admit writes, and the history would then need them again.
+        if (bound == maxBytes && current is not null) Store(keptBytes: Math.Max(2 * largest, 2L * current.Capacity));
+    }
+
     /// <summary>Closes the file. Its changes can no longer be read.</summary>
     public void Dispose() => space.File?.Dispose();
 
@@ -287,7 +294,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
             return;
         }
 
-        Store();
+        Store(LeastBytes);
         current = new HistoryChunk(space, size, end, top);
         list.Add(current);
         kept += size;
@@ -296,9 +303,9 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     }
 
     /// <summary>Passes chunks to the file that need not stay in memory.</summary>
-    private void Store()
+    private void Store(long keptBytes)
     {
-        for (; IsStoring && kept > LeastBytes && handed < list.Count; handed++)
+        for (; IsStoring && kept > keptBytes && handed < list.Count; handed++)
         {
             kept -= list[handed].Capacity;
             space.File!.Store(list[handed]);

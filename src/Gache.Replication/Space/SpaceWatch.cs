@@ -18,6 +18,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     public const int RecentTicks = 40;
 
     private const long LookBytes = 8 << 20; // a small part of the reserve, however fast the disk is
+    private const int QuietTicks = 500;
+    private const long QuietBytes = 1 << 20; // a quiet replica writes less in those ticks
     private const string NoRoomBesideTheLog = "the disk has no space for it beside the log";
 
     private readonly RaftCore core = state.Core;
@@ -25,6 +27,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     private readonly ReplicaOptions options = state.Options;
     private readonly Dictionary<NodeId, MemberReport> reports = [];
     private long bytesSinceLook; // bytes written to the log or a snapshot since then, approximately
+    private long bytesSinceTrim;
+    private long trimTick;
     private ClusterSettings followed = ClusterSettings.None; // the store's settings at the last FollowLimit
     private ulong limitIndex; // a member that has applied this index knows the cluster's limit
     private bool hasNewLimit;
@@ -146,6 +150,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>Checks the free disk space. Called every half second, and when <see cref="IsLookDue"/>.</summary>
     public void Look()
     {
+        bytesSinceTrim += bytesSinceLook;
         (bytesSinceLook, hasNewLimit) = (0, false);
         FreeBytes = freeDiskBytes();
         SpareBytes = FreeBytes - options.ReservedDiskBytes - NextSnapshotBytes;
@@ -170,6 +175,17 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         if (isLow && !IsLow) LowSinceTick = state.NowTick;
         (MemoryBoundBytes, IsLow) = (bound, isLow);
         if (!state.IsLoading) Answers.Look(store.Bytes + LeastHistoryBytes, bound);
+        if (!state.IsLoading && state.NowTick - trimTick >= QuietTicks) TrimMemoryIfQuiet();
+    }
+
+    /// <summary>Gives up the memory that only makes a busy replica faster.</summary>
+    private void TrimMemoryIfQuiet()
+    {
+        bool isQuiet = bytesSinceTrim < QuietBytes;
+        (bytesSinceTrim, trimTick) = (0, state.NowTick);
+        if (!isQuiet) return;
+        store.TrimMemory();
+        history.TrimMemory();
     }
 
     /// <summary>A member that is dead, or reads its log after a start, has an earlier limit. That must not refuse or evict.</summary>

@@ -18,6 +18,9 @@ internal sealed partial class IdleMemory : IDisposable
     /// <summary>How much must be allocated after memory was returned before it is returned again.</summary>
     internal const long WorthwhileBytes = 256L * 1024 * 1024;
 
+    /// <summary>The same for the bytes of busy intervals. Nothing collects those early, so the heap has grown by them.</summary>
+    internal const long WorthwhileBusyBytes = 16L * 1024 * 1024;
+
     /// <summary>A quiet node's youngest objects are collected each time this much was allocated. The collector itself waits for eight times that, which is meant for
     /// busy nodes.</summary>
     internal const long QuietCollectionBytes = 4L * 1024 * 1024;
@@ -30,6 +33,7 @@ internal sealed partial class IdleMemory : IDisposable
     private readonly Action giveBack;
     private readonly Action collect;
     private long seen;
+    private long busyBytes; // since memory was returned
     private long collectedAt;
     private long? givenBackAt;
 
@@ -52,9 +56,10 @@ internal sealed partial class IdleMemory : IDisposable
     {
         long now = allocated();
         bool isQuiet = now - seen <= QuietBytes;
+        if (!isQuiet) busyBytes += now - seen;
         seen = now;
         if (!isQuiet) return;
-        if (givenBackAt is { } last && now - last < WorthwhileBytes)
+        if (givenBackAt is { } last && now - last < WorthwhileBytes && busyBytes < WorthwhileBusyBytes)
         {
             if (now - collectedAt < QuietCollectionBytes) return;
             collectedAt = now;
@@ -63,11 +68,13 @@ internal sealed partial class IdleMemory : IDisposable
         }
 
         givenBackAt = collectedAt = now;
+        busyBytes = 0;
         giveBack();
     }
 
     private static void GiveBack()
     {
+        GC.Collect(1); // young garbage must not make the heap look too large
         if (GC.GetTotalMemory(false) <= MostHeapBytes) GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         if (!OperatingSystem.IsLinux()) return;
         try

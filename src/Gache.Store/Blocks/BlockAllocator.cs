@@ -13,6 +13,7 @@ internal sealed unsafe class BlockAllocator(NativeLedger ledger)
     private readonly SlabPool pool = new(ledger);
     private readonly nint[] dead = new nint[DeadAtMost];
     private int deadCount;
+    private long freedBytes; // since the stacks were trimmed
 
     /// <summary>The size of all blocks in use, in bytes.</summary>
     public long UsedBytes { get; private set; }
@@ -73,6 +74,15 @@ internal sealed unsafe class BlockAllocator(NativeLedger ledger)
         deadCount = 0;
     }
 
+    /// <summary>Returns pages without blocks to the system. Growing blocks leave such pages behind in each size.</summary>
+    public void Trim()
+    {
+        pool.Trim();
+        if (freedBytes < SlabPool.SlabBytes) return;
+        freedBytes = 0;
+        for (int size = 0; size < stacks.Length; size++) stacks[size].Trim(BlockSizes.CapacityOf(size));
+    }
+
     /// <summary>Frees all memory.</summary>
     public void Clear()
     {
@@ -86,5 +96,6 @@ internal sealed unsafe class BlockAllocator(NativeLedger ledger)
     {
         stack.Pop(pool);
         UsedBytes -= capacity;
+        freedBytes += capacity;
     }
 }

@@ -24,6 +24,9 @@ internal sealed unsafe partial class BlockForest(NativeLedger ledger)
     /// <summary>The size of the blocks and the long keys, in bytes, without large values.</summary>
     public long UsedBytes => blocks.UsedBytes + LongKeys.UsedBytes;
 
+    /// <inheritdoc cref="BlockAllocator.Trim"/>
+    public void Trim() => blocks.Trim();
+
     /// <summary>Finds the record of a key.</summary>
     public bool TryFind(int slot, ReadOnlySpan<byte> key, out BlockRecord record)
     {

@@ -71,6 +71,13 @@ internal sealed unsafe class SlabPool(NativeLedger ledger)
         while (spare != null) FreeSpare();
     }
 
+    /// <summary>Returns some spare slabs to the system. A large store has too many for one step (P10).</summary>
+    public void Trim()
+    {
+        const int MaxSlabs = 64;
+        for (int i = 0; i < MaxSlabs && spare != null; i++) FreeSpare();
+    }
+
     private void FreeSpare()
     {
         Slab* freed = spare;

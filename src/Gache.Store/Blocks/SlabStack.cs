@@ -1,3 +1,4 @@
+using Gache.Store.Memory;
 using Slab = Gache.Store.Blocks.SlabPool.Slab;
 
 namespace Gache.Store.Blocks;
@@ -22,6 +23,14 @@ internal unsafe struct SlabStack
     public void Pop(SlabPool pool)
     {
         if (--top->Count == 0) Drop(pool);
+    }
+
+    /// <summary>Returns the pages behind the last place to the system.</summary>
+    public readonly void Trim(int blockBytes)
+    {
+        if (top == null) return;
+        int usedBytes = Slab.HeadBytes + (blockBytes * top->Count);
+        Pages.Discard((byte*)top + usedBytes, SlabPool.SlabBytes - usedBytes);
     }
 
     public void Clear(SlabPool pool)

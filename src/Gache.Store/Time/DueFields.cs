@@ -23,6 +23,9 @@ internal sealed class DueFields(NativeLedger ledger)
     /// <summary>Returns the memory that the expiry of an item takes, here and in its record.</summary>
     public static long BytesOf(int keyBytes) => CollectionHead.BytesOfItem(keyBytes, 2 * sizeof(ulong));
 
+    /// <inheritdoc cref="BlockAllocator.Trim"/>
+    public void Trim() => trees?.Trim();
+
     /// <summary>Adds an item that is not here yet.</summary>
     [SkipLocalsInit]
     public void Add(int tree, ulong due, ReadOnlySpan<byte> key)

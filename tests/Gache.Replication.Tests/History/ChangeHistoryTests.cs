@@ -110,6 +110,23 @@ public sealed class ChangeHistoryTests : IDisposable
     }
 
     [Fact]
+    public void A_quiet_history_keeps_little_in_memory_and_loses_no_change()
+    {
+        Shard shard = NewShard(16 << 20, stores: Stores.AtOnce);
+        var reader = new Reader(Everything);
+        reader.Begin(shard);
+        for (int i = 0; i < 1_800; i++) shard.Set("k", new string('v', 1_000));
+        Assert.InRange(shard.History.Bytes, 1_800_000, 3 << 20);
+
+        shard.History.TrimMemory();
+
+        Assert.InRange(shard.History.Bytes, 1, 1 << 19);
+        shard.Set("k", "last");
+        reader.ReadAll(shard, 20_000);
+        Assert.Equal((1_801, false), (reader.Told.Count, reader.IsCompacted));
+    }
+
+    [Fact]
     public void No_file_is_made_if_the_disk_has_no_space_for_all_of_it()
     {
         Shard shard = NewShard(1 << 20, stores: Stores.AtOnce);
